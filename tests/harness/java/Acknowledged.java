@@ -1,10 +1,15 @@
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
@@ -17,7 +22,7 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.quota.ClientQuotaFilter;
 
-/** What a cluster has acknowledged to a client, and whether it still says so. */
+/** What a cluster has acknowledged to a client, whether it still says so, and whether it has more than was asked for. */
 class Acknowledged {
     /** What is said of a thing that has no value of its own. */
     static final String THERE = "there";
@@ -27,6 +32,8 @@ class Acknowledged {
     /** The value of each thing, null if it is gone. Left out is what may be either way. */
     private final Map<String, String> values = new TreeMap<>();
     private final Map<String, ConfigResource> resources = new HashMap<>();
+    /** Every thing that was ever asked for, whatever came of it. */
+    private final Set<String> asked = new TreeSet<>();
 
     static String quota(ClientQuotaEntity entity, String key) {
         return "quota " + new TreeMap<>(entity.entries()) + " " + key;
@@ -39,6 +46,18 @@ class Acknowledged {
 
     private static String nameOf(ConfigResource resource, String key) {
         return "config " + resource + " " + key;
+    }
+
+    void ask(String thing) {
+        asked.add(thing);
+    }
+
+    /** Learns from the file what runs before this one have asked for, and leaves all of it there for the next. */
+    void shareAsked(Path file) throws IOException {
+        if (Files.exists(file)) {
+            asked.addAll(Files.readAllLines(file));
+        }
+        Files.write(file, asked);
     }
 
     void take(String thing, String value) {
@@ -78,6 +97,11 @@ class Acknowledged {
         values.forEach((thing, value) -> {
             if (!Objects.equals(value, said.get(thing))) {
                 contradictions.add(thing + ": " + value + " was acknowledged, and it is " + said.get(thing));
+            }
+        });
+        said.forEach((thing, value) -> {
+            if (thing.contains("churn") && !asked.contains(thing)) {
+                contradictions.add(thing + ": nobody asked for it, and it is " + value);
             }
         });
         return contradictions;

@@ -1,4 +1,5 @@
 import java.io.FileReader;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -46,7 +47,9 @@ import org.apache.kafka.common.security.token.delegation.DelegationToken;
  *
  * With {@code faults}, a change whose outcome is not known, because nodes die, is told as {@code uncertain THING}, and the next
  * is made; else it ends the run. What the cluster no longer says in the end, although it acknowledged it, is told as
- * {@code lost THING} then. Prints each change that was acknowledged. The seed decides which changes come in which order, not how many. Only
+ * {@code wrong THING} then; so is what has "churn" in its name though no run has asked for it, as {@code CLIENT_PROPERTIES.asked} lists.
+ *
+ * Prints each change that was acknowledged. The seed decides which changes come in which order, not how many. Only
  * what it made itself is changed, under names that begin with "churn"; no name of a topic is used twice, so that two
  * runs need two seeds. No entity but a user loses its last quota, since Kafka's own dual write loses such a change.
  */
@@ -111,8 +114,9 @@ public class Churn {
                     Thread.sleep(PAUSE_MILLIS);
                 }
             }
+            churn.acknowledged.shareAsked(Path.of(arguments[0] + ".asked"));
             if (hasFaults) {
-                churn.acknowledged.contradictions(admin).forEach(thing -> System.out.println("lost " + thing));
+                churn.acknowledged.contradictions(admin).forEach(thing -> System.out.println("wrong " + thing));
             }
         }
     }
@@ -127,6 +131,9 @@ public class Churn {
     private void touch(String thing, String value) {
         touched = thing;
         this.value = value;
+        if (value != null) {
+            acknowledged.ask(thing);
+        }
     }
 
     private <T> T pick(Collection<T> from) {
@@ -150,7 +157,9 @@ public class Churn {
         int partitions = 1 + random.nextInt(4);
         var topic = new NewTopic(name, Optional.of(partitions), Optional.of((short) (1 + random.nextInt(brokers.size()))));
         if (random.nextBoolean()) {
-            topic.configs(Map.of(pick(TOPIC_CONFIGS), String.valueOf(100_000 + random.nextInt(1_000_000))));
+            String key = pick(TOPIC_CONFIGS);
+            acknowledged.ask(acknowledged.config(new ConfigResource(ConfigResource.Type.TOPIC, name), key));
+            topic.configs(Map.of(key, String.valueOf(100_000 + random.nextInt(1_000_000))));
         }
         touch("topic " + name, Acknowledged.THERE);
         admin.createTopics(List.of(topic)).all().get();

@@ -23,7 +23,7 @@ pub struct Churn {
     /// Decides which changes come in which order; each run on one cluster needs its own.
     pub seed: u64,
     /// Whether nodes die meanwhile: a change whose outcome is not known is told as `uncertain THING` then, and what was
-    /// acknowledged and is so no more in the end as `lost THING`.
+    /// acknowledged and is so no more in the end, or is there though nobody asked for it, as `wrong THING`.
     pub faults: bool,
 }
 
@@ -66,7 +66,7 @@ impl Churn {
 pub fn acknowledged(changes: &[String]) -> usize {
     changes
         .iter()
-        .filter(|change| !change.starts_with("uncertain") && !change.starts_with("lost"))
+        .filter(|change| !change.starts_with("uncertain") && !change.starts_with("wrong"))
         .count()
 }
 
@@ -96,7 +96,7 @@ pub fn contradictions(changes: &[String], listed: &str) -> Vec<String> {
     let back = gone
         .intersection(&listed)
         .filter(|topic| !unknown.contains(*topic));
-    let told = changes.iter().filter(|change| change.starts_with("lost"));
+    let told = changes.iter().filter(|change| change.starts_with("wrong"));
     lost.map(|topic| format!("{topic} is lost"))
         .chain(back.map(|topic| format!("{topic} is back again")))
         .chain(told.cloned())
