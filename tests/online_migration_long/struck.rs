@@ -1,10 +1,10 @@
-//! Whatever dies or is cut off at random while clients go on: both stores come to hold the same again by themselves, and nothing
-//! acknowledged is lost.
+//! Whatever dies or is cut off, in turn and at random, while clients go on: both stores come to hold the same again by
+//! themselves, and nothing acknowledged is lost.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fastrand::Rng;
+use jiff::Timestamp;
 use kraft_bridge_harness::{DualWrite, Proxy, now, pause, wait_for};
 
 use crate::ours::{OURS, ask, serve};
@@ -13,56 +13,87 @@ use crate::traffic::Traffic;
 use crate::under_load::wait_for_replicas;
 use crate::watching::Watching;
 
-/// How long faults go on.
+/// How long faults go on at random.
 const STRUCK: Duration = Duration::from_mins(15);
+/// Longest time until ZooKeeper holds all that is committed once nothing is broken any more.
+const CAUGHT_UP: Duration = Duration::from_secs(1);
 /// Longest time until both stores are found equal once nothing is broken any more.
 const HEALED: Duration = Duration::from_secs(30);
 /// Longer than ZooKeeper keeps the session of a controller that is cut off.
 const EXPIRED: Duration = Duration::from_secs(25);
+/// How many controllers there are, and how many brokers.
+const NODES: usize = 3;
+/// Which of the brokers runs in KRaft mode.
+const MOVED: usize = 2;
 
-/// What happens to the cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// What happens to the cluster; nodes are counted from 0.
+#[derive(Clone, Copy, Debug)]
 enum Fault {
-    KilledController,
-    KilledBroker,
+    KilledController(usize),
+    KilledBroker(usize),
     KilledZookeeper,
     LostConnections,
     LostAnswers,
     ExpiredSessions,
 }
 
-const FAULTS: [Fault; 6] = [
-    Fault::KilledController,
-    Fault::KilledBroker,
-    Fault::KilledZookeeper,
-    Fault::LostConnections,
-    Fault::LostAnswers,
-    Fault::ExpiredSessions,
-];
+impl Fault {
+    /// The death of each process.
+    fn in_turn() -> impl Iterator<Item = Fault> {
+        let controllers = (0..NODES).map(Fault::KilledController);
+        let brokers = (0..NODES).map(Fault::KilledBroker);
+        controllers.chain(brokers).chain([Fault::KilledZookeeper])
+    }
+
+    fn any(random: &mut Rng) -> Fault {
+        let at = random.usize(0..NODES);
+        let faults = [
+            Fault::KilledController(at),
+            Fault::KilledBroker(at),
+            Fault::KilledZookeeper,
+            Fault::LostConnections,
+            Fault::LostAnswers,
+            Fault::ExpiredSessions,
+        ];
+        random.choice(faults).unwrap()
+    }
+}
 
 /// With brokers in either mode.
 pub(crate) fn both_stores_come_to_hold_the_same_whatever_strikes(seed: u64) {
     let mut cluster = DualWrite::start_by(&fresh_dir("struck"), OURS).unwrap();
     let proxy = lead_through_proxy(&mut cluster);
-    let moved = cluster.legacy.brokers.members[2].clone();
+    let moved = cluster.legacy.brokers.members[MOVED].clone();
     cluster.move_broker(&moved).unwrap();
     let traffic = Traffic::start(&cluster.legacy.brokers);
 
     let mut random = Rng::with_seed(seed);
-    let mut struck = BTreeMap::<Fault, Vec<Duration>>::new();
+    let mut struck = Vec::new();
+    for fault in Fault::in_turn() {
+        struck.push((heals(&mut cluster, &proxy, fault, &mut random), fault));
+    }
     let begun = now();
     while begun.elapsed() < STRUCK {
-        let fault = *random.choice(&FAULTS).unwrap();
-        let at = begun.elapsed();
-        strike(&mut cluster, &proxy, fault, &mut random);
-        let caught_up = zookeeper_catches_up(&cluster);
-        println!("{at:.1?}: {fault:?}, ZooKeeper held all {caught_up:.1?} after it was mended");
-        struck.entry(fault).or_default().push(caught_up);
-        both_sides_become_equal(&cluster);
-        wait_for_replicas(&cluster.legacy.brokers);
+        let fault = Fault::any(&mut random);
+        struck.push((heals(&mut cluster, &proxy, fault, &mut random), fault));
     }
+    struck.sort_by_key(|(caught_up, _)| *caught_up);
     println!("within which time ZooKeeper held all that was committed: {struck:.1?}");
     traffic.end_without_loss();
+    // Last, so that being late hides no loss.
+    struck.retain(|(caught_up, _)| *caught_up > CAUGHT_UP);
+    assert!(struck.is_empty(), "later than {CAUGHT_UP:?}: {struck:.2?}");
+}
+
+/// Strikes, and waits until all is well again. Returns how long ZooKeeper took to catch up.
+fn heals(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, random: &mut Rng) -> Duration {
+    let at = Timestamp::now();
+    strike(cluster, proxy, fault, Duration::from_millis(random.u64(0..4000)));
+    let caught_up = zookeeper_catches_up(cluster);
+    println!("{at:.1}: {fault:?}, ZooKeeper held all {caught_up:.1?} after it was mended");
+    both_sides_become_equal(cluster);
+    wait_for_replicas(&cluster.legacy.brokers);
+    caught_up
 }
 
 /// From now on the controllers reach ZooKeeper through it, and nobody else does.
@@ -85,25 +116,19 @@ fn revive_controller(cluster: &mut DualWrite, at: usize, dead_for: Duration) {
 }
 
 /// Breaks something, and mends it after a while.
-fn strike(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, random: &mut Rng) {
-    let a_while = Duration::from_millis(random.u64(0..4000));
+fn strike(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, a_while: Duration) {
     match fault {
-        Fault::KilledController => {
-            let at = random.usize(0..cluster.kraft.controllers.len());
-            revive_controller(cluster, at, a_while);
+        Fault::KilledController(at) => revive_controller(cluster, at, a_while),
+        Fault::KilledBroker(MOVED) => {
+            cluster.kraft.kill_broker(MOVED).unwrap();
+            pause(a_while);
+            let id = cluster.legacy.brokers.members[MOVED].id;
+            cluster.kraft.start_brokers(&[id]).unwrap();
         }
-        Fault::KilledBroker => match random.usize(0..3) {
-            2 => {
-                cluster.kraft.kill_broker(2).unwrap();
-                pause(a_while);
-                let id = cluster.legacy.brokers.members[2].id;
-                cluster.kraft.start_brokers(&[id]).unwrap();
-            }
-            at => {
-                let broker = cluster.legacy.brokers.members[at].clone();
-                cluster.revive_broker(&broker).unwrap();
-            }
-        },
+        Fault::KilledBroker(at) => {
+            let broker = cluster.legacy.brokers.members[at].clone();
+            cluster.revive_broker(&broker).unwrap();
+        }
         Fault::KilledZookeeper => cluster.legacy.zookeeper.revive(a_while).unwrap(),
         Fault::LostConnections => proxy.cut(),
         Fault::LostAnswers => {
