@@ -1,73 +1,177 @@
 //! Going back by `kraft-bridge rollback`: the brokers choose a controller among themselves again, and have what was changed
-//! meanwhile.
+//! meanwhile. And by hand, from a quorum that has lost its log.
 
+use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use kraft_bridge_harness::churn::by_command_line;
-use kraft_bridge_harness::{DualWrite, Tool, Tools, wait_for};
-use serde_json::Value;
+use kraft_bridge_harness::fill::MOVING;
+use kraft_bridge_harness::{DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, pause, wait_for};
+use serde_json::{Value, json};
 
 use crate::ours::{OURS, ask, serve};
-use crate::rehearsing::rolls_back_as_foretold;
-use crate::support::{DUAL_WRITE, fresh_dir, quorum, verify_finds_equal};
+use crate::rehearsing::{rolls_back, rolls_back_as_foretold, tree};
+use crate::support::{DUAL_WRITE, ensemble, fresh_dir, quorum, report, verify, verify_finds_equal};
 
 /// What a controller logs that leads a quorum without a cluster.
 const GIVEN_BACK: &str = "this quorum has no cluster";
 /// What Kafka's controllers log when they come upon its mark, and end.
 const REFUSED: &str =
     "FeatureLevelRecord(name='back.to.zookeeper', featureLevel=1), but this controller only";
+/// What stands in the way of a quorum that finds the copy of another one.
+const WIPED: &str = "this one's directories were wiped";
+/// Long enough for controllers to take a cluster over, if they wanted to.
+const TAKEOVER: Duration = Duration::from_secs(5);
 /// Longest time until something that goes on by itself is done.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// And can be migrated again.
-pub(crate) fn a_cluster_goes_back_from_brokers_in_either_mode() {
-    let mut cluster = DualWrite::start_by(&fresh_dir("going-back"), OURS).unwrap();
+/// One cluster, which is migrated again after each way back but the last.
+pub(crate) fn a_cluster_goes_back_from_every_phase() {
+    let legacy = LegacyCluster::start("3.9.2", &fresh_dir("going-back"), Shutdown::Controlled).unwrap();
+    fill(&legacy).unwrap();
+    let mut cluster = DualWrite::prepare(legacy, OURS).unwrap();
+    before_the_copy_the_brokers_keep_their_controller(&mut cluster);
+    brokers_go_on_in_zookeeper_mode(&mut cluster, "after-no-copy");
+
+    cluster = migrate_again(cluster);
     by_command_line(&cluster.legacy.brokers).unwrap();
     verify_finds_equal(&cluster, DUAL_WRITE);
-
     every_controller_dies_on_the_way_back(&mut cluster);
-    brokers_go_on_in_zookeeper_mode(&mut cluster, "after-the-first");
+    zookeeper_holds_all_that_the_log_does(&cluster);
+    brokers_go_on_in_zookeeper_mode(&mut cluster, "after-0-moved");
     its_controllers_are_without_a_cluster(&mut cluster);
 
-    let DualWrite { legacy, .. } = cluster;
-    let mut cluster = DualWrite::provision(legacy, OURS).unwrap();
+    cluster = migrate_again(cluster);
+    a_wiped_quorum_is_refused_and_changes_nothing(&mut cluster);
+    cluster.depose_quorum().unwrap();
+    brokers_go_on_in_zookeeper_mode(&mut cluster, "after-the-wipe");
+
+    for moved in [2, 3] {
+        cluster = migrate_again(cluster);
+        brokers_in_kraft_mode_have_to_return_first(&mut cluster, moved);
+        it_goes_back_as_rehearsed(&cluster);
+        zookeeper_holds_all_that_the_log_does(&cluster);
+        brokers_go_on_in_zookeeper_mode(&mut cluster, &format!("after-{moved}-moved"));
+    }
+    it_has_the_topics_of_every_phase(&cluster);
+}
+
+/// By a new quorum, as far as dual write.
+fn migrate_again(cluster: DualWrite) -> DualWrite {
+    drop(cluster.kraft);
+    let cluster = DualWrite::provision(cluster.legacy, OURS).unwrap();
     verify_finds_equal(&cluster, DUAL_WRITE);
-    let brokers = cluster.legacy.brokers.members.clone();
-    let (moved, _) = brokers.split_at(2);
-    for broker in moved {
+    cluster
+}
+
+/// One broker runs in migration mode, and the controllers wait for the others.
+fn before_the_copy_the_brokers_keep_their_controller(cluster: &mut DualWrite) {
+    let first = cluster.legacy.brokers.members[0].clone();
+    cluster.enlist_broker(&first).unwrap();
+    wait_until(cluster, |standing| {
+        standing["state"] == "PreMigration" && standing["brokersInZookeeperMode"] == json!([first.id])
+    });
+    let znodes = cluster.legacy.znodes();
+    let role = || ["/controller", "/controller_epoch"].map(|path| znodes.get(path).unwrap());
+    let before = role();
+    rolls_back(cluster);
+    assert_eq!(role(), before);
+}
+
+/// Kafka's own would take its empty log for the cluster, and delete every topic (KAFKA-17146).
+fn a_wiped_quorum_is_refused_and_changes_nothing(cluster: &mut DualWrite) {
+    cluster.kraft.stop_controllers().unwrap();
+    let before = tree(cluster);
+    cluster.start_new_quorum().unwrap();
+    wait_until(cluster, |standing| is_in_the_way(standing, WIPED));
+    pause(TAKEOVER);
+    it_cannot_go_back(cluster, "PreMigration", WIPED);
+
+    let after = tree(cluster);
+    let paths = before.keys().chain(after.keys());
+    let changed: BTreeSet<_> = paths
+        .filter(|path| before.get(*path) != after.get(*path))
+        .collect();
+    assert!(changed.is_empty(), "{changed:#?}");
+}
+
+/// So many of them are restarted in KRaft mode, and in migration mode again.
+fn brokers_in_kraft_mode_have_to_return_first(cluster: &mut DualWrite, count: usize) {
+    let moved = cluster.legacy.brokers.members[..count].to_vec();
+    for broker in &moved {
         cluster.move_broker(broker).unwrap();
     }
-    create(&cluster, "in-both-modes");
-    let (status, standing) = ask(&cluster, "rollback", &["--apply"]);
-    assert_eq!((status, &standing["state"]), (1, &"Migration".into()));
-    assert!(
-        standing["obstacles"].to_string().contains("KRaft mode (1, 2)"),
-        "{standing:#}"
-    );
-
-    for broker in moved {
+    create(cluster, &format!("with-{count}-moved"));
+    verify_finds_equal(cluster, DUAL_WRITE);
+    let ids: Vec<String> = moved.iter().map(|broker| broker.id.to_string()).collect();
+    it_cannot_go_back(cluster, "Migration", &format!("KRaft mode ({})", ids.join(", ")));
+    for broker in &moved {
         cluster.move_broker_back(broker).unwrap();
     }
-    verify_finds_equal(&cluster, DUAL_WRITE);
-    // Once they have acknowledged what they host.
-    let can_go_back = wait_for(PATIENCE, || {
-        let (status, standing) = ask(&cluster, "rollback", &[]);
-        (status == 0).then_some(()).ok_or_else(|| format!("{standing:#}"))
-    });
-    can_go_back.unwrap();
-    all_replicas_are_in_sync(&cluster);
-    let standing = rolls_back_as_foretold(&cluster);
-    assert!(
-        standing["next"][0]
-            .as_str()
-            .unwrap()
-            .starts_with("restart brokers 1, 2, 3"),
-        "{standing:#}"
-    );
-    brokers_go_on_in_zookeeper_mode(&mut cluster, "after-the-second");
-    let topics = tool(&cluster, Tool::Topics, "--list");
-    for name in ["by-hand", "in-both-modes", "after-the-first", "after-the-second"] {
+    verify_finds_equal(cluster, DUAL_WRITE);
+}
+
+fn it_cannot_go_back(cluster: &DualWrite, state: &str, obstacle: &str) {
+    let (status, standing) = ask(cluster, "rollback", &["--apply"]);
+    assert_eq!((status, &standing["state"]), (1, &state.into()), "{standing:#}");
+    assert!(is_in_the_way(&standing, obstacle), "{standing:#}");
+}
+
+fn is_in_the_way(standing: &Value, obstacle: &str) -> bool {
+    standing["obstacles"].to_string().contains(obstacle)
+}
+
+fn it_goes_back_as_rehearsed(cluster: &DualWrite) {
+    // Once the brokers have acknowledged what they host.
+    wait_until(cluster, |standing| standing["obstacles"] == json!([]));
+    all_replicas_are_in_sync(cluster);
+    let standing = rolls_back_as_foretold(cluster);
+    let next = standing["next"][0].as_str().unwrap();
+    assert!(next.starts_with("restart brokers 1, 2, 3"), "{standing:#}");
+}
+
+/// Right after going back. `verify` need not say "equal" any more: the log stands still, and the brokers' controller goes on.
+fn zookeeper_holds_all_that_the_log_does(cluster: &DualWrite) {
+    let mut verify = verify(cluster, &ensemble(cluster), &quorum(cluster));
+    let report = report(&verify.output().unwrap());
+    let listed = |name: &str| report[name].as_array().unwrap().iter();
+    let is_told = listed("notices").any(|notice| notice["code"] == "migration-rolled-back");
+    assert!(is_told, "{report:#}");
+    assert_eq!(report["notCompared"], json!([]));
+    // What `verify` excuses in a log that has gone on alone would be lost here.
+    for rule in ["leadership-moved-on", "producer-ids-moved-on"] {
+        assert!(report["rules"].get(rule).is_none(), "{report:#}");
+    }
+    for difference in listed("differences") {
+        assert!(has_zookeeper_moved_on(difference), "{difference:#}");
+    }
+}
+
+/// Whether a controller makes this difference unasked: it elects leaders, and completes the reassignment that is under way.
+fn has_zookeeper_moved_on(difference: &Value) -> bool {
+    let text = |name: &str| difference[name].as_str().unwrap_or_default();
+    let epoch = |side: &str| text(side).parse::<i32>().unwrap();
+    match text("field") {
+        "leader" | "isr" => true,
+        "leader epoch" | "partition epoch" => epoch("zookeeper") > epoch("kraft"),
+        "replicas" | "adding replicas" | "removing replicas" => text("entity").starts_with(MOVING),
+        _ => false,
+    }
+}
+
+fn it_has_the_topics_of_every_phase(cluster: &DualWrite) {
+    let topics = tool(cluster, Tool::Topics, "--list");
+    for name in [
+        "after-no-copy",
+        "by-hand",
+        "after-0-moved",
+        "after-the-wipe",
+        "with-2-moved",
+        "after-2-moved",
+        "with-3-moved",
+        "after-3-moved",
+    ] {
         assert!(
             topics.lines().any(|topic| topic == name),
             "{name} is not in {topics}"
@@ -85,7 +189,7 @@ fn every_controller_dies_on_the_way_back(cluster: &mut DualWrite) {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    wait_until(cluster, "GoingBack");
+    wait_until(cluster, |standing| standing["state"] == "GoingBack");
     rollback.kill().unwrap();
     rollback.wait().unwrap();
     for controller in 0..3 {
@@ -95,11 +199,11 @@ fn every_controller_dies_on_the_way_back(cluster: &mut DualWrite) {
             .unwrap();
     }
     cluster.legacy.zookeeper.resume().unwrap();
-    wait_until(cluster, "GoneBack");
+    wait_until(cluster, |standing| standing["state"] == "GoneBack");
 }
 
-/// Waits until the migration is in that state.
-fn wait_until(cluster: &DualWrite, state: &str) {
+/// Waits until `rollback` tells that the migration stands so.
+fn wait_until(cluster: &DualWrite, is_reached: impl Fn(&Value) -> bool) {
     let mut asking = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
     asking.args(["rollback", "--json", &quorum(cluster)]);
     let reached = wait_for(PATIENCE, || {
@@ -107,7 +211,7 @@ fn wait_until(cluster: &DualWrite, state: &str) {
         // Nothing, while another controller takes over.
         let standing: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let told = || format!("{standing:#}\n{}", String::from_utf8_lossy(&output.stderr));
-        (standing["state"] == state).then_some(()).ok_or_else(told)
+        is_reached(&standing).then_some(()).ok_or_else(told)
     });
     reached.unwrap();
 }

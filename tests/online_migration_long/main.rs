@@ -27,20 +27,11 @@ use kraft_bridge_harness::turn;
 use under_load::Case;
 
 #[test]
-fn nothing_acknowledged_is_lost_from_zookeeper_mode_to_brokers_of_4_3() {
-    let _turn = turn();
-    under_load::nothing_acknowledged_is_lost(&Case {
-        to: Some("4.3.1"),
-        ..Case::of("3.9.2")
-    });
-}
-
-#[test]
-fn nothing_acknowledged_is_lost_beside_an_ensemble_that_wants_tls_and_a_login() {
+fn nothing_acknowledged_is_lost_from_3_9_to_4_3_beside_an_ensemble_that_wants_tls_and_a_login() {
     let _turn = turn();
     under_load::nothing_acknowledged_is_lost(&Case {
         is_secured: true,
-        ..Case::of("3.9.2")
+        ..Case::of("3.9.2").up_to("4.3.1")
     });
 }
 
@@ -57,16 +48,16 @@ fn nothing_acknowledged_is_lost_by_brokers_of_3_7() {
 }
 
 #[test]
-fn nothing_acknowledged_is_lost_by_brokers_of_3_6() {
+fn nothing_acknowledged_is_lost_from_3_6_to_4_3() {
     let _turn = turn();
-    under_load::nothing_acknowledged_is_lost(&Case::of("3.6.2"));
+    under_load::nothing_acknowledged_is_lost(&Case::of("3.6.2").up_to("4.3.1"));
 }
 
 /// 3.4 cannot be migrated while it runs.
 #[test]
-fn nothing_acknowledged_is_lost_by_brokers_of_3_4_that_are_upgraded_on_the_way() {
+fn nothing_acknowledged_is_lost_from_3_4_to_4_3_by_way_of_3_9() {
     let _turn = turn();
-    under_load::nothing_acknowledged_is_lost(&Case::upgraded("3.4.1"));
+    under_load::nothing_acknowledged_is_lost(&Case::upgraded("3.4.1").up_to("4.3.1"));
 }
 
 /// Nor can 2.8, whose ZooKeeper moreover tells nobody what changes.
@@ -77,9 +68,9 @@ fn nothing_acknowledged_is_lost_by_brokers_of_2_8_that_are_upgraded_on_the_way()
 }
 
 #[test]
-fn a_cluster_goes_back_from_brokers_in_either_mode_and_can_be_migrated_again() {
+fn a_cluster_goes_back_from_every_phase_and_can_be_migrated_again() {
     let _turn = turn();
-    going_back::a_cluster_goes_back_from_brokers_in_either_mode();
+    going_back::a_cluster_goes_back_from_every_phase();
 }
 
 #[test]

@@ -29,12 +29,7 @@ pub(crate) fn rolls_back_as_foretold(cluster: &DualWrite) -> Value {
         still(tree(cluster)) == still(before.clone()),
         "a rehearsal changes nothing"
     );
-    let (status, standing) = ask(cluster, "rollback", &["--apply"]);
-    assert_eq!(
-        (status, &standing["state"]),
-        (0, &"GoneBack".into()),
-        "{standing:#}"
-    );
+    let standing = rolls_back(cluster);
     let after = tree(cluster);
 
     let is_new = |path: &String| !before.contains_key(path);
@@ -61,6 +56,17 @@ pub(crate) fn rolls_back_as_foretold(cluster: &DualWrite) -> Value {
     standing
 }
 
+/// Goes back, and returns the answer.
+pub(crate) fn rolls_back(cluster: &DualWrite) -> Value {
+    let (status, standing) = ask(cluster, "rollback", &["--apply"]);
+    assert_eq!(
+        (status, &standing["state"]),
+        (0, &"GoneBack".into()),
+        "{standing:#}"
+    );
+    standing
+}
+
 /// Without what is written as long as the log grows.
 fn still(mut tree: Tree) -> Tree {
     tree.remove("/migration");
@@ -78,7 +84,7 @@ fn told(list: &Value) -> BTreeSet<&str> {
 }
 
 /// All that ZooKeeper holds.
-fn tree(cluster: &DualWrite) -> Tree {
+pub(crate) fn tree(cluster: &DualWrite) -> Tree {
     let file = fresh_dir("rehearsed.capture");
     run(&["capture", "--from", &ensemble(cluster), "--output"], &file);
     let printed = run(&["dump", "--json"], &file);

@@ -44,6 +44,14 @@ impl Case {
             ..Case::of(from)
         }
     }
+
+    /// The same, whose brokers are upgraded to this version in the end.
+    pub(crate) fn up_to(self, version: &'static str) -> Case {
+        Case {
+            to: Some(version),
+            ..self
+        }
+    }
 }
 
 /// Controllers that log in to ZooKeeper as the brokers do.
@@ -106,8 +114,11 @@ pub(crate) fn nothing_acknowledged_is_lost(case: &Case) {
     nobody_was_fenced_without_reason(cluster, 1 + usize::from(case.to.is_some()));
 }
 
+/// And no pass has found them different since this was asked last.
 fn both_sides_are_equal(watching: &mut Watching) {
-    let pass = watching.whole_pass();
+    let pass = watching.whole_pass_after(|pass, report| {
+        assert_ne!(pass["verdict"], "different", "{pass:#}\n{report:#}");
+    });
     assert_eq!(pass["verdict"], "equal", "{pass:#}\n{:#}", watching.report);
 }
 

@@ -41,6 +41,11 @@ impl Watching {
 
     /// Waits for the end of the first pass that begins after this call, and returns its line.
     pub(crate) fn whole_pass(&mut self) -> Value {
+        self.whole_pass_after(|_, _| ())
+    }
+
+    /// The same; `earlier` is shown line and report of each pass before it that has not been read yet.
+    pub(crate) fn whole_pass_after(&mut self, earlier: impl Fn(&Value, &Value)) -> Value {
         let now = Timestamp::now();
         loop {
             let pass = self.end_of_pass();
@@ -51,6 +56,7 @@ impl Watching {
             if begun > Some(now) {
                 return pass;
             }
+            earlier(&pass, &self.report);
         }
     }
 }

@@ -117,19 +117,28 @@ impl DualWrite {
             migrator,
         };
         cluster.write_controller_configs(&cluster.migration_settings())?;
-        let cluster_id = cluster.cluster_id()?;
-        for controller in &cluster.kraft.controllers {
+        cluster.start_new_quorum()?;
+        Ok(cluster)
+    }
+
+    /// Formats the controllers' directories, whatever they hold, and starts the controllers. None of them may run.
+    ///
+    /// # Errors
+    ///
+    /// When a directory cannot be formatted, or one of them does not come up.
+    pub fn start_new_quorum(&mut self) -> anyhow::Result<()> {
+        let cluster_id = self.cluster_id()?;
+        for controller in &self.kraft.controllers {
             if controller.log_dir.exists() {
                 // Of an attempt before this one.
                 std::fs::remove_dir_all(&controller.log_dir)?;
             }
             let config = controller.config_file.display();
-            let release = release(&cluster.legacy.brokers.version);
+            let release = release(&self.legacy.brokers.version);
             let format = format!("format --release-version {release} --cluster-id={cluster_id} -c {config}");
             Tools::of(RELEASE)?.call(Tool::Storage, &format)?;
         }
-        cluster.start_controllers()?;
-        Ok(cluster)
+        self.start_controllers()
     }
 
     /// Restarts one broker in migration mode.
@@ -295,12 +304,21 @@ impl DualWrite {
     /// When a node does not end or come up.
     pub fn roll_back(mut self) -> anyhow::Result<LegacyCluster> {
         self.kraft.stop_controllers()?;
-        let znodes = self.legacy.znodes();
-        znodes.delete("/migration")?;
-        znodes.delete("/controller")?;
+        self.depose_quorum()?;
         // A broker that is stopped right after the quorum went does not end: it waits for a controller to tell.
         self.leave_migration(Duration::from_secs(10))?;
         Ok(self.legacy)
+    }
+
+    /// Deletes by hand what the quorum has left in ZooKeeper, so that the brokers choose a controller among themselves.
+    ///
+    /// # Errors
+    ///
+    /// When ZooKeeper refuses.
+    pub fn depose_quorum(&self) -> anyhow::Result<()> {
+        let znodes = self.legacy.znodes();
+        znodes.delete("/migration")?;
+        znodes.delete("/controller")
     }
 
     /// Restarts the brokers one after the other without the settings of the migration, each after a pause.
