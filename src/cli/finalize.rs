@@ -10,10 +10,10 @@ use crate::standing::Standing;
 /// Show how the migration of a running cluster stands, and end it for good.
 ///
 /// Without --apply nothing is changed: it says what stands in the way, or what will be final, and the word that --confirm takes.
-/// Ending it is refused while brokers run in ZooKeeper mode, while ZooKeeper lacks anything, and unless the controller that
-/// leads has compared both stores as a whole within the last hour and found them equal. If ZooKeeper is gone, restart the
-/// controllers without zookeeper.metadata.migration.enable: then only the brokers count. Afterwards there is no way back, and
-/// the controllers speak to ZooKeeper no more.
+/// Ending it is refused while brokers run in ZooKeeper mode or are out of service, while ZooKeeper lacks anything, and unless
+/// the controller that leads has compared both stores as a whole within the last hour and found them equal. If ZooKeeper is
+/// gone, restart the controllers without zookeeper.metadata.migration.enable: then only the brokers count. Afterwards there is
+/// no way back, and the controllers speak to ZooKeeper no more.
 ///
 /// Exit status 0: the migration is, or could be, ended; 1: something stands in the way, which is listed; 2: the quorum
 /// could not be asked.

@@ -63,9 +63,20 @@ fn unfinished(response: &OnlineMigrationResponse) -> impl Iterator<Item = String
             list(left)
         )
     });
+    // Nobody knows whether it can serve in KRaft mode, and afterwards it has no other.
+    let mut fenced = response.kraft_brokers.clone();
+    fenced.retain(|id| response.fenced_brokers.contains(id));
+    let fenced = (!fenced.is_empty()).then(|| {
+        format!(
+            "brokers {} are out of service: start them in KRaft mode, or unregister them if they are gone for good",
+            list(&fenced)
+        )
+    });
     let is_behind = response.speaks_to_zookeeper && response.zookeeper_end < Offset(0);
     let behind = is_behind.then(|| "ZooKeeper has not got what the log holds: ask again".to_owned());
-    left.into_iter().chain(behind).chain(response.unequal.clone())
+    [left, fenced, behind, response.unequal.clone()]
+        .into_iter()
+        .flatten()
 }
 
 #[cfg(test)]
@@ -113,6 +124,16 @@ mod tests {
                 Vec::new()
             )
         );
+    }
+
+    #[test]
+    fn a_broker_in_kraft_mode_that_is_fenced_is_in_the_way() {
+        let response = OnlineMigrationResponse {
+            fenced_brokers: vec![NodeId(2)],
+            ..ready()
+        };
+        let expected = "brokers 2 are out of service: start them in KRaft mode, or unregister them if they are gone for good";
+        assert_eq!(judge(&response), (vec![expected.to_owned()], Vec::new()));
     }
 
     #[test]
