@@ -12,14 +12,15 @@ use super::{Outcome, Output};
 use crate::client::{self, MigrationError, QuorumStatus, Replica, ReplicaEndpoint, Role};
 use crate::clock::span;
 use crate::config::ClientConfig;
-use crate::standing::Standing;
+use crate::standing::Summary;
 
 /// Show how a quorum fares: who leads, who votes and observes, and how far each of them has come.
 ///
 /// Shows what `kafka-metadata-quorum describe` does by --status and --replication. Any of the controllers will do from
 /// Kafka 3.7 on, since they name each other; name all of them if the leader may be down.
-/// Of a migration from ZooKeeper that kraft-bridge's controllers make it shows the state, and when both stores were last found
-/// equal, to whoever may alter the cluster; or why the leader's answer about it is of no use.
+/// Of a migration from ZooKeeper that kraft-bridge's controllers make it shows the state, the brokers of either mode, how many
+/// records ZooKeeper lacks, when both stores were last found equal, and whether the cluster can go back now, to whoever may alter
+/// the cluster; or why the leader's answer about it is of no use.
 ///
 /// Exit status 0: the leader has answered, however far the others are behind; 2: no leader was found.
 #[derive(Debug, Args)]
@@ -49,7 +50,7 @@ impl Status {
         &self,
         quorum: &QuorumStatus,
         config: &ClientConfig,
-    ) -> Result<Option<Standing>, MigrationError> {
+    ) -> Result<Option<Summary>, MigrationError> {
         let asked = client::ask_leader(
             quorum,
             &self.quorum.quorum,
@@ -57,7 +58,7 @@ impl Status {
             &OnlineMigrationRequest::default(),
         );
         match asked {
-            Ok(told) => Ok((told.phase != MigrationPhase::None).then(|| Standing::to_end(told))),
+            Ok(told) => Ok((told.phase != MigrationPhase::None).then(|| Summary::of(told))),
             Err(error) if error.is_silence() => {
                 tracing::info!(%error, "no migration is shown");
                 Ok(None)
@@ -72,7 +73,7 @@ struct Answer {
     #[serde(flatten)]
     quorum: QuorumStatus,
     #[serde(skip_serializing_if = "Option::is_none")]
-    migration: Option<Standing>,
+    migration: Option<Summary>,
     /// Why nobody can tell whether there is one.
     #[serde(rename = "migrationProblem", skip_serializing_if = "Option::is_none")]
     migration_problem: Option<String>,
@@ -110,11 +111,9 @@ impl fmt::Display for Answer {
             ),
             ("leader's clock", or_dash(now.and_then(instant))),
         ];
-        for (name, value) in head {
+        let migration = self.migration.iter().flat_map(Summary::lines);
+        for (name, value) in head.into_iter().chain(migration) {
             writeln!(f, "{name:<23}{value}")?;
-        }
-        if let Some(migration) = &self.migration {
-            writeln!(f, "{:<23}{}", "migration", migration.in_one_line())?;
         }
         if let Some(problem) = &self.migration_problem {
             writeln!(f, "{:<23}unknown: {problem}", "migration")?;
@@ -217,7 +216,7 @@ mod tests {
         }
     }
 
-    fn answer(migration: Option<Standing>) -> Answer {
+    fn answer(migration: Option<Summary>) -> Answer {
         Answer {
             quorum: status(),
             migration,
@@ -244,17 +243,30 @@ NODE  ROLE      LOG END  LAG    FETCHED  CAUGHT UP  DIRECTORY               ENDP
     }
 
     #[test]
-    fn a_migration_that_is_under_way_is_shown_with_when_both_stores_were_equal() {
+    fn a_migration_that_is_under_way_is_shown_with_its_brokers_lag_parity_and_way_back() {
         let told = OnlineMigrationResponse {
             phase: MigrationPhase::Migration,
             parity_age_ms: 40_000,
+            log_end: Offset(1_200),
+            zookeeper_end: Offset(1_197),
+            zookeeper_brokers: vec![NodeId(2), NodeId(3)],
+            kraft_brokers: vec![NodeId(1)],
+            speaks_to_zookeeper: true,
             ..Default::default()
         };
-        let answer = answer(Some(Standing::to_end(told)));
-        let line = "migration              Migration, both stores last found equal: 40.0 s ago\n";
-        assert!(answer.to_string().contains(line), "{answer}");
+        let answer = answer(Some(Summary::of(told)));
+        let lines = "\
+migration              Migration, both stores last found equal: 40.0 s ago
+brokers                in ZooKeeper mode: 2, 3; in KRaft mode: 1; out of service: none
+ZooKeeper's lag        3
+you can go back now    no, because brokers 1 run in KRaft mode: restart them";
+        assert!(answer.to_string().contains(lines), "{answer}");
         let json = serde_json::to_value(answer).unwrap();
         assert_eq!(json["migration"]["cleanSecondsAgo"], 40);
+        assert_eq!(json["migration"]["state"], "Migration");
+        assert_eq!(json["migration"]["brokersInKraftMode"][0], 1);
+        assert_eq!(json["migration"]["zookeeperLag"], 3);
+        assert_eq!(json["migration"]["canGoBack"], false);
     }
 
     #[test]

@@ -1,8 +1,9 @@
-//! How the migration of a running cluster stands, and whether it can be ended, or the cluster go back: what `finalize` and
+//! How the migration of a running cluster stands, and whether it can be ended, or the cluster go back: what `status`, `finalize` and
 //! `rollback` answer, and a node's own page shows.
 
 mod ending;
 mod going_back;
+mod summary;
 
 use std::fmt;
 
@@ -10,6 +11,7 @@ use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationRespo
 use kraft_bridge_protocol::{NodeId, Offset};
 use serde::Serialize;
 
+pub(crate) use self::summary::{Summary, WayBack};
 use crate::clock::span;
 
 /// How a migration stands.
@@ -22,6 +24,9 @@ pub(crate) struct Standing {
     /// Up to where ZooKeeper holds the log; absent if nobody writes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     zookeeper_end: Option<Offset>,
+    /// Committed records that ZooKeeper lacks; absent if nobody writes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    zookeeper_lag: Option<i64>,
     brokers_in_zookeeper_mode: Vec<NodeId>,
     /// Those that have not acknowledged yet what they host and who leads it.
     brokers_not_told_yet: Vec<NodeId>,
@@ -78,10 +83,12 @@ impl Standing {
                 obstacles => (obstacles, Vec::new()),
             },
         };
+        let zookeeper_end = Some(response.zookeeper_end).filter(|end| *end >= Offset(0));
         Standing {
             state: response.phase,
             log_end: response.log_end,
-            zookeeper_end: Some(response.zookeeper_end).filter(|end| *end >= Offset(0)),
+            zookeeper_end,
+            zookeeper_lag: zookeeper_end.map(|end| response.log_end.0.saturating_sub(end.0)),
             brokers_in_zookeeper_mode: response.zookeeper_brokers,
             brokers_not_told_yet: response.untold_brokers,
             brokers_in_kraft_mode: response.kraft_brokers,
@@ -95,7 +102,7 @@ impl Standing {
     }
 
     /// The state, and whether both stores hold the same.
-    pub(crate) fn in_one_line(&self) -> String {
+    fn in_one_line(&self) -> String {
         let (state, clean) = (self.state.name(), self.last_clean());
         format!("{state}, both stores last found equal: {clean}")
     }

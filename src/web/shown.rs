@@ -4,7 +4,7 @@ use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use serde::Serialize;
 
-use crate::standing::Standing;
+use crate::standing::{Standing, WayBack};
 
 /// All that a page needs.
 #[derive(Serialize)]
@@ -24,12 +24,16 @@ pub(crate) struct Shown {
 pub(crate) struct Migration {
     finalize: Standing,
     rollback: Standing,
+    /// As `status` says it.
+    #[serde(flatten)]
+    way_back: WayBack,
 }
 
 impl Migration {
     /// Nothing if the node does not lead.
     pub(crate) fn of(response: OnlineMigrationResponse) -> Option<Migration> {
         (response.error_code == ErrorCode::None).then(|| Migration {
+            way_back: WayBack::of(&response),
             finalize: Standing::to_end(response.clone()),
             rollback: Standing::to_go_back(response),
         })
