@@ -7,9 +7,11 @@ use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::legacy::ControllerZnode;
 use kraft_bridge_protocol::Epoch;
 
+use super::admins::wish;
 use super::brokers::Broker;
 use super::healed::LOOK;
 use super::log::Log;
+use super::seat::Answer;
 use super::world::{Event, World};
 use crate::invariants::Violation;
 
@@ -22,6 +24,12 @@ impl World {
         let is_copied = features.migration_state == Some(MigrationState::Migration);
         if features.goes_back() || (is_copied && !self.is_in_step()) {
             return;
+        }
+        // Others go on asking until the order is in the log: ZooKeeper has yet to get that.
+        if is_copied && self.random.chance(500) {
+            let request = wish(&mut self.random, self.log.replay.image(), self.brokers.len());
+            self.note("asked", || format!("{request:?}"));
+            self.ask(&request, |_| Answer::Nobody);
         }
         let Some(seat) = &mut self.seat else { return };
         let ordered = seat.go_back();

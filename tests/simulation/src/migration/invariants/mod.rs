@@ -6,6 +6,7 @@ mod epochs;
 mod fenced;
 mod forward;
 mod returned;
+mod spelled;
 mod told;
 mod untouched;
 mod whole;
@@ -39,7 +40,7 @@ pub(super) struct Memory {
 
 type Check = fn(&Written<'_>, &mut Memory) -> Result<(), String>;
 
-const ALL: [(&str, Check); 8] = [
+const ALL: [(&str, Check); 9] = [
     ("no write of a deposed controller comes in", fenced::check),
     (
         "nothing of the cluster is written before it is copied",
@@ -63,6 +64,7 @@ const ALL: [(&str, Check); 8] = [
         "brokers are told of configs in the moment that they change",
         told::check,
     ),
+    ("names are spelled as brokers look for them", spelled::check),
 ];
 
 /// All of them, with what they remember.
