@@ -81,6 +81,15 @@ impl Stale {
         for scope in scopes {
             diff.within(scope, &kinds, &mut stale);
         }
+        if mutant!(OverlooksTopicConfigs) && scopes.contains(&Scope::All) {
+            stale.topics.values_mut().for_each(|topic| topic.configs = false);
+        }
+        if mutant!(OverlooksNewAcls) && scopes.contains(&Scope::All) {
+            stale.acls.retain(|pattern| observed.acls.contains_key(pattern));
+        }
+        if mutant!(OverlooksNewQuotas) && scopes.contains(&Scope::All) {
+            stale.clients.retain(|of| observed.quotas.contains_key(of));
+        }
         for topic in topics_in(observed, scopes) {
             stale.add_untold(topic, observed, wanted);
         }

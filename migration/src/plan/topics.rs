@@ -105,6 +105,11 @@ impl Planner<'_> {
             let old = zookeeper.partitions.get(id);
             let old = old.and_then(|partition| partition.state.as_ref());
             match kraft.partitions.get(id) {
+                Some(new) if mutant!(SetsMissingStates) && old.is_none() => {
+                    let data = encode_state(&project::state(new), self.options.controller_epoch);
+                    let path = state_path(name, *id);
+                    steps.push(vec![Operation::Set { path, data }]);
+                }
                 Some(new) => steps.extend(self.state(name, *id, old, new, stale.states.contains(id))),
                 None => {
                     let path = format!("{path}/partitions/{id}");

@@ -23,14 +23,18 @@ impl Planner<'_> {
                 credentials.get(key).map(project::credential)
             });
             // ZooKeeper has no fractions of some quotas, and so may hold all that it can.
-            if old == new {
+            if old == new || (mutant!(KeepsLastQuotas) && new.is_empty()) {
                 continue;
             }
             if let QuotaEntity::User(user) | QuotaEntity::UserClient(user, _) = entity {
                 self.suppose_user(user);
             }
             let known = observed.quotas.contains_key(entity);
-            units.push(self.configs(quota_path(entity), &new, known));
+            let path = match quota_path(entity) {
+                path if mutant!(WritesUnsanitizedNames) => path.replace("%20", " "),
+                path => path,
+            };
+            units.push(self.configs(path, &new, known));
         }
         units
     }

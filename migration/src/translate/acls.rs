@@ -6,7 +6,7 @@ use super::{Translation, ids};
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     translation.cluster.acls.iter().flat_map(|(pattern, acls)| {
-        acls.iter().map(|acl| {
+        acls.iter().filter(|_| !mutant!(CopiesNoAcls)).map(|acl| {
             AccessControlEntryRecord {
                 id: ids::acl_id(translation.cluster_id, pattern, acl),
                 resource_type: pattern.resource_type,

@@ -4,6 +4,7 @@ use kraft_bridge_metadata::records::{ClientQuotaRecord, MetadataRecord, QuotaEnt
 
 use super::Translation;
 use crate::legacy::{QuotaEntity, QuotaName};
+use crate::sanitizer;
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     translation.cluster.quotas.iter().flat_map(|(entity, quotas)| {
@@ -31,6 +32,7 @@ fn parts(entity: &QuotaEntity) -> Vec<QuotaEntityPart> {
 fn part(entity_type: &str, name: &QuotaName) -> QuotaEntityPart {
     let entity_name = match name {
         QuotaName::Default => None,
+        QuotaName::Named(name) if mutant!(CopiesSanitizedNames) => Some(sanitizer::encode(name)),
         QuotaName::Named(name) => Some(name.clone()),
     };
     QuotaEntityPart {
