@@ -54,7 +54,9 @@ fn a_migration_whose_zookeeper_is_gone_is_ended_by_controllers_that_do_not_speak
     let dir = tempfile::tempdir().unwrap();
     let own = free_port().unwrap();
     let mut serve = Command::new(PROGRAM);
-    serve.arg("serve").arg("--config").arg(migrating(dir.path(), own));
+    serve
+        .args(["serve", "--json", "--config"])
+        .arg(migrating(dir.path(), own));
     serve.env("RUST_LOG", "info");
     let mut node = Process::start("serve", serve, &dir.path().join("out")).unwrap();
     let leads = |output: &str| Ok(output.contains("decides for brokers"));
@@ -83,4 +85,6 @@ fn a_migration_whose_zookeeper_is_gone_is_ended_by_controllers_that_do_not_speak
         ended.starts_with("state                      PostMigration\n"),
         "{ended}"
     );
+    let tells_of_it = |output: &str| Ok(output.contains(r#""event":"finalized""#));
+    node.wait_until(START, tells_of_it).unwrap();
 }

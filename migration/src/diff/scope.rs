@@ -20,6 +20,16 @@ pub enum Scope {
 }
 
 impl Scope {
+    /// Most scopes that are remembered one by one: a few megabytes with the longest names.
+    pub const REMEMBERED_MAX: usize = 10_000;
+
+    /// Has everything stand for scopes that are too many. Topics may come and go without end while ZooKeeper is away.
+    pub fn bound(scopes: &mut BTreeSet<Scope>) {
+        if scopes.len() > Scope::REMEMBERED_MAX {
+            *scopes = BTreeSet::from([Scope::All]);
+        }
+    }
+
     /// The smallest scope that the entity is in.
     pub fn of_entity(entity: &Entity) -> Scope {
         match entity {
@@ -54,7 +64,7 @@ impl Scope {
         scopes.extend(kinds.iter().map(|kind| Scope::Kind(*kind)));
     }
 
-    /// Adds where a record that is about to be replayed on `image` changes what ZooKeeper holds as well.
+    /// Adds where a record that is about to be replayed on `image` changes what ZooKeeper holds as well, within [`Scope::bound`].
     pub fn add_change(record: &MetadataRecord, image: &MetadataImage, scopes: &mut BTreeSet<Scope>) {
         let is_kraft_only = matches!(
             record,
@@ -64,6 +74,7 @@ impl Scope {
         );
         if !is_kraft_only {
             Scope::add_record(record, image, scopes);
+            Scope::bound(scopes);
         }
     }
 

@@ -17,6 +17,7 @@
 
 mod background;
 mod error;
+pub mod event;
 mod host;
 mod mirror;
 mod outlook;

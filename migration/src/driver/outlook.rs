@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
+use super::event;
 use super::host::Host;
 use super::tenure::Tenure;
 use super::view::{Refusal, Step, View};
@@ -92,10 +93,17 @@ impl Outlook {
     /// Tells whoever reads the log, whenever it is another one.
     pub(super) fn tell(&self, epoch: Option<Epoch>) {
         match self.step {
-            Step::Refuse(refusal) => tracing::error!(?epoch, %refusal, "the migration cannot go on"),
+            Step::Refuse(refusal) => {
+                tracing::error!(event = event::REFUSED, ?epoch, %refusal, "the migration cannot go on")
+            }
             Step::Wait => {
                 let waiting: Vec<String> = self.obstacles().collect();
-                tracing::info!(?epoch, waiting = waiting.join("; "), "the migration waits");
+                tracing::info!(
+                    event = event::WAITING,
+                    ?epoch,
+                    waiting = waiting.join("; "),
+                    "the migration waits"
+                );
             }
             Step::Write | Step::InStep => tracing::debug!(?epoch, step = ?self.step, "in dual write"),
             step => tracing::info!(?epoch, ?step, "the migration goes on"),

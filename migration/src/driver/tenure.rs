@@ -23,7 +23,7 @@ use super::error::MigratingError;
 use super::host::Host;
 use super::mirror::{InDoubt, Mirror};
 use super::view::Step;
-use super::{LOOKING, RETRY};
+use super::{LOOKING, RETRY, event};
 use crate::diff::Scope;
 use crate::legacy::MigrationZnode;
 use crate::plan::{Deletions, PlanOptions, plan};
@@ -139,12 +139,9 @@ impl<H: Host> Tenure<H> {
             Step::Reconcile | Step::Write => self.write(host).await.map(|()| Duration::ZERO),
             Step::InStep => self.look_if_due(host).await.map(|()| LOOKING),
             Step::Release => self.release(host).await.map(|()| Duration::ZERO),
-            Step::Leave => host
-                .let_go()
-                .await
-                .map(|()| Duration::ZERO)
-                .map_err(MigratingError::from),
+            Step::Leave => self.let_go(host).await.map(|()| Duration::ZERO),
         };
+        Scope::bound(&mut self.pending);
         let Err(error) = taken else {
             return (taken.unwrap_or_default(), None);
         };
@@ -154,7 +151,7 @@ impl<H: Host> Tenure<H> {
             tracing::debug!(epoch = %self.epoch, ?step, %error, "plans anew");
             return (patience, None);
         }
-        tracing::warn!(epoch = %self.epoch, ?step, %error, "the migration waits");
+        tracing::warn!(event = event::RETRYING, epoch = %self.epoch, ?step, %error, "the migration waits");
         (patience, Some(error.to_string()))
     }
 
@@ -260,6 +257,7 @@ impl<H: Host> Tenure<H> {
             false => session.resume(leader, now.wall, still_leads(host)).await?,
         };
         (self.role, self.stillness, self.has_led) = (Some((session, claim)), None, true);
+        tracing::info!(event = event::ROLE_TAKEN, epoch = %self.epoch, "has taken the ZooKeeper controller role");
         // Others could write until now.
         self.look(host).await
     }
@@ -296,6 +294,9 @@ impl<H: Host> Tenure<H> {
         let is_last = image.features.goes_back();
         if is_last && !self.has_caught_up {
             self.pending.insert(Scope::All);
+        }
+        if mutant!(GoesBackUndrained) && is_last {
+            self.pending.clear();
         }
         let terms = host.terms();
         let options = PlanOptions {
@@ -355,7 +356,7 @@ impl<H: Host> Tenure<H> {
         if is_first {
             let znodes: usize = units.iter().map(Vec::len).sum();
             let took_ms = host.now().elapsed.saturating_sub(self.claimed_at).as_millis();
-            tracing::info!(epoch = %self.epoch, offset = %end.offset, znodes, took_ms, "ZooKeeper and the log hold the same");
+            tracing::info!(event = event::DUAL_WRITE, epoch = %self.epoch, offset = %end.offset, znodes, took_ms, "ZooKeeper and the log hold the same");
         }
         Ok(())
     }
@@ -380,8 +381,15 @@ impl<H: Host> Tenure<H> {
         }
         session.close().await;
         tracing::info!(epoch = %self.epoch, "the brokers have the ZooKeeper controller role again");
-        host.let_go().await?;
+        self.let_go(host).await?;
         self.reclaim(host, true).await
+    }
+
+    /// Has the log say that the cluster is ZooKeeper's alone.
+    async fn let_go(&self, host: &H) -> Result<(), MigratingError> {
+        host.let_go().await?;
+        tracing::info!(event = event::GONE_BACK, epoch = %self.epoch, "the cluster is ZooKeeper's again");
+        Ok(())
     }
 
     /// Gives up what an error has made void, so that it is read, or claimed, anew.

@@ -7,6 +7,7 @@ use std::io;
 use std::sync::PoisonError;
 use std::time::Duration;
 
+use kraft_bridge_migration::driver::event;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::parity::{Report, Terms, Verdict};
 use kraft_bridge_migration::password_encoder::PasswordEncoder;
@@ -97,7 +98,12 @@ impl Comparing {
                 Err(error) => Some(format!("could not be made: {error}")),
             };
             if let Some(problem) = &problem {
-                tracing::warn!("ZooKeeper and the log are not known to be equal: their comparison {problem}");
+                tracing::warn!(
+                    event = event::PARITY_UNEQUAL,
+                    "ZooKeeper and the log are not known to be equal: their comparison {problem}"
+                );
+            } else {
+                tracing::info!(event = event::PARITY_EQUAL, "ZooKeeper and the log are equal");
             }
             self.parity.send_modify(|parity| {
                 if problem.is_none() {
@@ -159,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_comparison_that_could_not_be_made_is_not_the_last_one() {
+    fn a_comparison_that_could_not_be_made_is_told_and_is_not_the_last_one() {
         let runtime = Runtime::new().unwrap();
         let driven = driver::Progress {
             is_in_step: true,
@@ -182,11 +188,18 @@ mod tests {
             parity,
         };
         let handle = runtime.handle().clone();
-        let thread = std::thread::spawn(move || comparing.run(&handle));
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let logger = tracing_subscriber::fmt()
+            .json()
+            .with_writer(log.reopen().unwrap());
+        let run = move || comparing.run(&handle);
+        let thread = std::thread::spawn(|| tracing::subscriber::with_default(logger.finish(), run));
         let failed = compared.wait_for(|parity| parity.problem.is_some());
         runtime.block_on(async { drop(failed.await.unwrap()) });
         drop(progress);
         thread.join().unwrap();
+        let logged = std::fs::read_to_string(log.path()).unwrap();
+        assert!(logged.contains(r#""event":"parity_unequal""#), "{logged}");
     }
 
     #[test]

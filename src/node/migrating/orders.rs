@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::image::{BrokerRegistration, Features};
 use kraft_bridge_metadata::records::MigrationState;
-use kraft_bridge_migration::driver;
+use kraft_bridge_migration::driver::{self, event};
 use kraft_bridge_protocol::rpc::{
     ErrorCode, MigrationOrder, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
 };
@@ -101,6 +101,7 @@ impl Orders {
         }
         let ended = self.decisions.migrate(Migration::Finalize).await;
         let ended = ended.map_err(|error| error.to_string())?;
+        tracing::info!(event = event::FINALIZED, offset = %ended, "the migration is ended");
         let mut replayed = self.replayed.clone();
         let is_replayed = replayed.wait_for(|end| end.is_some_and(|end| end.offset >= ended));
         // It is committed, whether this node can tell so in time or not.

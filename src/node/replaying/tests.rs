@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::authorizer::Request;
 use kraft_bridge_metadata::records::{
-    AccessControlEntryRecord, AclOperation, AclPermission, PatternType, ResourceType,
+    AccessControlEntryRecord, AclOperation, AclPermission, PatternType, ResourceType, TopicRecord,
 };
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{NodeId, Uuid};
@@ -214,5 +214,24 @@ fn an_image_is_current_once_everything_that_is_committed_is_in_it() {
     assert_eq!(
         [None, Some(10), Some(11), Some(12), Some(13)].map(is_current),
         [false, false, false, true, true]
+    );
+}
+
+#[test]
+fn what_is_touched_while_nobody_writes_it_is_not_remembered_without_end() {
+    let topics = (0..Scope::REMEMBERED_MAX).map(|at| Scope::Topic(at.to_string()));
+    let mut touched: BTreeSet<Scope> = topics.collect();
+    let record = MetadataRecord::from(TopicRecord {
+        name: "one-more".to_owned(),
+        topic_id: Uuid::from_u128(7),
+        ..Default::default()
+    });
+    let mut bytes = Vec::new();
+    record.encode(0, &mut bytes).unwrap();
+    push(&mut Replay::default(), Offset(0), &bytes, Some(&mut touched)).unwrap();
+    assert!(
+        touched == BTreeSet::from([Scope::All]),
+        "{} scopes",
+        touched.len()
     );
 }

@@ -1,7 +1,9 @@
 //! Controllers that go on where others have died, on a ZooKeeper in memory.
 
+mod backlog;
 mod braking;
 mod lost_data;
+mod milestones;
 mod obstacles;
 mod refused;
 
@@ -61,6 +63,8 @@ struct World {
     /// Where the log ends.
     end: Cell<i64>,
     touched: RefCell<BTreeSet<Scope>>,
+    /// Most scopes that a controller had left over when it asked for more.
+    backlog: Cell<usize>,
     /// What the log said, by where it ended.
     past: RefCell<BTreeMap<i64, MetadataImage>>,
     /// Whether whoever reads ZooKeeper gets no answer.
@@ -98,6 +102,7 @@ impl World {
             elapsed: Cell::default(),
             end: Cell::new(720),
             touched: RefCell::default(),
+            backlog: Cell::default(),
             past: RefCell::default(),
             is_mute: Cell::default(),
             locked: Cell::default(),
@@ -242,6 +247,7 @@ impl Host for Node {
     }
 
     fn committed(&self, touched: &mut BTreeSet<Scope>) -> Option<(MetadataImage, OffsetAndEpoch)> {
+        self.0.backlog.set(self.0.backlog.get().max(touched.len()));
         touched.append(&mut self.0.touched.borrow_mut());
         self.look(|image, end| (image.clone(), end))
     }
