@@ -7,6 +7,7 @@
 
 #[path = "../verify_dual_write/by_tools.rs"]
 mod by_tools;
+mod looking;
 mod ours;
 #[path = "../verify_dual_write/support.rs"]
 mod support;
@@ -18,7 +19,8 @@ use std::time::Duration;
 use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, wait_for};
 use serde_json::{Value, json};
 
-use ours::{OURS, ask, ask_of_both, finalize, rehearse, serve, word_to_finalize};
+use looking::{LOOKED_AT, dual_write_is_shown, events_were_logged, serve_openly};
+use ours::{ask, ask_of_both, finalize, rehearse, word_to_finalize};
 use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, verify, verify_finds_equal};
 use watching::Watching;
 
@@ -29,7 +31,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
     // Of a topic that was deleted, and whose id was not on the disk yet when the broker died.
     let replica = legacy.brokers.members[0].log_dirs[0].join("never-written-0");
     std::fs::create_dir(replica).unwrap();
-    let mut cluster = DualWrite::prepare(legacy, OURS).unwrap();
+    let mut cluster = DualWrite::prepare(legacy, LOOKED_AT).unwrap();
     let [first, others @ ..] = &*cluster.legacy.brokers.members.clone() else {
         panic!("there are brokers")
     };
@@ -42,6 +44,8 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
     cluster.settle().unwrap();
     verify_finds_equal(&cluster, DUAL_WRITE);
     every_broker_knows_what_it_hosts(&cluster);
+    dual_write_is_shown(&cluster, &[1, 2, 3], &[]);
+    events_were_logged(&cluster, &["waiting", "role_taken", "dual_write", "parity_equal"]);
     by_tools::no_change_is_taken_for_a_difference(&cluster, Duration::from_secs(20), 1);
 
     by_tools::zookeeper_has_what_the_command_line_tools_changed(&cluster);
@@ -53,7 +57,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
         let dead_for = Duration::from_secs(1);
         cluster
             .kraft
-            .revive_controller(controller, dead_for, serve, "serving")
+            .revive_controller(controller, dead_for, serve_openly, "serving")
             .unwrap();
     }
     by_tools::no_change_is_taken_for_a_difference(&cluster, Duration::from_secs(10), 2);
@@ -88,8 +92,10 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
         (6, &first)
     );
     word_to_finalize(&cluster);
+    dual_write_is_shown(&cluster, &[], &[1, 2, 3]);
     it_cannot_be_ended(&cluster, "this is not the word");
     finalize(&cluster);
+    events_were_logged(&cluster, &["finalized"]);
     let topics = "--create --topic afterwards --partitions 3 --replication-factor 3";
     let connection = cluster.legacy.brokers.connection();
     let tools = Tools::of("3.9.2").unwrap();

@@ -56,7 +56,7 @@ fn many_topics_that_are_deleted_right_after_the_copy_while_zookeeper_is_away_go_
 #[test]
 fn many_topics_that_the_log_never_held_stay_until_a_person_agrees() {
     let topics = many_topics();
-    let (world, _) = in_step(&topics);
+    let (mut world, _) = in_step(&topics);
     let of_another_cluster = Pair::equal(&Znodes::parse(BEHIND), Side::DualWrite);
     *world.log.borrow_mut() = of_another_cluster.replay().image().clone();
     for is_kept in [false, true] {
@@ -68,6 +68,14 @@ fn many_topics_that_the_log_never_held_stay_until_a_person_agrees() {
         assert!(obstacles.any(|obstacle| obstacle.contains("--allow-deleting")));
         assert!(world.text("/brokers/topics/doomed-0").is_some());
     }
+
+    Rc::get_mut(&mut world).unwrap().terms.consent.deleting = true;
+    world.is_led_in(7);
+    for name in &topics {
+        assert_eq!(world.text(&format!("/brokers/topics/{name}")), None);
+    }
+    assert!(world.text("/config/topics/orders").unwrap().contains("1000"));
+    assert_eq!(world.told_up_to(), Some(world.end.get()));
 }
 
 /// ZooKeeper has never held all that the log does, and `/migration` does not say what else it does.
