@@ -4,17 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Process, Properties, free_port};
-use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::rpc::{BrokerRegistrationRequest, SupportedFeature};
 
-use crate::shared::brokers::{register, registration};
 use crate::shared::controllers::{Program, format, wait_until_listening};
 
-/// Of the made-up cluster, as is the number of its brokers.
-const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
-const BROKERS: i32 = 5;
-/// 3.9-IV0
-const LEVEL: i16 = 21;
+/// Of the made-up cluster.
+pub(crate) const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
 const COUNT: usize = 3;
 /// What the one that leads logs once the copy is made: ours and Kafka's, each with what stands before the milliseconds.
 const COPIED: [(&str, &str); 2] = [
@@ -49,21 +43,6 @@ impl Controllers {
             wait_until_listening(process, *port)?;
         }
         Ok(Controllers { ports, processes })
-    }
-
-    /// Registers the brokers, in ZooKeeper mode, and has them in service.
-    pub(crate) fn register_brokers(&self) -> anyhow::Result<Vec<NodeId>> {
-        let ids = (0..BROKERS).map(NodeId);
-        let registered = ids.map(|id| {
-            let broker = BrokerRegistrationRequest {
-                is_migrating_zk_broker: true,
-                features: vec![SupportedFeature::new("metadata.version", LEVEL, LEVEL)],
-                ..registration(id, CLUSTER_ID)
-            };
-            register(&self.ports, broker)?;
-            Ok(id)
-        });
-        registered.collect()
     }
 
     /// How long the copy took.

@@ -8,7 +8,7 @@
 //! cargo bench --bench migration -- --below DIR …  files there, and not beside the build
 //! ```
 //!
-//! A real ZooKeeper has the cluster, three controllers migrate it; the brokers are a client that registers and heartbeats.
+//! A real ZooKeeper has the cluster, three controllers migrate it; the brokers only register, and agree to what they are told.
 //! The time without a controller is what the ensemble's own clock says: from the transaction that claims `/controller` to the
 //! first that says that both sides hold the same. All the while another client writes a znode every few milliseconds, as
 //! brokers do whose ISRs change, and is to notice little of it.
@@ -20,6 +20,7 @@
 #![expect(clippy::print_stdout, reason = "a benchmark says what it measured")]
 
 mod alone;
+mod brokers;
 mod clients;
 mod controllers;
 mod dual_write;
@@ -102,7 +103,7 @@ fn migrate(program: Program, partitions: u32, below: &Path) -> anyhow::Result<Ru
     let dir = tempfile::tempdir_in(below)?;
     let ensemble = Ensemble::start(dir.path(), partitions)?;
     let controllers = Controllers::start(program, dir.path(), ensemble.address())?;
-    let brokers = controllers.register_brokers()?;
+    let brokers = brokers::start(&controllers.ports)?;
     let begin = || {
         ensemble.announce(&brokers)?;
         ensemble.wait_for_dual_write()

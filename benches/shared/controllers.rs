@@ -10,6 +10,8 @@ use anyhow::ensure;
 use kraft_bridge_harness::{Process, Properties, kafka};
 
 const OURS: &str = env!("CARGO_BIN_EXE_kraft-bridge");
+/// The others follow; no broker has any of them.
+const FIRST_ID: usize = 3000;
 const START: Duration = Duration::from_secs(120);
 
 /// Writes the configuration of each controller of a quorum at these ports, with some settings more, and formats its directory.
@@ -20,7 +22,7 @@ pub(crate) fn format(
     release: &str,
     settings: &Properties,
 ) -> anyhow::Result<Vec<PathBuf>> {
-    let ids = 1..=ports.len();
+    let ids = FIRST_ID..;
     let voters = ids.clone().zip(ports);
     let voters: Vec<String> = voters
         .map(|(id, port)| format!("{id}@127.0.0.1:{port}"))

@@ -1,0 +1,81 @@
+//! Brokers in ZooKeeper mode, as far as controllers know them: they register, listen, and agree to whatever they are told.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::thread::spawn;
+
+use anyhow::bail;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::messages::Message;
+use kraft_bridge_protocol::rpc::{
+    APIS, AnyResponse, Api, ApiVersionsRequest, ApiVersionsResponse, BrokerRegistrationRequest,
+    LeaderAndIsrRequest, RequestHeader, StopReplicaRequest, SupportedFeature, UpdateMetadataRequest,
+};
+use kraft_bridge_protocol::wire::Reader;
+
+use crate::controllers::CLUSTER_ID;
+use crate::shared::brokers::{register, registration};
+
+/// As many as the made-up cluster has.
+const BROKERS: i32 = 5;
+/// 3.9-IV0
+const LEVEL: i16 = 21;
+
+/// Has them listen, registers them with the controllers at these ports, and has them in service.
+pub(crate) fn start(controllers: &[u16]) -> anyhow::Result<Vec<NodeId>> {
+    let registered = (0..BROKERS).map(NodeId).map(|id| {
+        let mut broker = BrokerRegistrationRequest {
+            is_migrating_zk_broker: true,
+            features: vec![SupportedFeature::new("metadata.version", LEVEL, LEVEL)],
+            ..registration(id, CLUSTER_ID)
+        };
+        broker.listeners[0].port = listen()?;
+        register(controllers, broker)?;
+        Ok(id)
+    });
+    registered.collect()
+}
+
+/// Listens until the program ends; returns the port.
+fn listen() -> anyhow::Result<u16> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let port = listener.local_addr()?.port();
+    spawn(move || {
+        for stream in listener.incoming().flatten() {
+            spawn(move || match serve(stream) {
+                // Controllers are killed when they have been measured.
+                Err(error) if !error.is::<std::io::Error>() => println!("a broker cannot answer: {error:#}"),
+                _ => {}
+            });
+        }
+    });
+    Ok(port)
+}
+
+fn serve(stream: TcpStream) -> anyhow::Result<()> {
+    stream.set_nodelay(true)?;
+    let (mut stream, mut request) = (BufReader::new(stream), Vec::new());
+    while !stream.fill_buf()?.is_empty() {
+        let mut length = [0; 4];
+        stream.read_exact(&mut length)?;
+        request.resize(usize::try_from(i32::from_be_bytes(length))?, 0);
+        stream.read_exact(&mut request)?;
+        let header = RequestHeader::decode(&mut Reader::new(&request))?;
+        let frame = agreement(header.api_key)?.frame(header.api_version, header.correlation_id)?;
+        stream.get_mut().write_all(&frame)?;
+    }
+    Ok(())
+}
+
+fn agreement(api_key: i16) -> anyhow::Result<AnyResponse> {
+    Ok(match api_key.try_into()? {
+        ApiVersionsRequest::KEY => AnyResponse::ApiVersions(ApiVersionsResponse {
+            api_keys: APIS.iter().filter_map(Api::versions).collect(),
+            ..Default::default()
+        }),
+        LeaderAndIsrRequest::KEY => AnyResponse::LeaderAndIsr(Default::default()),
+        StopReplicaRequest::KEY => AnyResponse::StopReplica(Default::default()),
+        UpdateMetadataRequest::KEY => AnyResponse::UpdateMetadata(Default::default()),
+        _ => bail!("API {api_key} is none that controllers tell brokers by"),
+    })
+}
