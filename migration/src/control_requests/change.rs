@@ -139,9 +139,10 @@ impl<'a> Change<'a> {
         });
         let taken_away = self.changed.iter().filter_map(|(name, ids)| {
             let topic = self.now.image.topics.get(name)?;
+            let was_hosted = self.before.hosts(broker, topic);
             let gone = ids.iter().filter_map(|id| {
                 let now = topic.partitions.get(id)?;
-                let is_gone = self.before.hosts(broker, topic, *id) && !now.replicas.contains(&broker);
+                let is_gone = was_hosted(id) && !now.replicas.contains(&broker);
                 is_gone.then_some((*id, now.leader_epoch))
             });
             Some(stopped_topic(name, gone))
@@ -153,9 +154,10 @@ impl<'a> Change<'a> {
     fn hosted(&self, broker: NodeId, epoch: BrokerEpoch, listener: &str) -> Option<AnyRequest> {
         let topics = self.changed.iter().filter_map(|(name, ids)| {
             let topic = self.now.image.topics.get(name)?;
+            let was_hosted = self.before.hosts(broker, topic);
             let hosted = ids.iter().filter_map(|id| {
                 let partition = topic.partitions.get(id)?;
-                let is_new = !self.before.hosts(broker, topic, *id);
+                let is_new = !was_hosted(id);
                 let is_hosted = partition.replicas.contains(&broker);
                 is_hosted.then(|| self.now.for_replica(*id, partition, is_new))
             });

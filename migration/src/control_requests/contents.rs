@@ -34,12 +34,14 @@ impl ClaimedImage {
         registration.is_some_and(|registration| !registration.fenced)
     }
 
-    /// Whether the broker has a replica of that partition of that very topic.
-    pub(super) fn hosts(&self, broker: NodeId, topic: &Topic, id: PartitionId) -> bool {
+    /// Tells of each partition of that very topic whether the broker has a replica of it.
+    pub(super) fn hosts(&self, broker: NodeId, topic: &Topic) -> impl Fn(&PartitionId) -> bool + use<'_> {
         let known = self.image.topics.get(&topic.name);
         let known = known.filter(|known| known.id == topic.id);
-        let partition = known.and_then(|known| known.partitions.get(&id));
-        partition.is_some_and(|partition| partition.replicas.contains(&broker))
+        move |id| {
+            let partition = known.and_then(|known| known.partitions.get(id));
+            partition.is_some_and(|partition| partition.replicas.contains(&broker))
+        }
     }
 
     /// Whether the log does not know yet what there is in the cluster.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::image::Topic;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, ControlRequestType, LeaderAndIsrTopic, UpdateMetadataRequest, UpdateMetadataTopic,
 };
@@ -54,12 +53,13 @@ impl Everything {
         doubtful: &Partitions,
         as_whole: bool,
     ) -> Vec<AnyRequest> {
-        let is_new = |topic: &Topic, id| heard.is_some_and(|heard| !heard.hosts(broker, topic, id));
         let hosted = now.image.topics.iter().filter_map(|(name, topic)| {
+            let was_hosted = heard.map(|heard| heard.hosts(broker, topic));
+            let is_new = |id| was_hosted.as_ref().is_some_and(|was_hosted| !was_hosted(id));
             let partitions = topic.partitions.iter();
             let hosted = partitions.filter(|(_, partition)| partition.replicas.contains(&broker));
             let partition_states: Vec<_> = hosted
-                .map(|(id, partition)| now.for_replica(*id, partition, is_new(topic, *id)))
+                .map(|(id, partition)| now.for_replica(*id, partition, is_new(id)))
                 .collect();
             (!partition_states.is_empty()).then(|| LeaderAndIsrTopic {
                 topic_name: name.to_owned(),

@@ -4,6 +4,7 @@ use kraft_bridge_metadata::image;
 use kraft_bridge_protocol::PartitionId;
 
 use super::stale::StaleTopic;
+use super::tree::create_with_parent;
 use super::{Operation, Planner, UNIT_OPERATIONS_MAX, Unit};
 use crate::diff::{state_path, topic_config_path, topic_path};
 use crate::legacy::configs;
@@ -75,10 +76,18 @@ impl Planner<'_> {
                 false => self.write(path, configs::encode(&configs), known),
             });
         }
+        // Then nothing need be looked up for each partition, which takes as long as ZooKeeper takes to write it.
+        let is_bare = !self.seen.below(&partitions).any(|(_, there)| there);
         topic.extend(self.write(partitions, Vec::new(), false));
         let mut steps = vec![topic];
         for (id, partition) in &kraft.partitions {
-            steps.extend(self.state(name, *id, None, partition, true));
+            let (path, data) = (state_path(name, *id), self.payload(partition));
+            let again = again(&path, &data, self.writes(None, partition, true));
+            steps.push(match is_bare {
+                true => create_with_parent(path, data),
+                false => self.write(path, data, false),
+            });
+            steps.extend(again);
         }
         steps
     }
@@ -120,7 +129,7 @@ impl Planner<'_> {
         steps
     }
 
-    /// Writes a partition's state: once if it differs, and as often as its znode's version is behind its epoch.
+    /// Writes the state of a partition whose topic is there.
     fn state(
         &mut self,
         topic: &str,
@@ -129,23 +138,36 @@ impl Planner<'_> {
         kraft: &image::Partition,
         differs: bool,
     ) -> Vec<Unit> {
-        let version = zookeeper.map_or(-1, |state| state.partition_epoch.0);
-        let behind = i64::from(kraft.partition_epoch.0) - i64::from(version);
-        let needed = i64::from(differs);
-        let writes = behind.clamp(needed, needed.max(self.options.epoch_writes_max.into()));
+        let writes = self.writes(zookeeper, kraft, differs);
         if writes == 0 {
             return Vec::new();
         }
-        let path = state_path(topic, id);
-        let data = encode_state(&project::state(kraft), self.options.controller_epoch);
-        let again = (1..writes).map(|_| {
-            let (path, data) = (path.clone(), data.clone());
-            vec![Operation::Set { path, data }]
-        });
-        let again: Vec<Unit> = again.collect();
+        let (path, data) = (state_path(topic, id), self.payload(kraft));
+        let again = again(&path, &data, writes);
         let first = self.write(path, data, zookeeper.is_some());
         std::iter::once(first).chain(again).collect()
     }
+
+    /// How often a state is written: once if it differs, and as often as its znode's version is behind its epoch.
+    fn writes(&self, zookeeper: Option<&PartitionState>, kraft: &image::Partition, differs: bool) -> i64 {
+        let version = zookeeper.map_or(-1, |state| state.partition_epoch.0);
+        let behind = i64::from(kraft.partition_epoch.0) - i64::from(version);
+        let needed = i64::from(differs);
+        behind.clamp(needed, needed.max(self.options.epoch_writes_max.into()))
+    }
+
+    fn payload(&self, kraft: &image::Partition) -> Vec<u8> {
+        encode_state(&project::state(kraft), self.options.controller_epoch)
+    }
+}
+
+/// All but the first of so many writes of the same.
+fn again(path: &str, data: &[u8], writes: i64) -> Vec<Unit> {
+    let write = |_| {
+        let (path, data) = (path.to_owned(), data.to_vec());
+        vec![Operation::Set { path, data }]
+    };
+    (1..writes).map(write).collect()
 }
 
 /// Steps that may be taken one by one, in as few units as hold them.

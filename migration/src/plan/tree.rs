@@ -102,10 +102,17 @@ impl Planner<'_> {
         let missing = above(path).filter(|above| self.seen.get(above) != Some(true));
         let missing: Vec<String> = missing.map(str::to_owned).collect();
         missing.iter().for_each(|path| self.seen.there(path));
-        let make = |path| Operation::Create {
-            path,
-            data: Vec::new(),
-        };
-        missing.into_iter().map(make).collect()
+        missing.into_iter().map(create_empty).collect()
     }
+}
+
+/// What makes a znode of which it is known that its parent is missing, and no other above it.
+pub(super) fn create_with_parent(path: String, data: Vec<u8>) -> Unit {
+    let (parent, _) = path.rsplit_once('/').expect("paths begin with a slash");
+    vec![create_empty(parent.to_owned()), Operation::Create { path, data }]
+}
+
+fn create_empty(path: String) -> Operation {
+    let data = Vec::new();
+    Operation::Create { path, data }
 }

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What this process has written since others' changes were looked for.
 #[derive(Debug, Default)]
 pub struct OwnWrites {
-    /// How often each znode was written.
-    written: BTreeMap<String, u32>,
+    /// A path for each write, in their order.
+    written: Vec<String>,
     /// Whether some of that may not be told any more.
     has_missed: bool,
 }
@@ -17,7 +17,7 @@ pub struct OwnWrites {
 impl OwnWrites {
     /// Notes a write that has succeeded.
     pub fn wrote(&mut self, path: &str) {
-        *self.written.entry(path.to_owned()).or_default() += 1;
+        self.written.push(path.to_owned());
     }
 
     /// Changes are told anew from here on: of what is written by then, nobody knows whether it will be told.
@@ -27,18 +27,22 @@ impl OwnWrites {
     }
 
     /// The paths that somebody else may have changed, given those of all changes that were told since the last time.
-    pub fn others<'a>(&mut self, told: impl Iterator<Item = &'a str> + Clone) -> BTreeSet<String> {
-        let mut changes: BTreeMap<&str, u32> = BTreeMap::new();
-        for path in told.clone() {
-            *changes.entry(path).or_default() += 1;
-        }
+    pub fn others<'a>(&mut self, told: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
         let mut written = std::mem::take(&mut self.written);
         if std::mem::take(&mut self.has_missed) {
             written.clear();
         }
-        let others = told.filter(|path| written.get(*path) != changes.get(path));
-        let untold = written.keys().filter(|path| !changes.contains_key(path.as_str()));
-        others.map(str::to_owned).chain(untold.cloned()).collect()
+        let mut untold = written.iter().map(String::as_str).peekable();
+        // How much more often each was told than written. Changes are told in order, so that nearly all cancel out at once.
+        let mut surplus: BTreeMap<&str, i64> = BTreeMap::new();
+        for path in told {
+            if untold.next_if_eq(&path).is_none() {
+                *surplus.entry(path).or_default() += 1;
+            }
+        }
+        untold.for_each(|path| *surplus.entry(path).or_default() -= 1);
+        surplus.retain(|_, surplus| *surplus != 0);
+        surplus.into_keys().map(str::to_owned).collect()
     }
 }
 
