@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_metadata::image::{BACK_TO_ZOOKEEPER, MetadataImage, supported_levels};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 
@@ -20,6 +20,12 @@ pub enum Waiting {
          restart it"
     )]
     ControllerNotReady(NodeId),
+    /// A voter that would make another migration if it led: it would copy the cluster once more, on top of what the log holds.
+    #[error(
+        "controller {0} is one of Kafka's, which migrates in another way, or of an older build: stop it, and run `kraft-bridge serve` \
+         with its file until the migration is ended"
+    )]
+    ControllerOfKafka(NodeId),
     /// A voter with the id of a broker: each takes the other for itself.
     #[error(
         "controller {0} has the id of a broker: stop it, give it a node.id that no broker has, and format its directory and those of all \
@@ -91,6 +97,9 @@ fn controller(image: &MetadataImage, id: NodeId) -> Option<Waiting> {
     match image.controllers.get(&id) {
         None => Some(Waiting::ControllerMissing(id)),
         Some(controller) if !controller.zk_migration_ready => Some(Waiting::ControllerNotReady(id)),
+        Some(controller) if !supported_levels(&controller.features, BACK_TO_ZOOKEEPER).contains(&1) => {
+            Some(Waiting::ControllerOfKafka(id))
+        }
         Some(_) => None,
     }
 }

@@ -7,10 +7,11 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use kraft_bridge_controller::Requester;
+use kraft_bridge_metadata::image::BACK_TO_ZOOKEEPER;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, ControllerRegistrationRequest, ErrorCode, RegisteredListener,
+    AnyRequest, AnyResponse, ControllerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::endpoint::Endpoint;
@@ -136,12 +137,14 @@ pub(super) fn request(
         port: endpoint.port,
         ..Default::default()
     });
+    // It tells ours from Kafka's controllers, which are ready for a migration of their own.
+    let can_go_back = migrates.then(|| SupportedFeature::new(BACK_TO_ZOOKEEPER, 0, 1));
     Ok(ControllerRegistrationRequest {
         controller_id: config.node_id,
         incarnation_id,
         zk_migration_ready: migrates,
         listeners: listeners.collect(),
-        features: supported_features(),
+        features: supported_features().into_iter().chain(can_go_back).collect(),
         ..Default::default()
     })
 }

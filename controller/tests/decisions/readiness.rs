@@ -3,19 +3,31 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_controller::{Waiting, readiness};
+use kraft_bridge_metadata::image::BACK_TO_ZOOKEEPER;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::rpc::{AnyRequest, ControllerRegistrationRequest};
+use kraft_bridge_protocol::rpc::{AnyRequest, ControllerRegistrationRequest, SupportedFeature};
 
 use crate::bed::{Bed, LEVEL, nodes};
 use crate::migration::in_zookeeper_mode;
 
 impl Bed {
     fn register_controller(&mut self, id: i32, zk_migration_ready: bool) {
+        let ours = vec![SupportedFeature::new(BACK_TO_ZOOKEEPER, 0, 1)];
+        self.register_controller_with(id, zk_migration_ready, ours);
+    }
+
+    fn register_controller_with(
+        &mut self,
+        id: i32,
+        zk_migration_ready: bool,
+        features: Vec<SupportedFeature>,
+    ) {
         self.ask(AnyRequest::ControllerRegistration(
             ControllerRegistrationRequest {
                 controller_id: NodeId(id),
                 zk_migration_ready,
+                features,
                 ..Default::default()
             },
         ));
@@ -55,6 +67,17 @@ fn a_migration_waits_for_every_controller_and_every_broker_and_says_for_which() 
     bed.join_as(in_zookeeper_mode(3, 1));
     assert_eq!(bed.waits_for(&[1, 2, 3], &[1]), []);
     assert_eq!(bed.waits_for(&[], &[]), [Waiting::NoBrokers]);
+}
+
+#[test]
+fn a_voter_that_is_ready_for_kafkas_own_migration_is_in_the_way() {
+    let mut bed = Bed::awaiting(&[1]);
+    bed.register_controller(3000, true);
+    bed.register_controller_with(3001, true, Vec::new());
+    assert_eq!(
+        bed.waits_for(&[1], &[1]),
+        [Waiting::ControllerOfKafka(NodeId(3001))]
+    );
 }
 
 /// A broker that has the id of a voter would fetch in its name.

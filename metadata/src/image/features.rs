@@ -13,7 +13,7 @@ pub const METADATA_VERSION: &str = "metadata.version";
 
 /// Feature that a log has from when its cluster goes back to ZooKeeper on. No release of Kafka's knows it, and a
 /// controller refuses a log with a feature that it does not know: nobody takes it for the log of a finished migration.
-const BACK_TO_ZOOKEEPER: &str = "back.to.zookeeper";
+pub const BACK_TO_ZOOKEEPER: &str = "back.to.zookeeper";
 
 /// Levels of a feature that a node supports, which has registered with these; 0 alone if it does not know the feature.
 pub fn supported_levels(registered: &[FeatureRangeRecord], feature: &str) -> RangeInclusive<i16> {

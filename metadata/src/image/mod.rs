@@ -41,7 +41,7 @@ pub use brokers::BrokerRegistration;
 pub use configs::{Configs, as_controllers_read};
 pub use error::ReplayError;
 pub use excerpt::{Excerpt, Part};
-pub use features::{Features, METADATA_VERSION, supported_levels};
+pub use features::{BACK_TO_ZOOKEEPER, Features, METADATA_VERSION, supported_levels};
 pub use partitions::Partitions;
 pub use quotas::{ClientQuotas, QuotaEntity};
 pub use replay::{OpenTransaction, Replay};

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kraft_bridge_metadata::image::BACK_TO_ZOOKEEPER;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     ControllerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
@@ -103,7 +104,10 @@ pub(super) fn registration_of_controller(id: NodeId) -> AnyRequest {
             port: 9093,
             ..Default::default()
         }],
-        features: vec![SupportedFeature::new("metadata.version", 1, LEVEL)],
+        features: vec![
+            SupportedFeature::new("metadata.version", 1, LEVEL),
+            SupportedFeature::new(BACK_TO_ZOOKEEPER, 0, 1),
+        ],
         ..Default::default()
     })
 }
