@@ -63,6 +63,22 @@ pub enum Waiting {
     ReplicasOfAbsent(NodeId),
 }
 
+impl Waiting {
+    /// Whether it is for brokers, who take their time: nothing is wrong with the quorum.
+    pub fn is_for_brokers(self) -> bool {
+        match self {
+            Waiting::ControllerMissing(_)
+            | Waiting::ControllerNotReady(_)
+            | Waiting::ControllerOfKafka(_)
+            | Waiting::ControllerHasIdOfBroker(_) => false,
+            Waiting::NoBrokers
+            | Waiting::BrokerNotMigrating { .. }
+            | Waiting::BrokerFenced(_)
+            | Waiting::ReplicasOfAbsent(_) => true,
+        }
+    }
+}
+
 /// Whether a migration can begin, or all that it waits for.
 ///
 /// `zookeeper_brokers` are those under `/brokers/ids`; `assigned_brokers` those that have replicas, without the ones that

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  not the active controller ──────────▶ Follow
-//!  PRE_MIGRATION in the log   Read ─▶ Wait ─▶ CopyAhead ─▶ Claim ─▶ Copy ─┐ from here on the copy counts
+//!  PRE_MIGRATION in the log   Read ─▶ Wait ⇄ Shadow ─▶ CopyAhead ─▶ Claim ─▶ Copy: from here on the copy counts
 //!  MIGRATION in the log       Read ─────────▶ Claim ─▶ Reconcile ─▶ Write ⇄ InStep
 //!   and the cluster goes back                                             └──▶ Release ─▶ none in the log
 //!  none, since it went back ────────────▶ Guard: the brokers keep the role
@@ -35,7 +35,7 @@ pub use self::error::NotMigrated;
 pub use self::host::{Consent, Host, Terms};
 use self::outlook::Outlook;
 use self::tenure::Tenure;
-pub use self::view::{Refusal, Step, View};
+pub use self::view::{Awaited, Refusal, Step, View};
 
 /// How often ZooKeeper is looked at while others are waited for, or both sides hold the same.
 const LOOKING: Duration = Duration::from_secs(1);

@@ -43,12 +43,12 @@ impl Outlook {
                 true => Some(BTreeSet::new()),
                 false => tenure.assigned_brokers(),
             };
-            let waiting = match &assigned {
+            let (awaits, waiting) = match &assigned {
                 // Once the role is taken nothing is waited for.
                 Some(assigned) if !is_copied && !goes_back && !tenure.has_claimed() => {
                     tenure.waiting(image, assigned, host.terms())
                 }
-                _ => Vec::new(),
+                _ => Default::default(),
             };
             let (found, own) = (tenure.cluster_id(), &*host.terms().cluster_id);
             let view = View {
@@ -58,7 +58,7 @@ impl Outlook {
                 committed,
                 znodes: tenure.znode(),
                 is_another: found.is_some_and(|found| found != own),
-                is_ready: waiting.is_empty(),
+                awaits,
                 is_ahead: tenure.is_ahead(),
                 has_claimed: tenure.has_claimed(),
                 led_by: tenure.led_by().filter(|_| !host.terms().consent.deleting),
@@ -96,7 +96,7 @@ impl Outlook {
             Step::Refuse(refusal) => {
                 tracing::error!(event = event::REFUSED, ?epoch, %refusal, "the migration cannot go on")
             }
-            Step::Wait => {
+            Step::Wait | Step::Shadow => {
                 let waiting: Vec<String> = self.obstacles().collect();
                 tracing::info!(
                     event = event::WAITING,

@@ -70,6 +70,8 @@ pub(super) struct Tenure<H: Host> {
     /// When ZooKeeper was begun to be read last, and when it is again.
     begun: Duration,
     next_look: Duration,
+    /// When the log is brought up to date again, while brokers are waited for.
+    next_copy: Duration,
 }
 
 impl<H: Host> Tenure<H> {
@@ -93,6 +95,7 @@ impl<H: Host> Tenure<H> {
             voters: Vec::new(),
             begun: Duration::ZERO,
             next_look: Duration::ZERO,
+            next_copy: Duration::ZERO,
         }
     }
 
@@ -132,6 +135,7 @@ impl<H: Host> Tenure<H> {
             }
             Step::Read => self.read(host).await.map(|()| Duration::ZERO),
             Step::Wait => self.wait(host).await.map(|()| LOOKING),
+            Step::Shadow => self.shadow(host).await.map(|()| LOOKING),
             Step::Refuse(_) => self.look(host).await.map(|()| LOOKING),
             Step::CopyAhead => self.copy_ahead(host).await.map(|()| Duration::ZERO),
             Step::Claim => self.take_role(host).await.map(|()| Duration::ZERO),

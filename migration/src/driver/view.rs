@@ -23,8 +23,8 @@ pub struct View {
     pub znodes: Option<Option<MigrationZnode>>,
     /// Whether ZooKeeper holds another cluster.
     pub is_another: bool,
-    /// Whether all controllers and brokers are there that must be.
-    pub is_ready: bool,
+    /// What has to be there before the role is taken, and is not.
+    pub awaits: Awaited,
     /// Whether the log holds what ZooKeeper did a moment ago.
     pub is_ahead: bool,
     /// Whether this node is ZooKeeper's controller, in this epoch.
@@ -35,6 +35,18 @@ pub struct View {
     pub written: Option<OffsetAndEpoch>,
     /// Whether ZooKeeper has changed since it was compared, by whomever.
     pub is_touched: bool,
+}
+
+/// What a migration waits for before it begins.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Awaited {
+    /// It can begin.
+    #[default]
+    Nothing,
+    /// Brokers alone, which are to be restarted in migration mode.
+    Brokers,
+    /// Controllers are missing, or ZooKeeper holds what the log cannot take.
+    Mending,
 }
 
 /// What is to be done.
@@ -49,8 +61,10 @@ pub enum Step {
     Guard,
     /// Read what ZooKeeper holds.
     Read,
-    /// Controllers or brokers are missing; ZooKeeper is read on.
+    /// Something has to be mended; ZooKeeper is read on.
     Wait,
+    /// Brokers are missing, for weeks maybe: keep the log in step with ZooKeeper, where it does not count yet.
+    Shadow,
     /// Write what ZooKeeper holds into the log, where it does not count yet.
     CopyAhead,
     /// Become ZooKeeper's controller.
@@ -171,7 +185,8 @@ impl View {
             return Step::Wait;
         }
         match (copied, self.has_claimed) {
-            (false, false) if !self.is_ready => Step::Wait,
+            (false, false) if self.awaits == Awaited::Mending => Step::Wait,
+            (false, false) if self.awaits == Awaited::Brokers => Step::Shadow,
             (false, false) if !self.is_ahead => Step::CopyAhead,
             (_, false) => Step::Claim,
             (false, true) => Step::Copy,
@@ -228,7 +243,7 @@ mod tests {
             committed: at(3, 20),
             znodes: Some(None),
             is_another: false,
-            is_ready: true,
+            awaits: Awaited::Nothing,
             is_ahead: true,
             has_claimed: false,
             led_by: None,
@@ -284,7 +299,7 @@ mod tests {
         };
         assert_eq!(view.next(), Step::Read);
         let view = View {
-            is_ready: false,
+            awaits: Awaited::Mending,
             ..ready()
         };
         assert_eq!(view.next(), Step::Wait);
@@ -305,7 +320,7 @@ mod tests {
     fn a_new_leader_claims_and_reconciles_without_waiting_for_anybody() {
         let view = View {
             has_claimed: false,
-            is_ready: false,
+            awaits: Awaited::Mending,
             is_ahead: false,
             ..copied()
         };
@@ -439,7 +454,7 @@ mod tests {
     fn before_the_copy_there_is_nothing_to_write_before_going_back() {
         let going_back = View {
             goes_back: true,
-            is_ready: false,
+            awaits: Awaited::Mending,
             ..ready()
         };
         assert_eq!(going_back.next(), Step::Release);

@@ -22,6 +22,8 @@ use crate::translate::Translation;
 
 /// So many topics may have changed since the log was brought up to date: what is left takes no time.
 const LATE_MAX: usize = 100;
+/// While brokers are waited for. Each commit has the next step be taken at once, so that a busy cluster would leave no rest.
+const BETWEEN_COPIES: Duration = Duration::from_millis(250);
 /// ZooKeeper stands still if nothing changes for so long.
 const STILL_FOR: Duration = Duration::from_millis(100);
 /// Brokers have no controller meanwhile, so that this is not waited for longer.
@@ -42,28 +44,51 @@ impl<H: Host> Tenure<H> {
         self.pending.len() <= LATE_MAX && !self.pending.contains(&Scope::All)
     }
 
-    /// Brings the log up to date, and finds out where ZooKeeper will have to be written once the log counts: what brokers take
-    /// for granted there, or have asked their controller to delete.
+    /// Keeps the log in step with ZooKeeper. It takes what was read the last time: nothing was found to be in the way of that.
+    pub(super) async fn shadow(&mut self, host: &H) -> Result<(), MigratingError> {
+        // Brokers without a controller come first.
+        self.reclaim_unused(host).await?;
+        let mut filled = Ok(());
+        if self.is_touched() && host.now().elapsed >= self.next_copy {
+            filled = self.fill(host).await;
+            if filled.is_ok() {
+                self.next_copy = host.now().elapsed + BETWEEN_COPIES;
+            }
+        }
+        self.look(host).await.and(filled)
+    }
+
+    /// Brings the log up to date, right before the role is taken.
     pub(super) async fn copy_ahead(&mut self, host: &H) -> Result<(), MigratingError> {
-        let begun = host.now().elapsed;
         // What kept the log from taking it may be gone.
         self.look(host).await?;
-        if let Err(error) = self.bring_up_to_date(host, false).await {
+        if let Err(error) = self.fill(host).await {
             if error.needs_a_person() {
                 self.reclaim_unused(host).await?;
             }
             return Err(error);
         }
+        self.look(host).await
+    }
+
+    /// Has the log take what was touched, and finds out where ZooKeeper will have to be written once the log counts: what brokers
+    /// take for granted there, or have asked their controller to delete.
+    async fn fill(&mut self, host: &H) -> Result<(), MigratingError> {
+        let begun = host.now().elapsed;
+        self.bring_up_to_date(host, false).await?;
         if let Some(mirror) = &self.mirror
             && let Some((image, _)) = host.committed(&mut BTreeSet::new())
         {
             let differing = plan::differing(mirror.cluster(), &Projection::new(&image), &self.pending);
+            self.owed.retain(|scope| !self.pending.contains(scope));
             self.owed.extend(differing);
         }
+        if self.pending.contains(&Scope::All) {
+            let took = host.now().elapsed.saturating_sub(begun);
+            tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "the log holds what ZooKeeper does");
+        }
         self.pending.clear();
-        let took = host.now().elapsed.saturating_sub(begun);
-        tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "the log holds what ZooKeeper does");
-        self.look(host).await
+        Ok(())
     }
 
     /// Has the log take what it lacks, and the cluster with it. If it does not, the brokers choose a controller among themselves

@@ -11,6 +11,7 @@ use super::copying::target;
 use crate::diff::topic_path;
 use crate::driver::error::MigratingError;
 use crate::driver::host::{Host, Terms};
+use crate::driver::view::Awaited;
 use crate::legacy::{LegacyCluster, Topic};
 use crate::preflight::blockers_in_content;
 use crate::target::Target;
@@ -36,9 +37,9 @@ impl<H: Host> Tenure<H> {
         image: &MetadataImage,
         assigned_brokers: &BTreeSet<NodeId>,
         terms: &Terms,
-    ) -> Vec<String> {
+    ) -> (Awaited, Vec<String>) {
         let Some(mirror) = &self.mirror else {
-            return Vec::new();
+            return Default::default();
         };
         let cluster = mirror.cluster();
         let alive = cluster.brokers.keys().copied().collect();
@@ -46,10 +47,18 @@ impl<H: Host> Tenure<H> {
             .difference(&terms.consent.decommissioned)
             .copied();
         let missing = readiness(image, &alive, &awaited.collect(), &self.voters).err();
-        let missing = missing.unwrap_or_default().into_iter();
-        let missing = missing.map(|missing| missing.to_string());
-        let blocked = self.blocked(cluster, target(image), terms).into_iter();
-        missing.chain(blocked.map(|error| error.to_string())).collect()
+        let missing = missing.unwrap_or_default();
+        let blocked = self.blocked(cluster, target(image), terms);
+        let awaits = match (&missing[..], &blocked[..]) {
+            ([], []) => Awaited::Nothing,
+            (_, []) if missing.iter().all(|missing| missing.is_for_brokers()) => Awaited::Brokers,
+            _ => Awaited::Mending,
+        };
+        let missing = missing.iter().map(ToString::to_string);
+        (
+            awaits,
+            missing.chain(blocked.iter().map(ToString::to_string)).collect(),
+        )
     }
 
     /// What keeps the cluster from being carried over as ZooKeeper holds it; of its content `looked_at` alone is looked at.

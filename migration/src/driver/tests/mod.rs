@@ -6,6 +6,7 @@ mod lost_data;
 mod milestones;
 mod obstacles;
 mod refused;
+mod shadow;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

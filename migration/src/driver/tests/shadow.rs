@@ -1,0 +1,40 @@
+//! While brokers are waited for, the log follows ZooKeeper, and nothing is written there.
+
+use super::*;
+
+/// Has the brokers' controller set how long a topic keeps its records; returns what the log says of that after a while.
+fn follows(driver: &mut Driver<Node>, retention: &str) -> Option<String> {
+    let world = Rc::clone(&driver.host().0);
+    let configs = format!(r#"{{"version":1,"config":{{"retention.ms":"{retention}"}}}}"#);
+    world
+        .zookeeper
+        .borrow_mut()
+        .put("/config/topics/orders", configs.as_bytes(), 0);
+    for _ in 0..50 {
+        at_once(driver.advance(Some(Epoch(5))));
+    }
+    let log = world.log.borrow();
+    log.configs
+        .get(ConfigResource::Topic, "orders")?
+        .get("retention.ms")
+        .cloned()
+}
+
+#[test]
+fn the_log_follows_zookeeper_before_any_broker_knows_of_it() {
+    let world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
+    let mut driver = Driver::new(Node(Rc::clone(&world)));
+    assert_eq!(follows(&mut driver, "1000").as_deref(), Some("1000"));
+    assert_eq!(follows(&mut driver, "2000").as_deref(), Some("2000"));
+    assert_eq!(world.left.get(), usize::MAX, "nothing was sent that writes");
+    let state = world.log.borrow().features.migration_state;
+    assert_eq!(state, Some(MigrationState::PreMigration));
+}
+
+#[test]
+fn what_is_in_the_way_stays_out_of_the_log_until_it_is_mended() {
+    let mut driver = Driver::new(Node(World::new(NEW_TOPIC, awaiting(), usize::MAX)));
+    follows(&mut driver, "1000");
+    assert_eq!(follows(&mut driver, "soon").as_deref(), Some("1000"));
+    assert_eq!(follows(&mut driver, "2000").as_deref(), Some("2000"));
+}
