@@ -86,6 +86,11 @@ pub(super) fn step(relation: Relation, kind: Kind, what: What) -> String {
         stops_brokers,
     } = consequence(kind);
     match (relation, what) {
+        (Relation::Shadow, _) => {
+            "The copy does not count yet, and is not in step: `kraft-bridge finalize` says what keeps the \
+                                  controllers from following ZooKeeper. If none run, this log is of no use."
+                .to_owned()
+        }
         (Relation::DualWrite, _) => format!(
             "Do not finalize the migration: {danger}. Repeat the change with {tool}, which reaches both sides, and \
              verify again."
@@ -142,6 +147,10 @@ pub(super) fn next(report: &Report) -> String {
                 "Nothing was lost. Start the controllers, then the brokers; keep this report as evidence."
                     .to_owned()
             }
+            Relation::Shadow => {
+                "The copy is in step, and does not count yet. The brokers may be restarted in migration mode, and none in KRaft mode."
+                    .to_owned()
+            }
             Relation::DualWrite => {
                 "Both sides agree. The migration may be finalized once every broker runs in KRaft \
                                     mode; verify again right before."
@@ -159,7 +168,7 @@ mod tests {
 
     #[test]
     fn every_difference_has_a_step_that_is_a_sentence() {
-        for relation in [Relation::Copied, Relation::DualWrite] {
+        for relation in [Relation::Copied, Relation::Shadow, Relation::DualWrite] {
             for &kind in Kind::ALL {
                 for what in [What::MissingInKraft, What::Different, What::OnlyInKraft] {
                     let step = step(relation, kind, what);

@@ -34,15 +34,15 @@ impl Diff<'_> {
                     entity,
                     Value::shown(format_args!("alive{}", rack(broker.rack.as_deref()))),
                 );
-                sink.item(item.because(self.copied().then_some(Rule::BrokerRegistration)));
+                sink.item(item.because(self.translated().then_some(Rule::BrokerRegistration)));
             }
             (None, Some(broker)) => {
-                let lost = !self.copied() && broker.is_migrating_zk_broker && !broker.fenced;
+                let lost = !self.translated() && broker.is_migrating_zk_broker && !broker.fenced;
                 let item = Item::only_in_kraft(entity, Value::shown(state(broker)));
                 sink.item(item.because((!lost).then_some(Rule::BrokerRegistration)));
             }
             (Some(zookeeper), Some(kraft))
-                if !self.copied() && kraft.is_migrating_zk_broker && zookeeper.rack != kraft.rack =>
+                if !self.translated() && kraft.is_migrating_zk_broker && zookeeper.rack != kraft.rack =>
             {
                 let shown = |rack: &Option<String>| Value::shown(rack.as_deref().unwrap_or("none"));
                 sink.item(Item::different(

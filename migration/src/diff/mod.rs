@@ -103,17 +103,28 @@ impl Diff<'_> {
     fn copied(&self) -> bool {
         self.relation == Relation::Copied
     }
+
+    /// Whether KRaft has what was made of ZooKeeper's state, and writes nothing back.
+    fn translated(&self) -> bool {
+        self.relation != Relation::DualWrite
+    }
 }
 
 /// How the two sides stand to each other, as both of them tell it.
 ///
 /// In dual write `/migration` names an offset that is in ZooKeeper, and the log says that the migration runs.
 pub fn relation(observed: &LegacyCluster, wanted: &MetadataImage) -> Relation {
-    if was_dual_written(observed) && wanted.features.migration_state == Some(MigrationState::Migration) {
-        Relation::DualWrite
-    } else {
-        Relation::Copied
+    match wanted.features.migration_state {
+        Some(MigrationState::Migration) if was_dual_written(observed) => Relation::DualWrite,
+        _ if is_shadow(wanted) => Relation::Shadow,
+        _ => Relation::Copied,
     }
+}
+
+/// Whether the log holds a copy that does not count yet.
+pub(crate) fn is_shadow(wanted: &MetadataImage) -> bool {
+    let holds_a_copy = wanted.topics.iter().len() > 0;
+    wanted.features.migration_state == Some(MigrationState::PreMigration) && holds_a_copy
 }
 
 /// Whether a KRaft controller has ever told the brokers in ZooKeeper mode what to do: it leaves `/controller` behind.

@@ -31,7 +31,7 @@ impl Diff<'_> {
         }
         // A lower id in KRaft is explained by nothing else: it would be given out again.
         let begins = self.observed.producer_ids.map(|block| block.first.0);
-        (kraft.is_some() && begins == kraft).then_some(Rule::ProducerIdsAhead)
+        (!self.translated() && kraft.is_some() && begins == kraft).then_some(Rule::ProducerIdsAhead)
     }
 
     /// A directory or quorum of another cluster differs here first.

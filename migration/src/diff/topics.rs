@@ -139,6 +139,7 @@ impl Diff<'_> {
             zookeeper,
             kraft,
             copied: self.copied(),
+            translated: self.translated(),
             dual_written: was_dual_written(self.observed),
             begun_leaderless: self.copied() && !is_known_to_kraft(self.observed),
         };
@@ -207,6 +208,7 @@ struct Pair<'a> {
     zookeeper: &'a Partition,
     kraft: &'a image::Partition,
     copied: bool,
+    translated: bool,
     /// Whether a migrating controller has ever written ZooKeeper: the version of the state's znode then counts its
     /// writes, and KRaft's partition epoch the changes, of which one write may hold several.
     dual_written: bool,
@@ -292,7 +294,7 @@ impl Pair<'_> {
     /// Whom Kafka's own migration lets lead a partition that has no state.
     fn leader_without_state(&self) -> Option<NodeId> {
         let replicas = &self.zookeeper.replicas;
-        let without = self.copied && self.zookeeper.state.is_none();
+        let without = self.translated && self.zookeeper.state.is_none();
         replicas.first().copied().filter(|_| without)
     }
 
@@ -318,7 +320,7 @@ impl Pair<'_> {
             sink.item(Item::different(entity(), "leader epoch", old, new));
         }
         if partition_epoch != self.kraft.partition_epoch {
-            let counted = (self.dual_written || !self.copied).then_some(Rule::PartitionEpochCounted);
+            let counted = (self.dual_written || !self.translated).then_some(Rule::PartitionEpochCounted);
             sink.offer(Kind::Partitions, counted, &|| {
                 let (old, new) = (partition_epoch, self.kraft.partition_epoch);
                 Item::different(entity(), "partition epoch", Value::shown(old), Value::shown(new))
@@ -364,7 +366,7 @@ impl Pair<'_> {
         let in_sync: NodeIds = self.zookeeper.in_sync().collect();
         let rule = if isr.is_empty() && !eligible.is_empty() && same_set(eligible, &in_sync) {
             Some(Rule::IsrAsElr)
-        } else if self.copied && eligible.is_empty() && same_set(isr, &in_sync) {
+        } else if self.translated && eligible.is_empty() && same_set(isr, &in_sync) {
             Some(Rule::IsrMended)
         } else {
             None

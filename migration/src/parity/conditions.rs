@@ -7,7 +7,7 @@ use kraft_bridge_metadata::records::{ConfigResource, MigrationState};
 use super::compare::{Observed, Wanted};
 use super::tally::Unknown;
 use super::{Difference, Kind, Notice, Relation};
-use crate::diff::{Entity, Item};
+use crate::diff::{Entity, Item, is_shadow};
 use crate::finding::{Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::project::Projection;
@@ -66,6 +66,7 @@ pub(super) fn notices(
         .filter(|finding| finding.severity < Severity::Blocker);
     let mut notices: Vec<Notice> = harmless
         .map(|finding| Notice::from(finding.clone()))
+        .chain(not_in_force(wanted, relation))
         .chain(rolled_back(wanted, relation))
         .chain(lag(observed, wanted, relation))
         .chain(cluster_id_unknown(observed, wanted))
@@ -94,8 +95,9 @@ fn unfinished_log(wanted: &Wanted<'_>) -> impl Iterator<Item = Notice> {
             "not compared: a controller ends or aborts it when it takes over; compare again then",
         )
     });
-    let state = wanted.replay.image().features.migration_state;
-    let not_begun = (state == Some(MigrationState::PreMigration)).then(|| {
+    let image = wanted.replay.image();
+    let awaits_copy = image.features.migration_state == Some(MigrationState::PreMigration);
+    let not_begun = (awaits_copy && !is_shadow(image)).then(|| {
         notice(
             Severity::Blocker,
             wanted.target,
@@ -106,6 +108,18 @@ fn unfinished_log(wanted: &Wanted<'_>) -> impl Iterator<Item = Notice> {
         )
     });
     open.into_iter().chain(not_begun)
+}
+
+fn not_in_force(wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {
+    (relation == Relation::Shadow).then(|| {
+        notice(
+            Severity::Warning,
+            wanted.target,
+            "copy-not-in-force",
+            "the log holds a copy that does not count yet: the cluster is still ZooKeeper's".to_owned(),
+            "start no broker in KRaft mode, and none of Kafka's controllers on this log",
+        )
+    })
 }
 
 fn rolled_back(wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {

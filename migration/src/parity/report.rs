@@ -68,6 +68,8 @@ impl fmt::Display for Verdict {
 pub enum Relation {
     /// KRaft was made from ZooKeeper once; since then only KRaft goes on.
     Copied,
+    /// ZooKeeper alone counts; a migrating controller keeps a copy in step with it.
+    Shadow,
     /// A migrating controller writes every change to both.
     DualWrite,
 }

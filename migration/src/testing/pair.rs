@@ -30,6 +30,8 @@ pub const NOW: Timestamp = Timestamp(1_700_000_000_000);
 pub enum Side {
     /// Copied once, for this release.
     Copied(Release),
+    /// By controllers that follow ZooKeeper, and have not taken the cluster over.
+    Shadow,
     /// By Kafka's own migration, which still writes to both.
     DualWrite,
 }
@@ -61,7 +63,7 @@ impl Pair {
         let (mut zookeeper, kraft) = (zookeeper.clone(), kraft.decode().0);
         let release = match side {
             Side::Copied(release) => release,
-            Side::DualWrite => Release::V3_9,
+            Side::Shadow | Side::DualWrite => Release::V3_9,
         };
         if side == Side::DualWrite {
             let state = r#"{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":700,"kraft_metadata_epoch":4}"#;
@@ -73,9 +75,18 @@ impl Pair {
             min_insync_replicas: None,
         };
         let cluster_id = cluster.cluster_id.clone().unwrap_or_default();
-        let mut records: Vec<_> = Translation::new(&kraft, &cluster_id, &target).records().collect();
-        if side == Side::DualWrite {
-            as_kafka_migrates(&kraft, &mut records);
+        let translation = match side {
+            Side::Shadow => Translation::of_running(&kraft, &cluster_id, &target),
+            Side::Copied(_) | Side::DualWrite => Translation::new(&kraft, &cluster_id, &target),
+        };
+        let mut records: Vec<_> = translation.records().collect();
+        match side {
+            Side::Copied(_) => {}
+            Side::Shadow => records.push(MetadataRecord::from(ZkMigrationStateRecord {
+                zk_migration_state: MigrationState::PreMigration,
+                ..Default::default()
+            })),
+            Side::DualWrite => as_kafka_migrates(&kraft, &mut records),
         }
         Pair {
             cluster,

@@ -5,3 +5,4 @@ mod equal_pairs;
 mod mutations;
 mod reports;
 mod rules;
+mod shadow;
