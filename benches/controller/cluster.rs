@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::shared::brokers::{register, registration};
 use crate::shared::connection::Connection;
-use crate::shared::controllers::{Program, format, wait_until_listening};
+use crate::shared::controllers::{Program, format, memory, wait_until_listening};
 use crate::shared::leader::ask_leader;
 
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
@@ -100,10 +100,7 @@ impl Cluster {
     /// Resident memory of a controller, in bytes.
     pub(crate) fn resident(&self, at: usize) -> anyhow::Result<u64> {
         let process = self.controllers[at].process.as_ref().context("it does not run")?;
-        let status = std::fs::read_to_string(format!("/proc/{}/status", process.id()))?;
-        let line = status.lines().find(|line| line.starts_with("VmRSS:"));
-        let kibibytes = line.and_then(|line| line.split_whitespace().nth(1));
-        Ok(kibibytes.context("no VmRSS")?.parse::<u64>()? * 1024)
+        memory(process, "VmRSS")
     }
 }
 

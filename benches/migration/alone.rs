@@ -7,7 +7,7 @@ use anyhow::Context;
 use kraft_bridge_harness::now;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use zookeeper_client::{Acls, Client, CreateMode, CreateOptions};
+use zookeeper_client::{Acls, AddWatchMode, Client, CreateMode, CreateOptions};
 
 use crate::dual_write::{BETWEEN, DualWrite};
 use crate::ensemble::Ensemble;
@@ -26,9 +26,14 @@ fn options() -> CreateOptions<'static> {
     CreateMode::Persistent.with_acls(Acls::anyone_all())
 }
 
-/// Measures the same as of controllers.
-pub(crate) fn measure(ensemble: &Ensemble) -> anyhow::Result<DualWrite> {
+/// Measures the same as of controllers. If it `is_watched`, another session is told of each change, as one of our controllers' is.
+pub(crate) fn measure(ensemble: &Ensemble, is_watched: bool) -> anyhow::Result<DualWrite> {
     ensemble.ask(async |client| {
+        let other = Client::connect(ensemble.address()).await?;
+        let _watch = match is_watched {
+            true => Some(other.watch("/", AddWatchMode::PersistentRecursive).await?),
+            false => None,
+        };
         client.create(TOP, STATE, &options()).await?;
         changes(client).await?;
         // Everybody is still warming up in the first round.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::{Process, Properties, free_port};
 
-use crate::shared::controllers::{Program, format, wait_until_listening};
+use crate::shared::controllers::{Program, format, memory, wait_until_listening};
 
 /// Of the made-up cluster.
 pub(crate) const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
@@ -43,6 +43,12 @@ impl Controllers {
             wait_until_listening(process, *port)?;
         }
         Ok(Controllers { ports, processes })
+    }
+
+    /// The most bytes that any of them has had resident until now.
+    pub(crate) fn peak_memory(&self) -> anyhow::Result<u64> {
+        let mut processes = self.processes.iter();
+        processes.try_fold(0, |most, process| Ok(memory(process, "VmHWM")?.max(most)))
     }
 
     /// How long the copy took.

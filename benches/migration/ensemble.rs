@@ -6,13 +6,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, now, pause};
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_protocol::NodeId;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 use zookeeper_client::{Acls, AddWatchMode, Client, CreateMode, Error};
+
+use crate::warming::warm;
 
 /// Longest time until something is in ZooKeeper.
 const WAITING: Duration = Duration::from_secs(300);
@@ -26,7 +28,14 @@ const BETWEEN: Duration = Duration::from_millis(5);
 const WARMING: Duration = Duration::from_secs(2);
 
 /// Memory that lasts until all is measured: else the server stands still for its garbage, and every client of it.
-const ROOMY: [&str; 4] = ["-Xms5g", "-Xmx5g", "-Xmn4g", "-XX:+AlwaysPreTouch"];
+/// And the optimizing compiler, which the tests do without.
+const JVM: [&str; 5] = [
+    "-Xms5g",
+    "-Xmx5g",
+    "-Xmn4g",
+    "-XX:+AlwaysPreTouch",
+    "-XX:TieredStopAtLevel=4",
+];
 
 /// What a broker says of itself.
 const REGISTRATION: &[u8] = br#"{"version":5,"host":"localhost","port":9092,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://localhost:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"features":{}}"#;
@@ -42,13 +51,14 @@ impl Ensemble {
     pub(crate) fn start(dir: &Path, partitions: u32) -> anyhow::Result<Ensemble> {
         write_synthetic(&dir.join("zookeeper"), partitions)?;
         let options = ZookeeperOptions {
-            jvm_arguments: ROOMY.map(str::to_owned).to_vec(),
+            jvm_arguments: JVM.map(str::to_owned).to_vec(),
             ..ZookeeperOptions::default()
         };
         let server = Zookeeper::start(Product::Zookeeper, "3.9.4", dir, &options)?;
-        server.collect_garbage()?;
         let runtime = Runtime::new()?;
         let client = runtime.block_on(Client::connect(&server.address))?;
+        runtime.block_on(warm(&server.address))?;
+        server.collect_garbage()?;
         Ok(Ensemble {
             server,
             runtime,
@@ -132,33 +142,18 @@ impl Ensemble {
         Ok((act()?, self.runtime.block_on(noting)??))
     }
 
-    /// Waits until these topics are there with so many partitions each.
+    /// Waits until these topics are there with so many partitions each. To ask again and again would keep the server from writing them.
     pub(crate) fn wait_for_topics(&self, names: &[String], partitions: i32) -> anyhow::Result<()> {
-        let last = |name: &String| format!("/brokers/topics/{name}/partitions/{}/state", partitions - 1);
-        let mut missing: Vec<String> = names.iter().map(last).collect();
-        let begun = now();
-        while !missing.is_empty() {
-            ensure!(
-                begun.elapsed() < WAITING,
-                "{} after {WAITING:?}: missing",
-                missing[0]
-            );
-            pause(POLL);
-            missing = self.runtime.block_on(self.missing(missing))?;
-        }
-        Ok(())
-    }
-
-    /// Which of these znodes are not there.
-    async fn missing(&self, paths: Vec<String>) -> anyhow::Result<Vec<String>> {
-        let asked: Vec<_> = paths.iter().map(|path| self.client.check_stat(path)).collect();
-        let mut missing = Vec::new();
-        for (path, stat) in paths.iter().zip(asked) {
-            if stat.await?.is_none() {
-                missing.push(path.clone());
+        self.ask(async |client| {
+            for name in names {
+                let last = format!("/brokers/topics/{name}/partitions/{}/state", partitions - 1);
+                while let (None, watcher) = client.check_and_watch_stat(&last).await? {
+                    let changed = timeout(WAITING, watcher.changed()).await;
+                    changed.with_context(|| format!("{last} after {WAITING:?}: missing"))?;
+                }
             }
-        }
-        Ok(missing)
+            Ok(())
+        })
     }
 
     /// Waits until `/migration` names a record of the log; how long before that `/controller` was claimed, by the server's

@@ -5,6 +5,7 @@
 //! cargo bench --bench migration                   1k, 10k and 100k partitions
 //! cargo bench --bench migration -- 1000000 …      other sizes
 //! cargo bench --bench migration -- --ours …       ours alone
+//! cargo bench --bench migration -- --runs N …     each so often, and not three times
 //! cargo bench --bench migration -- --below DIR …  files there, and not beside the build
 //! ```
 //!
@@ -27,7 +28,10 @@ mod dual_write;
 mod ensemble;
 #[path = "../shared/mod.rs"]
 mod shared;
+mod warming;
 
+use std::fmt::Debug;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -39,61 +43,79 @@ use dual_write::DualWrite;
 use ensemble::Ensemble;
 use shared::controllers::Program;
 
-/// Each size is measured so often, on a cluster of its own.
-const RUNS: usize = 3;
 /// The last release that can migrate.
 const KAFKA: &str = "3.9.2";
 
+/// What is asked for.
+struct Options {
+    programs: Vec<Program>,
+    sizes: Vec<u32>,
+    /// Each size is measured so often, on a cluster of its own.
+    runs: usize,
+    below: PathBuf,
+}
+
 fn main() -> anyhow::Result<()> {
-    let mut programs = vec![Program::Kafka(KAFKA), Program::Ours];
-    let mut sizes: Vec<u32> = Vec::new();
-    // On a real disk: what is below /tmp may be memory.
-    let mut below = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
-    let mut arguments = std::env::args().skip(1);
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            // What `cargo bench` says to every benchmark.
-            "--bench" => {}
-            "--ours" => programs = vec![Program::Ours],
-            "--below" => below = arguments.next().context("--below: which directory?")?.into(),
-            size => sizes.push(
-                size.parse()
-                    .with_context(|| format!("{size}: no number of partitions"))?,
-            ),
-        }
-    }
-    if sizes.is_empty() {
-        sizes = vec![1_000, 10_000, 100_000];
-    }
+    let options = options(std::env::args().skip(1))?;
     let mut table = "| controllers | partitions | | each run | median |\n|---|---|---|---|---|\n".to_owned();
-    let alone: Vec<DualWrite> = (0..RUNS)
-        .map(|_| write_alone(&below))
-        .collect::<anyhow::Result<_>>()?;
-    table += &dual_write_rows("none: a client that only writes | 0", alone.iter());
-    for partitions in sizes {
-        for program in &programs {
-            let runs: Vec<Run> = (0..RUNS)
-                .map(|_| migrate(*program, partitions, &below))
+    for (who, is_watched) in [("a client that only writes", false), ("the same, watched", true)] {
+        let runs: Vec<DualWrite> = (0..options.runs)
+            .map(|_| write_alone(who, is_watched, &options.below))
+            .collect::<anyhow::Result<_>>()?;
+        table += &dual_write_rows(&format!("none: {who} | 0"), runs.iter());
+    }
+    for &partitions in &options.sizes {
+        for &program in &options.programs {
+            let runs: Vec<Run> = (0..options.runs)
+                .map(|_| migrate(program, partitions, &options.below))
                 .collect::<anyhow::Result<_>>()?;
-            let mut add = |name: &str, value: fn(&Run) -> Duration| {
-                let name = format!("{program} | {partitions} | {name}");
-                table += &row(&name, runs.iter().map(value).collect());
-            };
-            add("claim to dual write", |run| run.without_controller);
-            add("copy", |run| run.copy);
-            add("99 of 100 writes of another client", |run| run.others_write);
-            let written = runs.iter().map(|run| &run.dual_write);
-            table += &dual_write_rows(&format!("{program} | {partitions}"), written);
+            table += &migration_rows(&format!("{program} | {partitions}"), &runs);
         }
     }
     println!("{table}");
     Ok(())
 }
 
+fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
+    let mut options = Options {
+        programs: vec![Program::Kafka(KAFKA), Program::Ours],
+        sizes: Vec::new(),
+        runs: 3,
+        // On a real disk: what is below /tmp may be memory.
+        below: PathBuf::from(env!("CARGO_TARGET_TMPDIR")),
+    };
+    while let Some(argument) = arguments.next() {
+        let mut value = || {
+            arguments
+                .next()
+                .with_context(|| format!("{argument} needs a value"))
+        };
+        match argument.as_str() {
+            // What `cargo bench` says to every benchmark.
+            "--bench" => {}
+            "--ours" => options.programs = vec![Program::Ours],
+            "--runs" => options.runs = value()?.parse::<NonZeroUsize>().context("--runs")?.get(),
+            "--below" => options.below = value()?.into(),
+            size => {
+                let partitions = size
+                    .parse()
+                    .with_context(|| format!("{size}: no number of partitions"));
+                options.sizes.push(partitions?);
+            }
+        }
+    }
+    if options.sizes.is_empty() {
+        options.sizes = vec![1_000, 10_000, 100_000];
+    }
+    Ok(options)
+}
+
 /// What one migration took.
 struct Run {
     without_controller: Duration,
     copy: Duration,
+    /// The most that a controller has had resident when dual write begins.
+    megabytes: u64,
     /// Within which 99 of 100 writes of another client were made.
     others_write: Duration,
     dual_write: DualWrite,
@@ -113,39 +135,56 @@ fn migrate(program: Program, partitions: u32, below: &Path) -> anyhow::Result<Ru
     let run = Run {
         without_controller,
         copy: controllers.copy_took()?,
+        megabytes: controllers.peak_memory()? / 1_000_000,
         others_write,
         dual_write: dual_write::measure(&ensemble, &controllers.ports)?,
     };
     println!(
-        "{program}, {partitions} partitions: without a controller for {:.1?}, copied in {:.1?}, in dual write after \
+        "{program}, {partitions} partitions: without a controller for {:.1?}, copied in {:.1?} with {} MB, in dual write after \
          {waited:.1?}; another client writes within {:.1?}; {}",
-        run.without_controller, run.copy, run.others_write, run.dual_write
+        run.without_controller, run.copy, run.megabytes, run.others_write, run.dual_write
     );
     Ok(run)
 }
 
 /// What ZooKeeper itself takes.
-fn write_alone(below: &Path) -> anyhow::Result<DualWrite> {
+fn write_alone(who: &str, is_watched: bool, below: &Path) -> anyhow::Result<DualWrite> {
     let dir = tempfile::tempdir_in(below)?;
-    let written = alone::measure(&Ensemble::start(dir.path(), 1)?)?;
-    println!("a client that only writes: {written}");
+    let written = alone::measure(&Ensemble::start(dir.path(), 1)?, is_watched)?;
+    println!("{who}: {written}");
     Ok(written)
 }
 
-fn dual_write_rows<'a>(who: &str, runs: impl Iterator<Item = &'a DualWrite> + Clone) -> String {
-    let mut rows = String::new();
-    let mut add = |what: &str, of: fn(&DualWrite) -> Duration| {
-        rows += &row(&format!("{who} | {what}"), runs.clone().map(of).collect());
-    };
-    add("half of 1,000 changes a second are in ZooKeeper", |run| run.half);
-    add("99 of 100 are", |run| run.most);
-    add("100,000 new znodes are", |run| run.burst);
-    rows
+fn migration_rows(who: &str, runs: &[Run]) -> String {
+    let times = |what: &str, of: fn(&Run) -> Duration| row(who, what, runs.iter().map(of));
+    let rows = [
+        times("claim to dual write", |run| run.without_controller),
+        times("copy", |run| run.copy),
+        row(
+            who,
+            "peak memory until then, MB",
+            runs.iter().map(|run| run.megabytes),
+        ),
+        times("99 of 100 writes of another client", |run| run.others_write),
+        dual_write_rows(who, runs.iter().map(|run| &run.dual_write)),
+    ];
+    rows.concat()
 }
 
-fn row(name: &str, mut times: Vec<Duration>) -> String {
-    let each: Vec<String> = times.iter().map(|time| format!("{time:.1?}")).collect();
-    times.sort_unstable();
-    let median = times[times.len() / 2];
-    format!("| {name} | {} | {median:.1?} |\n", each.join(", "))
+fn dual_write_rows<'a>(who: &str, runs: impl Iterator<Item = &'a DualWrite> + Clone) -> String {
+    let times = |what: &str, of: fn(&DualWrite) -> Duration| row(who, what, runs.clone().map(of));
+    let rows = [
+        times("half of 1,000 changes a second are in ZooKeeper", |run| run.half),
+        times("99 of 100 are", |run| run.most),
+        times("100,000 new znodes are", |run| run.burst),
+    ];
+    rows.concat()
+}
+
+fn row(who: &str, what: &str, figures: impl Iterator<Item = impl Debug + Ord>) -> String {
+    let mut figures: Vec<_> = figures.collect();
+    let each: Vec<String> = figures.iter().map(|figure| format!("{figure:.1?}")).collect();
+    figures.sort_unstable();
+    let median = &figures[figures.len() / 2];
+    format!("| {who} | {what} | {} | {median:.1?} |\n", each.join(", "))
 }

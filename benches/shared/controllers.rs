@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use kraft_bridge_harness::{Process, Properties, kafka};
 
 const OURS: &str = env!("CARGO_BIN_EXE_kraft-bridge");
@@ -98,4 +98,12 @@ pub(crate) fn wait_until_listening(process: &mut Process, port: u16) -> anyhow::
     process.wait_until(START, |_| {
         Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok())
     })
+}
+
+/// Memory of a controller in bytes, by a line of its status: `VmRSS` is what is resident, `VmHWM` the most that ever was.
+pub(crate) fn memory(process: &Process, name: &str) -> anyhow::Result<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", process.id()))?;
+    let line = status.lines().find(|line| line.starts_with(name));
+    let kibibytes = line.and_then(|line| line.split_whitespace().nth(1));
+    Ok(kibibytes.with_context(|| format!("no {name}"))?.parse::<u64>()? * 1024)
 }
