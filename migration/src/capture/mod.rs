@@ -19,6 +19,7 @@ pub use acl_store::{Part, WithAclStore};
 pub use data_dir::DataDir;
 pub use file::{CaptureFile, CaptureFileWriter};
 
+use crate::plan::Unit;
 use crate::znode::{Znode, Zxid};
 
 /// A source of znodes: a live ensemble, a ZooKeeper data directory or a capture file.
@@ -52,6 +53,21 @@ pub trait Follow: 'static {
     ///
     /// All writes are to be noted that have succeeded before the next [`Follow::catch_up`].
     fn wrote(&mut self, path: &str);
+
+    /// Has `write` make many writes, and spares the source to tell of each of them if it can. They are to be noted as all others.
+    ///
+    /// None of them is a notification, and each request of `write` writes `/migration` once, also that of an empty unit.
+    ///
+    /// # Errors
+    ///
+    /// Those of `write`.
+    fn overlook<E>(
+        &mut self,
+        units: &[Unit],
+        mut write: impl AsyncFnMut(&[Unit]) -> Result<(), E>,
+    ) -> impl Future<Output = Result<(), E>> {
+        async move { write(units).await }
+    }
 
     /// Has this znode be read again the next time, changed or not.
     fn doubt(&mut self, path: &str);

@@ -48,6 +48,11 @@ impl<F: Follow> Background<F> {
         }));
     }
 
+    /// Who follows, unless it reads just now.
+    pub(super) fn at_rest(&mut self) -> Option<&mut F> {
+        self.follower.as_mut()
+    }
+
     /// What was read, once it is.
     pub(super) fn take(&mut self) -> Option<Result<Changes, CaptureError>> {
         self.changes.take()

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_protocol::OffsetAndEpoch;
+
 use super::background::Background;
 use crate::capture::{CaptureError, Follow, SinkError, ZnodeSink};
 use crate::diff::{Scope, Touched};
@@ -9,7 +11,11 @@ use crate::finding::{Finding, Severity};
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::password_encoder::PasswordEncoder;
 use crate::plan::{Operation, Seen, Unit};
+use crate::zk::{ControllerSession, Ensemble, WriteError};
 use crate::znode::Znode;
+
+/// To be told of so many writes takes longer than the requests by which they are overlooked.
+const BULK: usize = 4_000;
 
 /// What ZooKeeper holds.
 pub(super) struct Mirror<F> {
@@ -127,9 +133,25 @@ impl<F: Follow> Mirror<F> {
         self.background.finish_before(other).await;
     }
 
-    /// Waits for something else, and reads on meanwhile.
-    pub(super) async fn beside<T>(&mut self, other: impl Future<Output = T>) -> T {
-        self.background.beside(other).await
+    /// Has `session` write these units, after which ZooKeeper holds the log up to `end`, and reads on meanwhile.
+    pub(super) async fn write<E: Ensemble>(
+        &mut self,
+        session: &mut ControllerSession<E>,
+        units: &[Unit],
+        end: OffsetAndEpoch,
+    ) -> Result<(), WriteError> {
+        let mut left = units;
+        if let bulk @ 2.. = bulk(units) {
+            // Reading that is under way ends meanwhile, unless it is of the whole tree.
+            self.background.beside(session.apply(&units[..1], None)).await?;
+            left = &units[1..];
+            if let Some(follower) = self.background.at_rest() {
+                let write = async |units: &[Unit]| session.apply(units, None).await;
+                follower.overlook(&units[1..bulk], write).await?;
+                left = &units[bulk..];
+            }
+        }
+        self.background.beside(session.apply(left, Some(end))).await
     }
 
     /// Takes in what has been read, if all has; adds to `scopes` as [`Mirror::catch_up`] does.
@@ -177,6 +199,14 @@ impl<F: Follow> Mirror<F> {
     pub(super) async fn close(self) {
         self.background.close().await;
     }
+}
+
+/// How many units, from the first on, are worth being overlooked. What ZooKeeper calls a notification has to be told.
+fn bulk(units: &[Unit]) -> usize {
+    let notifies = |operation: &Operation| matches!(operation, Operation::Notify { .. });
+    let known = units.iter().take_while(|unit| !unit.iter().any(notifies));
+    let is_bulk = known.clone().map(Vec::len).sum::<usize>() >= BULK;
+    if is_bulk { known.count() } else { 0 }
 }
 
 /// Notes which znodes are there of those in doubt, and of those that the model forgets, on their way to a sink.

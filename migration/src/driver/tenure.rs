@@ -329,7 +329,7 @@ impl<H: Host> Tenure<H> {
             BRAKE.check(&unasked, cluster)?;
         }
         if !units.is_empty() || self.written != Some(end) {
-            let written = mirror.beside(session.apply(&units, Some(end))).await;
+            let written = mirror.write(session, &units, end).await;
             if let Err(WriteError::Mismatch { path, .. }) = &written {
                 self.in_doubt.add(&units, path);
             }

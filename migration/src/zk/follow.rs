@@ -10,11 +10,13 @@
 //! the middle of a change is read again. A watch does not outlive its connection, and what changes meanwhile is told to
 //! nobody: then everything is walked again. Servers before 3.6 know no such watch, and are walked each time.
 
+mod unwatched;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::timeout;
-use zookeeper_client::{EventType, PersistentWatcher, WatchedEvent};
+use zookeeper_client::{EventType, PersistentWatcher};
 
 use super::controller::CONTROLLER;
 use super::estimate::Estimate;
@@ -25,6 +27,7 @@ use super::session::Session;
 use super::walk::{Answer, Seen, Step};
 use crate::capture::{CaptureError, Follow, SinkError, Summary, ZnodeSink};
 use crate::legacy::ControllerZnode;
+use crate::plan::Unit;
 use crate::znode::{Stat, Znode, Zxid};
 
 /// Follows the changes of an ensemble.
@@ -37,6 +40,8 @@ pub struct Follower {
     first_pace: Option<u32>,
     /// Gone when the connection was lost, or if the servers know none.
     watch: Option<PersistentWatcher>,
+    /// What has changed before this watch was set, and was not looked at yet.
+    before_watch: Vec<Told>,
     /// What the last walk saw.
     outline: Outline,
     /// Znodes read or written since, which the outline does not know as they are. Those that the sink knows to be gone
@@ -47,6 +52,9 @@ pub struct Follower {
     in_doubt: BTreeSet<String>,
     counters: Counters,
 }
+
+/// What has happened to a znode, and its path.
+type Told = (EventType, String);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Counters {
@@ -76,6 +84,7 @@ impl Follower {
             options,
             session,
             watch: None,
+            before_watch: Vec::new(),
             outline,
             since_walk: BTreeSet::new(),
             own: OwnWrites::default(),
@@ -163,6 +172,7 @@ impl Follower {
         // A watch of the same path and mode takes the place of the one before.
         self.watch = None;
         self.watch = self.session.watch_all().await?;
+        self.before_watch.clear();
         self.own.miss();
         self.session
             .walk(estimate, sink, |step, sink| pass.take(step, sink))
@@ -182,12 +192,14 @@ impl Follower {
         let Some(watch) = &mut self.watch else {
             return Ok(());
         };
-        let Some(changes) = told(watch).await else {
+        let Some(mut told) = told(watch).await else {
             self.watch = None;
             return Ok(());
         };
-        let mut others = self.own.others(changes.iter().map(|change| change.path.as_str()));
-        for WatchedEvent { event_type, path, .. } in changes {
+        let mut changes = std::mem::take(&mut self.before_watch);
+        changes.append(&mut told);
+        let mut others = self.own.others(changes.iter().map(|(_, path)| path.as_str()));
+        for (event_type, path) in changes {
             if !others.contains(&path) {
                 self.knows(event_type, path);
             } else if event_type != EventType::NodeDataChanged {
@@ -280,6 +292,14 @@ impl Follow for Follower {
         self.since_walk.insert(path.to_owned());
     }
 
+    async fn overlook<E>(
+        &mut self,
+        units: &[Unit],
+        write: impl AsyncFnMut(&[Unit]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.unwatched(units, write).await
+    }
+
     fn doubt(&mut self, path: &str) {
         self.in_doubt.insert(path.to_owned());
     }
@@ -290,13 +310,13 @@ impl Follow for Follower {
 }
 
 /// What the watch has told by now; nothing if it told of a lost connection, and so may not have told all.
-async fn told(watch: &mut PersistentWatcher) -> Option<Vec<WatchedEvent>> {
+async fn told(watch: &mut PersistentWatcher) -> Option<Vec<Told>> {
     let mut changes = Vec::new();
     while let Ok(change) = timeout(Duration::ZERO, watch.changed()).await {
         if change.event_type == EventType::Session {
             return None;
         }
-        changes.push(change);
+        changes.push((change.event_type, change.path));
     }
     Some(changes)
 }

@@ -14,5 +14,6 @@ mod lost_answers;
 mod refused;
 mod same;
 mod tls;
+mod unwatched;
 mod witness;
 mod writes;

@@ -2,6 +2,7 @@
 
 mod backlog;
 mod braking;
+mod bulk;
 mod lost_data;
 mod milestones;
 mod obstacles;

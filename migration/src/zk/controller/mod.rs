@@ -35,9 +35,9 @@ pub use self::ensemble::{Ensemble, Outcome, Payload, Refusal, Unread, Why, Write
 pub use self::error::{Found, WriteError};
 use self::multi::Multi;
 use self::packing::pack;
-#[cfg(feature = "live")]
-pub(super) use self::role::CONTROLLER;
 pub use self::role::Leader;
+#[cfg(feature = "live")]
+pub(super) use self::role::{CONTROLLER, MIGRATION};
 use self::role::{Guard, Standing, Step};
 use self::writer::Hold;
 use crate::plan::Unit;

@@ -17,7 +17,7 @@ use crate::plan::{Operation, Unit};
 
 pub(super) const CONTROLLER_EPOCH: &str = "/controller_epoch";
 pub(in crate::zk) const CONTROLLER: &str = "/controller";
-pub(super) const MIGRATION: &str = "/migration";
+pub(in crate::zk) const MIGRATION: &str = "/migration";
 
 /// A controller of the quorum, in an epoch in which it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
