@@ -3,13 +3,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use kraft_bridge_harness::{Process, Properties, free_port};
+use kraft_bridge_harness::{Process, Properties, free_port, wait_for};
+use kraft_bridge_migration::driver::event;
 
 use crate::shared::controllers::{Program, format, memory, wait_until_listening};
 
 /// Of the made-up cluster.
 pub(crate) const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
 const COUNT: usize = 3;
+/// Longest time that a comparison takes.
+const COMPARED: Duration = Duration::from_mins(10);
 /// What the one that leads logs once the copy is made: ours and Kafka's, each with what stands before the milliseconds.
 const COPIED: [(&str, &str); 2] = [
     ("the log holds what ZooKeeper does", "took_ms="),
@@ -43,6 +46,19 @@ impl Controllers {
             wait_until_listening(process, *port)?;
         }
         Ok(Controllers { ports, processes })
+    }
+
+    /// Waits until ours have found both stores equal as a whole.
+    pub(crate) fn wait_for_parity(&self) -> anyhow::Result<()> {
+        wait_for(COMPARED, || {
+            for process in &self.processes {
+                let output = process.output().map_err(|error| error.to_string())?;
+                if output.contains(event::PARITY_EQUAL) {
+                    return Ok(());
+                }
+            }
+            Err("no controller has found both stores equal".to_owned())
+        })
     }
 
     /// The most bytes that any of them has had resident until now.

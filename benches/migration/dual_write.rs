@@ -21,7 +21,8 @@ const CHANGED: usize = 1_000;
 pub(crate) const BETWEEN: Duration = Duration::from_millis(1);
 /// So many are created at once: the answer tells all configs of each.
 const AT_ONCE: usize = 100;
-/// How often each topic is changed.
+/// How often each topic is changed while everybody warms up, and how often then.
+const WARMING: u32 = 7;
 const ROUNDS: u32 = 6;
 /// As many as controllers that answer late need for that.
 const CLIENTS: usize = 64;
@@ -75,10 +76,9 @@ pub(crate) fn measure(ensemble: &Ensemble, ports: &[u16]) -> anyhow::Result<Dual
     }
     ensemble.wait_for_topics(&names, 1)?;
     let mut behind = Vec::new();
-    for round in 0..=ROUNDS {
+    for round in 0..WARMING + ROUNDS {
         let changes = lags(ensemble, port, &names, 100_000 + round)?;
-        // Everybody is still warming up in the first.
-        if round > 0 {
+        if round >= WARMING {
             behind.extend(changes);
         }
     }

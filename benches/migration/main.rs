@@ -15,6 +15,7 @@
 //! brokers do whose ISRs change, and is to notice little of it.
 //!
 //! Then both sides are written: how long after its answer a change is in ZooKeeper, too, and how fast a burst of znodes gets there.
+//! Of ours that is measured between two of their comparisons of both stores, which take up to a sixth of the time and slow it down.
 //! What ZooKeeper takes for such writes when it does nothing else stands above. Four servers flush to one disk here, which each
 //! has to itself in a real cluster: `--below /dev/shm` leaves the disk out.
 
@@ -114,7 +115,7 @@ fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Option
 struct Run {
     without_controller: Duration,
     copy: Duration,
-    /// The most that a controller has had resident when dual write begins.
+    /// The most that a controller has had resident before changes are measured.
     megabytes: u64,
     /// Within which 99 of 100 writes of another client were made.
     others_write: Duration,
@@ -132,6 +133,9 @@ fn migrate(program: Program, partitions: u32, below: &Path) -> anyhow::Result<Ru
     };
     let ((migrated, waited), others_write) = ensemble.beside_a_client(|| Ok(timed(begin)))?;
     let without_controller = migrated?;
+    if program == Program::Ours {
+        controllers.wait_for_parity()?;
+    }
     let run = Run {
         without_controller,
         copy: controllers.copy_took()?,
