@@ -20,7 +20,7 @@ use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Too
 use serde_json::{Value, json};
 
 use looking::{LOOKED_AT, dual_write_is_shown, events_were_logged, serve_openly};
-use ours::{ask, ask_of_both, finalize, rehearse, word_to_finalize};
+use ours::{ask, ask_of_both, finalize, rehearse, the_shadow_is_equal, word_to_finalize};
 use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, verify, verify_finds_equal};
 use watching::Watching;
 
@@ -32,6 +32,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
     let replica = legacy.brokers.members[0].log_dirs[0].join("never-written-0");
     std::fs::create_dir(replica).unwrap();
     let mut cluster = DualWrite::prepare(legacy, LOOKED_AT).unwrap();
+    the_shadow_is_equal(&mut cluster);
     let [first, others @ ..] = &*cluster.legacy.brokers.members.clone() else {
         panic!("there are brokers")
     };

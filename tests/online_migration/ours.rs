@@ -7,7 +7,7 @@ use std::time::Duration;
 use kraft_bridge_harness::{DualWrite, Migrator, wait_for};
 use serde_json::Value;
 
-use crate::support::{ensemble, old_config, quorum, report};
+use crate::support::{ensemble, old_config, quorum, report, verify_after};
 
 /// Three controllers of ours.
 pub(crate) const OURS: Migrator = Migrator {
@@ -22,6 +22,23 @@ pub(crate) fn serve(config: &Path) -> Command {
     command.args(["serve", "--config"]).arg(config);
     command.env("RUST_LOG", "info");
     command
+}
+
+/// Longest time until controllers that have started hold a copy.
+const COPIED: Duration = Duration::from_mins(1);
+
+/// Before any broker knows of the controllers: the log holds the cluster, and ZooKeeper has no word of it.
+pub(crate) fn the_shadow_is_equal(cluster: &mut DualWrite) {
+    let copied = "the log holds what ZooKeeper does";
+    cluster
+        .kraft
+        .wait_until_a_controller_logs(copied, COPIED)
+        .unwrap();
+    let output = verify_after("10s", cluster, &ensemble(cluster), &quorum(cluster)).output();
+    let report = report(&output.unwrap());
+    assert_eq!(report["verdict"], "equal", "{report:#}");
+    assert_eq!(report["relation"], "shadow");
+    assert!(report["zookeeper"]["migration"].is_null(), "{report:#}");
 }
 
 /// Longest time until the controllers have compared both stores after a change.

@@ -9,7 +9,7 @@ use kraft_bridge_harness::{
 };
 
 use crate::fencing::nobody_was_fenced_without_reason;
-use crate::ours::{OURS, finalize, serve};
+use crate::ours::{OURS, finalize, serve, the_shadow_is_equal};
 use crate::support::{DUAL_WRITE, ensemble, fresh_dir, quorum, verify, verify_finds_equal};
 use crate::traffic::Traffic;
 use crate::watching::Watching;
@@ -83,6 +83,7 @@ pub(crate) fn nothing_acknowledged_is_lost(case: &Case) {
     }
 
     let mut cluster = DualWrite::prepare(legacy, migrator).unwrap();
+    the_shadow_is_equal(&mut cluster);
     for broker in &brokers.members {
         cluster.enlist_broker(broker).unwrap();
         wait_for_replicas(&brokers);
