@@ -15,6 +15,7 @@ use super::telling::{claimed, committed};
 use crate::diff::Scope;
 use crate::driver::error::{MigratingError, NotMigrated};
 use crate::driver::host::Host;
+use crate::parity::Kind;
 use crate::plan;
 use crate::project::Projection;
 use crate::target::Target;
@@ -121,6 +122,12 @@ impl<H: Host> Tenure<H> {
             && let Some(blocked) = self.blocked(&touched, target, host.terms()).into_iter().next()
         {
             return Err(blocked);
+        }
+        // A request to reassign has to go, and belongs to no scope that its coming would have touched.
+        if let Some(mirror) = &self.mirror
+            && !mirror.cluster().pending_reassignments.is_empty()
+        {
+            self.owed.insert(Scope::Kind(Kind::Partitions));
         }
         let copied = self.bring_up_to_date(host, true).await;
         // The copy may count though this node is told that it has not made it.

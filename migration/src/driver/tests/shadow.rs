@@ -38,3 +38,19 @@ fn what_is_in_the_way_stays_out_of_the_log_until_it_is_mended() {
     assert_eq!(follows(&mut driver, "soon").as_deref(), Some("1000"));
     assert_eq!(follows(&mut driver, "2000").as_deref(), Some("2000"));
 }
+
+/// After going back it would be carried out again.
+#[test]
+fn a_request_to_reassign_that_came_since_the_first_copy_goes_at_the_takeover() {
+    const REQUEST: &str = "/admin/reassign_partitions";
+    let world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
+    let mut driver = Driver::new(Node(Rc::clone(&world)));
+    follows(&mut driver, "1000");
+    let request = br#"{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1]}]}"#;
+    world.zookeeper.borrow_mut().put(REQUEST, request, 0);
+    world.log.borrow_mut().brokers = ready().brokers;
+
+    assert!((0..50).any(|_| at_once(driver.advance(Some(Epoch(5)))).is_in_step));
+
+    assert_eq!(world.text(REQUEST), None);
+}
