@@ -70,6 +70,8 @@ pub(super) struct Tenure<H: Host> {
     /// When ZooKeeper was begun to be read last, and when it is again.
     begun: Duration,
     next_look: Duration,
+    /// How long the last reading took.
+    last_took: Duration,
     /// When the log is brought up to date again, while brokers are waited for.
     next_copy: Duration,
 }
@@ -95,6 +97,7 @@ impl<H: Host> Tenure<H> {
             voters: Vec::new(),
             begun: Duration::ZERO,
             next_look: Duration::ZERO,
+            last_took: Duration::ZERO,
             next_copy: Duration::ZERO,
         }
     }
@@ -233,11 +236,13 @@ impl<H: Host> Tenure<H> {
         Ok(())
     }
 
-    /// Reading takes a twentieth of the time at most.
+    /// Reading takes a twentieth of the time at most, if it keeps taking long. After a single walk changes are told again.
     async fn looked(&mut self, host: &H) {
         self.voters = host.voters().await;
         let now = host.now().elapsed;
-        self.next_look = now + LOOKING.max(20 * now.saturating_sub(self.begun));
+        let took = now.saturating_sub(self.begun);
+        let before = std::mem::replace(&mut self.last_took, took);
+        self.next_look = now + LOOKING.max(20 * took.min(before));
     }
 
     /// Becomes ZooKeeper's controller.

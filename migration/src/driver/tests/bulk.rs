@@ -28,3 +28,34 @@ fn zookeeper_says_that_it_holds_them_only_once_it_holds_all_whichever_request_is
         }
     }
 }
+
+/// As when somebody else has written meanwhile, so that the whole tree is walked.
+#[test]
+fn one_reading_that_takes_long_does_not_put_the_next_off() {
+    let (world, mut driver) = in_step(&[]);
+    let pass = |time| world.elapsed.set(world.elapsed.get() + time);
+    pass(2 * LOOKING);
+    world.is_mute.set(true);
+    {
+        let mut reading = pin!(driver.advance(Some(Epoch(5))));
+        assert!(
+            reading
+                .as_mut()
+                .poll(&mut Context::from_waker(Waker::noop()))
+                .is_pending()
+        );
+        pass(Duration::from_secs(10));
+        world.is_mute.set(false);
+        at_once(reading);
+    }
+    let nothing = br#"{"version":1,"config":{}}"#;
+    world
+        .zookeeper
+        .borrow_mut()
+        .put("/config/topics/orders", nothing, 0);
+    pass(2 * LOOKING);
+
+    (0..3).for_each(|_| drop(at_once(driver.advance(Some(Epoch(5))))));
+
+    assert!(world.text("/config/topics/orders").unwrap().contains("3600000"));
+}
