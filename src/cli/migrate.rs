@@ -213,6 +213,7 @@ fn write(
             .as_ref()
             .and_then(|identity| identity.cluster_id.as_deref()),
         end: snapshot.id,
+        is_live: false,
     };
     Ok(Controller {
         node_id: node.node_id,

@@ -88,7 +88,7 @@ pub(super) fn step(relation: Relation, kind: Kind, what: What) -> String {
     match (relation, what) {
         (Relation::Shadow, _) => {
             "The copy does not count yet, and is not in step: `kraft-bridge finalize` says what keeps the \
-                                  controllers from following ZooKeeper. If none run, this log is of no use."
+                                  controllers from following ZooKeeper."
                 .to_owned()
         }
         (Relation::DualWrite, _) => format!(
@@ -114,9 +114,13 @@ fn worst(report: &Report) -> Option<&Difference> {
 }
 
 /// Of a log that awaits its copy: what it lacks says nothing.
-const NOT_COPIED: &str = "Nothing has been copied yet, so that all of it differs. If controllers migrate the cluster as it runs, \
+const NOT_COPIED: &str = "The log holds no copy that counts yet. If controllers migrate the cluster as it runs, \
                           `kraft-bridge finalize` says what they wait for: verify again afterwards. If not, this log is of no \
                           use: run migrate, into an empty directory.";
+
+/// Of a log whose cluster has gone back: that it holds the same will not last.
+const ROLLED_BACK: &str =
+    "Nothing was lost, and the cluster is ZooKeeper's again: start nothing on this log.";
 
 /// Of what ZooKeeper has no place for.
 const NOT_HEEDED: &str = "Brokers in ZooKeeper mode do not heed what only KRaft can hold: remove it, and add it again \
@@ -128,6 +132,10 @@ pub(super) fn next(report: &Report) -> String {
         .not_compared
         .iter()
         .any(|gap| gap.code == "migration-not-begun");
+    let is_rolled_back = report
+        .notices
+        .iter()
+        .any(|notice| notice.code == "migration-rolled-back");
     match (report.verdict, worst(report), report.not_compared.first()) {
         (_, worst, _) if awaits_copy && worst.is_none_or(|worst| worst.kind != Kind::ClusterId) => {
             NOT_COPIED.to_owned()
@@ -142,6 +150,7 @@ pub(super) fn next(report: &Report) -> String {
                 Visible(&gap.action)
             )
         }
+        (Verdict::Equal, ..) if is_rolled_back => ROLLED_BACK.to_owned(),
         (Verdict::Equal, ..) => match report.relation {
             Relation::Copied => {
                 "Nothing was lost. Start the controllers, then the brokers; keep this report as evidence."
@@ -218,6 +227,14 @@ mod tests {
             difference.rule = Some("not-representable".to_owned());
         }
         assert!(next(&report).contains("remove it"), "{}", next(&report));
+    }
+
+    #[test]
+    fn nobody_is_told_to_start_on_a_log_whose_cluster_has_gone_back() {
+        let mut report = sample::empty();
+        report.notices = sample::small().not_compared;
+        report.notices[0].code = "migration-rolled-back".to_owned();
+        assert_eq!(next(&report), ROLLED_BACK);
     }
 
     #[test]

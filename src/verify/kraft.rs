@@ -176,6 +176,7 @@ impl Kraft {
             target: &self.log.name,
             cluster_id: self.log.cluster_id.as_deref(),
             end: self.log.end,
+            is_live: self.is_live(),
         }
     }
 }

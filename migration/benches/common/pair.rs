@@ -69,6 +69,7 @@ pub(crate) fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> Want
     Wanted {
         replay,
         target: "made up",
+        is_live: false,
         cluster_id: cluster.cluster_id.as_deref(),
         end: OffsetAndEpoch {
             epoch: Epoch(1),

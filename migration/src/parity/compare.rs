@@ -50,6 +50,8 @@ pub struct Wanted<'a> {
     pub cluster_id: Option<&'a str>,
     /// Where the reading ended.
     pub end: OffsetAndEpoch,
+    /// Whether it is of a quorum that runs, and not of files.
+    pub is_live: bool,
 }
 
 /// How the two sides stand.

@@ -97,7 +97,8 @@ fn unfinished_log(wanted: &Wanted<'_>) -> impl Iterator<Item = Notice> {
     });
     let image = wanted.replay.image();
     let awaits_copy = image.features.migration_state == Some(MigrationState::PreMigration);
-    let not_begun = (awaits_copy && !is_shadow(image)).then(|| {
+    let is_kept_in_step = wanted.is_live && is_shadow(image) && !image.features.goes_back();
+    let not_begun = (awaits_copy && !is_kept_in_step).then(|| {
         notice(
             Severity::Blocker,
             wanted.target,

@@ -50,6 +50,8 @@ pub struct Pair {
     level: MetadataVersion,
     /// Where the log ends: right after what `/migration` says that ZooKeeper has.
     pub end_offset: Offset,
+    /// Whether the KRaft side is a quorum that runs.
+    pub is_live: bool,
 }
 
 impl Pair {
@@ -92,6 +94,7 @@ impl Pair {
             cluster,
             findings,
             end_offset: Offset(701),
+            is_live: true,
             records,
             kraft_cluster_id: kraft.cluster_id,
             level: release.metadata_version(),
@@ -160,6 +163,7 @@ impl Pair {
             target: "log",
             cluster_id: self.kraft_cluster_id.as_deref(),
             end,
+            is_live: self.is_live,
         };
         let observed = Observed {
             cluster: &self.cluster,

@@ -1,5 +1,6 @@
 //! A copy that is kept in step with ZooKeeper, and does not count yet.
 
+use kraft_bridge_metadata::image::Features;
 use proptest::prelude::*;
 
 use crate::parity::{Relation, Verdict};
@@ -24,6 +25,18 @@ fn one_that_is_in_step_is_equal_and_said_not_to_count() {
             .iter()
             .any(|notice| notice.code == "copy-not-in-force")
     );
+}
+
+/// Kafka 4 would start from it.
+#[test]
+fn nothing_is_established_of_one_that_nobody_keeps_in_step() {
+    let mut stopped = Pair::equal(&Znodes::parse(CLUSTER), Side::Shadow);
+    let mut given_up = stopped.clone();
+    stopped.is_live = false;
+    given_up.records.push(Features::going_back().into());
+    for pair in [stopped, given_up] {
+        assert_eq!(pair.compare().verdict, Verdict::NotEstablished);
+    }
 }
 
 #[test]
