@@ -38,9 +38,9 @@ pub(crate) fn measure(ensemble: &Ensemble, is_watched: bool) -> anyhow::Result<D
         changes(client).await?;
         // Everybody is still warming up in the first round.
         let behind = changes(client).await?;
-        let begun = now();
-        burst(client).await?;
-        Ok(DualWrite::of(behind, begun.elapsed()))
+        ensemble.collect_garbage()?;
+        let bursts = [burst(client, "first").await?, burst(client, "next").await?];
+        Ok(DualWrite::of(behind, bursts))
     })
 }
 
@@ -63,8 +63,9 @@ async fn changes(client: &Client) -> anyhow::Result<Vec<Duration>> {
     changes.join_all().await.into_iter().collect()
 }
 
-/// Creates what 50,000 partitions have.
-async fn burst(client: &Client) -> anyhow::Result<()> {
+/// Creates what 50,000 partitions have; how long that took.
+async fn burst(client: &Client, name: &'static str) -> anyhow::Result<Duration> {
+    let begun = now();
     let mut requests = JoinSet::new();
     for request in 0..LARGE_REQUESTS {
         if requests.len() == IN_FLIGHT {
@@ -73,8 +74,10 @@ async fn burst(client: &Client) -> anyhow::Result<()> {
         let client = client.clone();
         requests.spawn(async move {
             let mut writer = client.new_multi_writer();
+            let topic = format!("{TOP}/{name}-{request}");
+            writer.add_create(&topic, b"", &options())?;
             for partition in 0..PARTITIONS {
-                let path = format!("{TOP}/{request}-{partition}");
+                let path = format!("{topic}/{partition}");
                 writer.add_create(&path, b"", &options())?;
                 writer.add_create(&format!("{path}/state"), STATE, &options())?;
             }
@@ -82,5 +85,10 @@ async fn burst(client: &Client) -> anyhow::Result<()> {
             anyhow::Ok(())
         });
     }
-    requests.join_all().await.into_iter().collect()
+    requests
+        .join_all()
+        .await
+        .into_iter()
+        .collect::<anyhow::Result<()>>()?;
+    Ok(begun.elapsed())
 }

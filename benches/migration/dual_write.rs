@@ -39,18 +39,18 @@ pub(crate) struct DualWrite {
     pub(crate) half: Duration,
     /// The same for 99 of 100.
     pub(crate) most: Duration,
-    /// From the request for the first large topic until ZooKeeper has the last.
-    pub(crate) burst: Duration,
+    /// From the request for the first large topic until ZooKeeper has the last; the same of another burst right after it.
+    pub(crate) bursts: [Duration; 2],
 }
 
 impl DualWrite {
-    /// Of how long each change took, and a burst.
-    pub(crate) fn of(mut behind: Vec<Duration>, burst: Duration) -> DualWrite {
+    /// Of how long each change took, and the bursts.
+    pub(crate) fn of(mut behind: Vec<Duration>, bursts: [Duration; 2]) -> DualWrite {
         behind.sort_unstable();
         DualWrite {
             half: behind[behind.len() / 2],
             most: behind[behind.len() * 99 / 100],
-            burst,
+            bursts,
         }
     }
 }
@@ -59,8 +59,8 @@ impl fmt::Display for DualWrite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "half of the changes are in ZooKeeper {:.1?} after the answer, 99 of 100 {:.1?}, 100,000 new znodes after {:.1?}",
-            self.half, self.most, self.burst
+            "half of the changes are in ZooKeeper {:.1?} after the answer, 99 of 100 {:.1?}, 100,000 new znodes after {:.2?}",
+            self.half, self.most, self.bursts
         )
     }
 }
@@ -82,7 +82,9 @@ pub(crate) fn measure(ensemble: &Ensemble, ports: &[u16]) -> anyhow::Result<Dual
             behind.extend(changes);
         }
     }
-    Ok(DualWrite::of(behind, burst(ensemble, port)?))
+    ensemble.collect_garbage()?;
+    let bursts = [burst(ensemble, port, "first")?, burst(ensemble, port, "next")?];
+    Ok(DualWrite::of(behind, bursts))
 }
 
 /// Has these topics retain their records for so many milliseconds; how long after the answer each change was in ZooKeeper.
@@ -141,8 +143,8 @@ fn retain(topic: &str, retention: u32) -> AnyRequest {
     })
 }
 
-fn burst(ensemble: &Ensemble, port: u16) -> anyhow::Result<Duration> {
-    let names: Vec<String> = (0..LARGE_TOPICS).map(|at| format!("large-{at}")).collect();
+fn burst(ensemble: &Ensemble, port: u16, name: &str) -> anyhow::Result<Duration> {
+    let names: Vec<String> = (0..LARGE_TOPICS).map(|at| format!("{name}-{at}")).collect();
     let mut connection = Connection::open(port)?;
     let begun = now();
     for name in &names {

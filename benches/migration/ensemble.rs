@@ -70,6 +70,11 @@ impl Ensemble {
         &self.server.address
     }
 
+    /// Makes room for what comes next.
+    pub(crate) fn collect_garbage(&self) -> anyhow::Result<()> {
+        self.server.collect_garbage()
+    }
+
     /// Has a client of its own ask something.
     pub(crate) fn ask<T>(&self, ask: impl AsyncFnOnce(&Client) -> T) -> T {
         self.runtime.block_on(ask(&self.client))

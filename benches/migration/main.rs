@@ -180,15 +180,16 @@ fn dual_write_rows<'a>(who: &str, runs: impl Iterator<Item = &'a DualWrite> + Cl
     let rows = [
         times("half of 1,000 changes a second are in ZooKeeper", |run| run.half),
         times("99 of 100 are", |run| run.most),
-        times("100,000 new znodes are", |run| run.burst),
+        times("100,000 new znodes are", |run| run.bursts[0]),
+        times("the next 100,000 are", |run| run.bursts[1]),
     ];
     rows.concat()
 }
 
 fn row(who: &str, what: &str, figures: impl Iterator<Item = impl Debug + Ord>) -> String {
     let mut figures: Vec<_> = figures.collect();
-    let each: Vec<String> = figures.iter().map(|figure| format!("{figure:.1?}")).collect();
+    let each: Vec<String> = figures.iter().map(|figure| format!("{figure:.2?}")).collect();
     figures.sort_unstable();
     let median = &figures[figures.len() / 2];
-    format!("| {who} | {what} | {} | {median:.1?} |\n", each.join(", "))
+    format!("| {who} | {what} | {} | {median:.2?} |\n", each.join(", "))
 }

@@ -8,15 +8,18 @@ use tokio::time::sleep;
 use zookeeper_client::{Acls, AddWatchMode, Client, CreateMode};
 
 const WARMING: Duration = Duration::from_secs(15);
-const WRITERS: usize = 4;
-/// Leaves the compiler its time.
-const BETWEEN: Duration = Duration::from_millis(1);
+/// How many znodes each of the writers makes by one request.
+const WRITERS: [usize; 4] = [1, 2, 3, 500];
+/// Leaves the compiler its time; for each znode of a request.
+const BETWEEN: Duration = Duration::from_micros(100);
 
 /// Has it do all that it will be asked for; nothing is left of that.
 pub(crate) async fn warm(address: &str) -> anyhow::Result<()> {
     let client = Client::connect(address).await?;
-    let _watch = client.watch("/", AddWatchMode::PersistentRecursive).await?;
-    let writers = (0..WRITERS).map(|at| write(client.clone(), format!("/warming-{at}")));
+    let _watch = client
+        .watch("/warming-1", AddWatchMode::PersistentRecursive)
+        .await?;
+    let writers = WRITERS.into_iter().map(|znodes| write(client.clone(), znodes));
     writers
         .collect::<JoinSet<_>>()
         .join_all()
@@ -25,23 +28,29 @@ pub(crate) async fn warm(address: &str) -> anyhow::Result<()> {
         .collect()
 }
 
-async fn write(client: Client, path: String) -> anyhow::Result<()> {
-    let (begun, child) = (now(), format!("{path}/child"));
+async fn write(client: Client, znodes: usize) -> anyhow::Result<()> {
+    let (begun, path) = (now(), format!("/warming-{znodes}"));
+    let children: Vec<String> = (0..znodes).map(|at| format!("{path}/{at}")).collect();
     let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
     while begun.elapsed() < WARMING {
         let mut writer = client.new_multi_writer();
         writer.add_check_version("/controller_epoch", 0)?;
         writer.add_create(&path, b"", &options)?;
-        writer.add_create(&child, b"first", &options)?;
-        writer.add_set_data(&child, b"second", Some(0))?;
-        writer.add_delete(&child, None)?;
+        writer.add_set_data(&path, b"changed", Some(0))?;
+        for child in &children {
+            writer.add_create(child, b"new", &options)?;
+        }
+        writer.commit().await?;
+        for child in &children {
+            writer.add_delete(child, None)?;
+        }
         writer.add_delete(&path, None)?;
         writer.commit().await?;
         let mut reader = client.new_multi_reader();
         reader.add_get_data("/cluster/id")?;
         reader.add_get_children("/cluster")?;
         reader.commit().await?;
-        sleep(BETWEEN).await;
+        sleep(BETWEEN * u32::try_from(znodes)?).await;
     }
     Ok(())
 }
