@@ -141,14 +141,17 @@ impl<F: Follow> Mirror<F> {
         end: OffsetAndEpoch,
     ) -> Result<(), WriteError> {
         let mut left = units;
-        if let bulk @ 2.. = bulk(units) {
-            // Reading that is under way ends meanwhile, unless it is of the whole tree.
-            self.background.beside(session.apply(&units[..1], None)).await?;
-            left = &units[1..];
+        while let Some(bulk) = Bulk::of(left) {
             if let Some(follower) = self.background.at_rest() {
                 let write = async |units: &[Unit]| session.apply(units, None).await;
-                follower.overlook(&units[1..bulk], write).await?;
-                left = &units[bulk..];
+                follower.overlook(&left[..bulk.most], write).await?;
+                left = &left[bulk.most..];
+            } else {
+                // Reading that is under way needs the watch, and no write waits for it.
+                self.background
+                    .beside(session.apply(&left[..bulk.fewest], None))
+                    .await?;
+                left = &left[bulk.fewest..];
             }
         }
         self.background.beside(session.apply(left, Some(end))).await
@@ -201,12 +204,27 @@ impl<F: Follow> Mirror<F> {
     }
 }
 
-/// How many units, from the first on, are worth being overlooked. What ZooKeeper calls a notification has to be told.
-fn bulk(units: &[Unit]) -> usize {
-    let notifies = |operation: &Operation| matches!(operation, Operation::Notify { .. });
-    let known = units.iter().take_while(|unit| !unit.iter().any(notifies));
-    let is_bulk = known.clone().map(Vec::len).sum::<usize>() >= BULK;
-    if is_bulk { known.count() } else { 0 }
+/// How many units, from the first on, are worth being overlooked.
+struct Bulk {
+    fewest: usize,
+    /// Up to the first notification: what ZooKeeper calls that has to be told.
+    most: usize,
+}
+
+impl Bulk {
+    fn of(units: &[Unit]) -> Option<Bulk> {
+        let notifies = |operation: &Operation| matches!(operation, Operation::Notify { .. });
+        let most = units.iter().take_while(|unit| !unit.iter().any(notifies)).count();
+        let mut writes = 0;
+        let last = units[..most].iter().position(|unit| {
+            writes += unit.len();
+            writes >= BULK
+        })?;
+        Some(Bulk {
+            fewest: last + 1,
+            most,
+        })
+    }
 }
 
 /// Notes which znodes are there of those in doubt, and of those that the model forgets, on their way to a sink.

@@ -11,8 +11,8 @@ use crate::common::{Got, Server, Writer, options, start};
 use crate::controlling::{Controller, elect, topic};
 
 const TOPICS: usize = 400;
-/// Before, between and after the two times that the controller writes.
-const MOMENTS: usize = 4;
+/// Before and after each of the three times that the controller writes.
+const MOMENTS: usize = 6;
 
 /// A controller that has the role, and follows the ensemble.
 struct Ours {
@@ -38,7 +38,6 @@ impl Ours {
     /// Creates many topics, and has `meanwhile` know of each moment. Returns what is read afterwards.
     fn create(&mut self, prefix: &str, meanwhile: impl Fn(usize)) -> Got {
         let units: Vec<Unit> = (0..TOPICS).map(|at| topic(&format!("{prefix}-{at}"))).collect();
-        self.controller.apply(&[Unit::new()], None).unwrap();
         let mut moments = 0..MOMENTS;
         let write = async |units: &[Unit]| {
             block_in_place(|| {

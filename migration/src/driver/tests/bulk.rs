@@ -29,6 +29,33 @@ fn zookeeper_says_that_it_holds_them_only_once_it_holds_all_whichever_request_is
     }
 }
 
+#[test]
+fn they_do_not_wait_for_reading_that_is_under_way() {
+    let (world, mut driver) = in_step(&[]);
+    world.elapsed.set(world.elapsed.get() + 2 * LOOKING);
+    world.is_mute.set(true);
+    let topics: Vec<String> = (0..1_700).map(|at| format!("new-{at}")).collect();
+    let context = &mut Context::from_waker(Waker::noop());
+    {
+        let mut reading = pin!(driver.advance(Some(Epoch(5))));
+        assert!(reading.as_mut().poll(context).is_pending());
+        topics.iter().for_each(|topic| world.create(topic));
+        at_once(reading);
+    }
+
+    assert!(
+        pin!(driver.advance(Some(Epoch(5)))).poll(context).is_pending(),
+        "it reads on"
+    );
+
+    assert!(
+        topics
+            .iter()
+            .all(|topic| world.text(&format!("/brokers/topics/{topic}")).is_some())
+    );
+    assert_eq!(world.told_up_to(), Some(world.end.get()));
+}
+
 /// As when somebody else has written meanwhile, so that the whole tree is walked.
 #[test]
 fn one_reading_that_takes_long_does_not_put_the_next_off() {

@@ -1,7 +1,7 @@
 //! Many writes of this process, made without the watch: a server takes longer to tell of a write than to make it.
 //!
 //! ```text
-//!  stat of /migration ─▶ the watch goes ─▶ the writes ─▶ a new watch ─▶ one more request ─▶ stat of /migration
+//!  a request ─▶ stat of /migration ─▶ the watch goes ─▶ the writes ─▶ a new watch ─▶ a request ─▶ stat of /migration
 //! ```
 //!
 //! Each transaction of the ensemble has the next zxid, and each request of ours gives `/migration` the next version. If both have
@@ -36,6 +36,8 @@ impl Follower {
         if writes.clone().count() as u64 * ZNODES_PER_WRITE_MAX < self.counters.znodes {
             return write(units).await;
         }
+        // Else whatever others have done since the last request would count against these.
+        write(&[Unit::new()]).await?;
         let before = soon(self.unwatch()).await;
         write(units).await?;
         let Some(before) = before else { return Ok(()) };
