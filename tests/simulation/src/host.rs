@@ -15,10 +15,10 @@ use kraft_bridge_raft::quorum::{
 };
 
 use crate::clock::Clock;
-use crate::cluster::Seat;
 use crate::release::Release;
 use crate::replica::Replica;
 use crate::scenario::Scenario;
+use crate::seat::Seat;
 
 /// The cluster that all belong to.
 pub const CLUSTER: &str = "simulated";
@@ -175,6 +175,11 @@ impl Host {
     /// The node, while it runs.
     pub fn node(&self) -> Option<&Node> {
         Some(&self.running.as_ref()?.node)
+    }
+
+    /// Its controller, while it has one.
+    pub(crate) fn seat(&self) -> Option<&Seat> {
+        self.running.as_ref()?.seat.as_ref()
     }
 
     /// Whether it leads, as it believes.

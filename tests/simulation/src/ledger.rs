@@ -36,6 +36,7 @@ struct Committed {
 #[derive(Debug, Default)]
 pub struct Ledger {
     committed: Vec<Committed>,
+    batches: Vec<StoredBatch>,
     contents: Contents,
     appends: BTreeMap<u64, Fate>,
     /// Records of each append.
@@ -53,6 +54,11 @@ impl Ledger {
             epoch: self.committed.last().map_or(Epoch(0), |last| last.epoch),
             offset: offset(self.committed.len()),
         }
+    }
+
+    /// All of it, in order.
+    pub fn batches(&self) -> &[StoredBatch] {
+        &self.batches
     }
 
     /// Epoch of a committed record.
@@ -103,6 +109,9 @@ impl Ledger {
         let first = index(batch.base).expect("offsets are not negative");
         if first > self.committed.len() {
             return Err(format!("{} is committed before what comes before", batch.base));
+        }
+        if first == self.committed.len() {
+            self.batches.push(batch.clone());
         }
         for (at, record) in batch.records.iter().enumerate() {
             let digest = digest(record);

@@ -6,8 +6,8 @@
 //!     faults, workload ──┴── invariants, ledger
 //! ```
 //!
-//! The quorum keeps keys and values, or metadata: then the very controller that serves decides, for models of brokers and
-//! clients ([`cluster`]). The migration of a cluster that runs is played out by itself ([`migration`]).
+//! The quorum keeps keys and values, or metadata: then the very controller that serves decides ([`seat`]), for models of brokers
+//! and clients ([`cluster`]), or for a cluster that leaves ZooKeeper while it runs ([`migration`]).
 //!
 //! One seed gives one history. Faults of every kind go on for a while; what must always be so is checked after every
 //! event; then everything is mended, and the quorum has to come right. The nodes share nothing with the world but their
@@ -38,6 +38,7 @@ pub mod release;
 pub mod replica;
 pub mod run;
 pub mod scenario;
+pub mod seat;
 mod words;
 pub mod workload;
 pub mod world;

@@ -39,7 +39,7 @@ pub fn run(cast: Cast, seed: u64, readable: bool) -> Outcome {
     if cast == Cast::Migration {
         return migration::run(seed, readable);
     }
-    let mut world = World::new(cast == Cast::Cluster, seed, readable);
+    let mut world = World::of_seed(cast == Cast::Cluster, seed, readable);
     let violation = violation_of(|| play(&mut world));
     world.statistics.acknowledged = world.ledger.acknowledged();
     world.statistics.changes = world.ledger.voter_sets();

@@ -136,6 +136,22 @@ impl Scenario {
         scenario.length = Duration::from_secs(random.pick(&[15, 30]));
         scenario
     }
+
+    /// One in which a cluster is migrated: the voters are fixed, as brokers in ZooKeeper mode need them.
+    pub fn draw_for_migration(random: &mut Random) -> Scenario {
+        let voters = random.pick(&[1, 2, 3, 3, 3]);
+        Scenario {
+            voters,
+            releases: vec![Release::Kafka4_3; voters],
+            is_dynamic: false,
+            auto_join: false,
+            upgrades: false,
+            fault_millis: random.pick(&[500, 1500, 4000]),
+            checkpoint_millis: random.pick(&[2000, 8000]),
+            length: Duration::from_secs(random.pick(&[10, 30])),
+            ..Scenario::draw_for_brokers(random)
+        }
+    }
 }
 
 fn draw_timeouts(random: &mut Random) -> Timeouts {

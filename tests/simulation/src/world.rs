@@ -27,6 +27,7 @@ use crate::network::Network;
 use crate::random::Random;
 use crate::replica;
 use crate::scenario::Scenario;
+use crate::seat::Office;
 
 /// Steps of one host without time going on, after which its timers count as stuck.
 const STUCK: u32 = 10_000;
@@ -164,6 +165,8 @@ pub struct World {
     pub history: History,
     /// How much happened.
     pub statistics: Statistics,
+    /// What controllers begin with, unless the quorum keeps keys and values.
+    pub office: Option<Office>,
     /// Brokers and clients, if there are any.
     pub cluster: Option<Cluster>,
     /// Whether faults are over.
@@ -176,21 +179,27 @@ pub struct World {
 }
 
 impl World {
-    /// A world before its beginning.
-    pub fn new(has_brokers: bool, seed: u64, readable: bool) -> World {
+    /// The world of a seed, before its beginning.
+    pub fn of_seed(has_brokers: bool, seed: u64, readable: bool) -> World {
         let mut random = Random::new(seed);
-        let (scenario, cluster) = match has_brokers {
-            false => (Scenario::draw(&mut random), None),
-            true => {
-                let scenario = Scenario::draw_for_brokers(&mut random);
-                (scenario, Some(Cluster::new(&mut random)))
-            }
+        let scenario = match has_brokers {
+            false => Scenario::draw(&mut random),
+            true => Scenario::draw_for_brokers(&mut random),
         };
-        let releases = scenario.releases.iter().enumerate();
-        let hosts: Vec<Host> = releases
-            .map(|(index, release)| Host::new(index, *release))
-            .collect();
-        let mut world = World {
+        let cluster = has_brokers.then(|| Cluster::new(&mut random));
+        let office = cluster.as_ref().map(Cluster::office);
+        let mut world = World::new(scenario, office, random, readable);
+        world.cluster = cluster;
+        world
+            .history
+            .note(Duration::ZERO, &seed, || format!("seed {seed}"));
+        world
+    }
+
+    /// A quorum before its beginning, with nobody around it.
+    pub fn new(scenario: Scenario, office: Option<Office>, random: Random, readable: bool) -> World {
+        let hosts = hosts(&scenario);
+        World {
             network: Network::new(scenario.network, hosts.len()),
             scenario,
             random,
@@ -200,18 +209,15 @@ impl World {
             invariants: Invariants::default(),
             history: History::new(readable),
             statistics: Statistics::default(),
-            cluster,
+            office,
+            cluster: None,
             is_healed: false,
             queue: BTreeMap::new(),
             queued: 0,
             calls: 0,
             appends: 0,
             steps_in_place: 0,
-        };
-        world
-            .history
-            .note(Duration::ZERO, &seed, || format!("seed {seed}"));
-        world
+        }
     }
 
     /// Formats and starts all hosts, and lets workload and faults begin.
@@ -236,7 +242,7 @@ impl World {
             let delay = self.random.millis(0, self.scenario.checkpoint_millis);
             self.after(delay, Event::Checkpoint(at));
         }
-        match self.cluster {
+        match self.office {
             None => self.after(Duration::ZERO, Event::Append),
             Some(_) => self.begin_cluster(),
         }
@@ -246,6 +252,19 @@ impl World {
         );
         self.schedule_fault();
         Ok(())
+    }
+
+    /// Stops all hosts at once, and begins another quorum on empty disks.
+    ///
+    /// # Errors
+    ///
+    /// [`Violation`].
+    pub fn begin_anew(&mut self) -> Result<(), Violation> {
+        self.queue.clear();
+        self.hosts = hosts(&self.scenario);
+        self.network = Network::new(self.network.quality, self.hosts.len());
+        (self.ledger, self.invariants) = Default::default();
+        self.begin()
     }
 
     /// Queues an event.
@@ -260,36 +279,41 @@ impl World {
     ///
     /// [`Violation`].
     pub fn run_until(&mut self, end: Duration) -> Result<(), Violation> {
-        loop {
-            let queued = self.queue.first_key_value().map(|((time, _), _)| *time);
-            let wakes = self
-                .hosts
-                .iter()
-                .filter_map(|host| Some((host.wakes()?, host.index)));
-            let timer = wakes.min();
-            let is_timer = timer.is_some_and(|(time, _)| queued.is_none_or(|queued| time < queued));
-            let next = if is_timer {
-                timer.map(|(time, _)| time)
-            } else {
-                queued
-            };
-            let Some(next) = next.filter(|next| *next <= end) else {
-                self.time = end;
-                return Ok(());
-            };
-            self.go_on_to(next)?;
-            match timer.filter(|_| is_timer) {
-                Some((_, at)) => {
-                    self.note(at, "tick", || "time goes on".to_owned());
-                    self.step(at, Input::Tick)?;
-                    self.tick_seat(at)?;
-                }
-                None => {
-                    let (_, event) = self.queue.pop_first().expect("it was there");
-                    self.happen(event)?;
-                }
+        while self.go_on_until(end)? {}
+        Ok(())
+    }
+
+    /// Lets the next thing happen, if that is no later than `end`; returns whether it was. Otherwise it is `end` now.
+    ///
+    /// # Errors
+    ///
+    /// [`Violation`].
+    pub fn go_on_until(&mut self, end: Duration) -> Result<bool, Violation> {
+        let queued = self.queue.first_key_value().map(|((time, _), _)| *time);
+        let wakes = self
+            .hosts
+            .iter()
+            .filter_map(|host| Some((host.wakes()?, host.index)));
+        let timer = wakes.min();
+        let timer = timer.filter(|(time, _)| queued.is_none_or(|queued| *time < queued));
+        let next = timer.map(|(time, _)| time).or(queued);
+        let Some(next) = next.filter(|next| *next <= end) else {
+            self.time = end;
+            return Ok(false);
+        };
+        self.go_on_to(next)?;
+        match timer {
+            Some((_, at)) => {
+                self.note(at, "tick", || "time goes on".to_owned());
+                self.step(at, Input::Tick)?;
+                self.tick_seat(at)?;
+            }
+            None => {
+                let (_, event) = self.queue.pop_first().expect("it was there");
+                self.happen(event)?;
             }
         }
+        Ok(true)
     }
 
     fn go_on_to(&mut self, next: Duration) -> Result<(), Violation> {
@@ -458,6 +482,13 @@ impl World {
     pub fn kept(&self) -> impl Iterator<Item = &Kept> {
         self.hosts.iter().map(|host| &host.kept)
     }
+}
+
+fn hosts(scenario: &Scenario) -> Vec<Host> {
+    let releases = scenario.releases.iter().enumerate();
+    releases
+        .map(|(index, release)| Host::new(index, *release))
+        .collect()
 }
 
 impl Event {

@@ -6,7 +6,7 @@ use kraft_bridge_simulation::migration::points;
 fn a_migration_ends_with_both_sides_equal_wherever_it_crashes() {
     match points::play_all(2) {
         Ok(points) => {
-            println!("{points} times something broke, at each request and each append");
+            println!("{points} times something broke, at each request, each commit and each step of a disk");
             assert!(points > 200, "hardly anything could break: {points}");
         }
         Err(violated) => panic!("{} of them:\n{}", violated.len(), violated.join("\n")),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::brokers::Phase;
 use super::{Cluster, partitions};
+use crate::host::Host;
 use crate::invariants::Violation;
 use crate::world::World;
 
@@ -25,10 +26,7 @@ impl World {
     /// What is not as it should be yet.
     pub(crate) fn missing_of_cluster(&self) -> Option<String> {
         let cluster = self.cluster.as_ref()?;
-        let seats = self
-            .hosts
-            .iter()
-            .filter_map(|host| host.running.as_ref()?.seat.as_ref());
+        let seats = self.hosts.iter().filter_map(Host::seat);
         if seats.filter(|seat| seat.is_settled()).count() != 1 {
             return Some("no controller has done what it decided".to_owned());
         }

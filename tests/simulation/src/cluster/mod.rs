@@ -20,7 +20,6 @@ mod life;
 mod metadata_log;
 mod partitions;
 mod plan;
-mod seat;
 
 use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
@@ -28,8 +27,8 @@ use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
 
 use crate::invariants::Violation;
 use crate::random::Random;
+use crate::seat::Office;
 use crate::world::{Event, World};
-pub(crate) use seat::{Anybody, Seat};
 
 use acked::Acked;
 use brokers::Broker;
@@ -108,6 +107,14 @@ impl Cluster {
         }
     }
 
+    /// What its controllers begin with.
+    pub fn office(&self) -> Office {
+        Office {
+            settings: self.plan.settings(),
+            bootstrap: self.plan.bootstrap(),
+        }
+    }
+
     fn next_call(&mut self, who: Who) -> Call {
         self.calls += 1;
         Call { who, id: self.calls }
@@ -144,7 +151,9 @@ impl World {
 
     pub(crate) fn happen_to_cluster(&mut self, happening: Happening) -> Result<(), Violation> {
         match happening {
-            Happening::Asked { at, call, request } => self.decide(at, call, &request),
+            Happening::Asked { at, call, request } => {
+                self.decide(at, &request, move |world, answer| world.give(call, answer))
+            }
             Happening::Answered(call, answer) => self.with_cluster(|world, cluster| match call.who {
                 Who::Broker { index, run } => world.broker_is_answered(cluster, index, run, call.id, answer),
                 Who::Client(index) => world.client_is_answered(cluster, index, call.id, answer),

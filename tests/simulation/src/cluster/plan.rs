@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use kraft_bridge_controller::Settings;
 use kraft_bridge_metadata::records::{FeatureLevelRecord, MetadataRecord};
-use kraft_bridge_protocol::NodeId;
 
-use crate::host::CLUSTER;
+use crate::host::{self, CLUSTER};
 use crate::random::Random;
 
 /// 3.9-IV0 and 4.3-IV0.
@@ -58,14 +57,14 @@ impl Plan {
     }
 
     /// The settings of a controller.
-    pub(super) fn settings(&self, node: NodeId) -> Settings {
+    pub(super) fn settings(&self) -> Settings {
         Settings {
             inherited: [("min.insync.replicas".to_owned(), self.min_isr.to_string())].into(),
             session_timeout: self.session_timeout,
             balance_interval: Some(Duration::from_secs(2)),
             unclean_interval: Duration::from_secs(1),
             idle_interval: Some(Duration::from_secs(2)),
-            ..Settings::new(node, CLUSTER)
+            ..Settings::new(host::id(0), CLUSTER)
         }
     }
 

@@ -9,9 +9,13 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
-use super::seat::{LEVEL, SESSION};
+use super::slot::Slot;
 use crate::host::CLUSTER;
 
+/// 3.9-IV0, the last level at which a cluster can migrate.
+pub(super) const LEVEL: i16 = 21;
+/// How long a broker may be silent.
+pub(super) const SESSION: Duration = Duration::from_secs(3);
 /// How often a broker is heard of.
 pub(super) const BEAT: Duration = Duration::from_millis(600);
 
@@ -21,8 +25,10 @@ pub(super) struct Broker {
     pub(super) id: NodeId,
     pub(super) in_zookeeper_mode: bool,
     /// How often it was started.
-    pub(super) run: u32,
+    run: u32,
     epoch: Option<BrokerEpoch>,
+    /// What it was answered last in this run.
+    answer: Slot<Option<AnyResponse>>,
     /// Until when it is down.
     pub(super) down_until: Duration,
 }
@@ -34,6 +40,7 @@ impl Broker {
             in_zookeeper_mode: true,
             run: 1,
             epoch: None,
+            answer: Slot::empty(),
             down_until: Duration::ZERO,
         }
     }
@@ -41,13 +48,16 @@ impl Broker {
     /// Stops it, for long enough that controllers notice.
     pub(super) fn restart(&mut self, now: Duration) {
         self.run += 1;
-        self.epoch = None;
+        (self.epoch, self.answer) = (None, Slot::empty());
         self.down_until = now + 2 * SESSION;
     }
 
-    /// What it asks for next, having read the log to its end.
-    pub(super) fn request(&self, end: Offset) -> AnyRequest {
-        match self.epoch {
+    /// What it asks for next, having read the log to its end, and where the answer goes.
+    pub(super) fn request(&mut self, end: Offset) -> (AnyRequest, Slot<Option<AnyResponse>>) {
+        if let Some(answer) = self.answer.take().flatten() {
+            self.is_answered(&answer);
+        }
+        let request = match self.epoch {
             None => AnyRequest::BrokerRegistration(self.registration()),
             Some(broker_epoch) => AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
                 broker_id: self.id,
@@ -55,7 +65,8 @@ impl Broker {
                 current_metadata_offset: Offset(end.0 - 1),
                 ..Default::default()
             }),
-        }
+        };
+        (request, self.answer.clone())
     }
 
     fn registration(&self) -> BrokerRegistrationRequest {
@@ -78,10 +89,7 @@ impl Broker {
         }
     }
 
-    pub(super) fn is_answered(&mut self, run: u32, answer: &AnyResponse) {
-        if run != self.run {
-            return;
-        }
+    fn is_answered(&mut self, answer: &AnyResponse) {
         match answer {
             AnyResponse::BrokerRegistration(answer) if answer.error_code == ErrorCode::None => {
                 self.epoch = Some(answer.broker_epoch);

@@ -20,9 +20,9 @@ pub(super) struct Size {
     pub(super) replicas: usize,
 }
 
-/// The id of a broker.
+/// The id of a broker, which no controller has.
 pub(super) fn broker(index: usize) -> NodeId {
-    NodeId(i32::try_from(index).expect("few brokers") + 1)
+    NodeId(i32::try_from(index).expect("few brokers") + 11)
 }
 
 /// Ids as JSON has them.
@@ -36,7 +36,7 @@ pub(super) fn znodes(size: Size, random: &mut Random) -> ZooKeeper {
     let mut znodes = Znodes::default();
     znodes.set("/cluster/id", format!(r#"{{"version":"1","id":"{CLUSTER}"}}"#), 0);
     znodes.set("/controller_epoch", CONTROLLER_EPOCH.to_string(), 30);
-    znodes.set("/controller", r#"{"version":1,"brokerid":1,"timestamp":"1"}"#, 0);
+    znodes.set("/controller", r#"{"version":1,"brokerid":11,"timestamp":"1"}"#, 0);
     for index in 0..size.brokers {
         let id = broker(index);
         let endpoint = format!("PLAINTEXT://broker-{id}:9092");
@@ -75,7 +75,7 @@ pub(super) fn znodes(size: Size, random: &mut Random) -> ZooKeeper {
         ("/admin/delete_topics", ""),
         (
             "/latest_producer_id_block",
-            r#"{"version":1,"broker":1,"block_start":"7000","block_end":"7999"}"#,
+            r#"{"version":1,"broker":11,"block_start":"7000","block_end":"7999"}"#,
         ),
     ] {
         znodes.set(path, payload, 1);

@@ -2,16 +2,14 @@
 
 use std::time::Duration;
 
-use kraft_bridge_controller::NotGoneBack;
+use kraft_bridge_controller::{Controller, NotGoneBack};
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::legacy::ControllerZnode;
 use kraft_bridge_protocol::Epoch;
 
-use super::admins::wish;
 use super::brokers::Broker;
 use super::healed::LOOK;
 use super::log::Log;
-use super::seat::Answer;
 use super::world::{Event, World};
 use crate::invariants::Violation;
 
@@ -19,23 +17,20 @@ const COMES_RIGHT: &str = "a cluster that goes back is ZooKeeper's in the end, w
 
 impl World {
     /// Orders the cluster back, once both sides hold the same, unless somebody has; brokers in KRaft mode come back first.
-    pub(super) fn order_back(&mut self) {
+    pub(super) fn order_back(&mut self) -> Result<(), Violation> {
         let features = &self.log.replay.image().features;
         let is_copied = features.migration_state == Some(MigrationState::Migration);
         if features.goes_back() || (is_copied && !self.is_in_step()) {
-            return;
+            return Ok(());
         }
         // Others go on asking until the order is in the log: ZooKeeper has yet to get that.
         if is_copied && self.random.chance(500) {
-            let request = wish(&mut self.random, self.log.replay.image(), self.brokers.len());
-            self.note("asked", || format!("{request:?}"));
-            self.ask(&request, |_| Answer::Nobody);
+            self.wish()?;
         }
-        let Some(seat) = &mut self.seat else { return };
-        let ordered = seat.go_back();
-        self.note("ordered back", || format!("{ordered:?}"));
-        if let Err(NotGoneBack::BrokersMoved(moved)) = ordered {
-            let time = self.time;
+        let refusal = self.order(Controller::go_back)?;
+        self.note("ordered back", || format!("refused: {refusal:?}"));
+        if let Some(NotGoneBack::BrokersMoved(moved)) = refusal {
+            let time = self.time();
             let is_to_come_back =
                 |broker: &&mut Broker| moved.contains(&broker.id) && !broker.in_zookeeper_mode;
             for broker in self.brokers.iter_mut().filter(is_to_come_back) {
@@ -43,7 +38,7 @@ impl World {
                 broker.restart(time);
             }
         }
-        self.look_after_seat();
+        Ok(())
     }
 
     /// Whether the log says that ZooKeeper has the cluster again.
@@ -57,9 +52,9 @@ impl World {
     ///
     /// [`Violation`].
     pub(super) fn come_back(&mut self) -> Result<(), Violation> {
-        let end = self.time + Duration::from_mins(1);
-        while self.time < end && !self.log.replay.image().features.goes_back() {
-            self.order_back();
+        let end = self.time() + Duration::from_mins(1);
+        while self.time() < end && !self.log.replay.image().features.goes_back() {
+            self.order_back()?;
             self.run_for(LOOK)?;
         }
         self.wait_for(COMES_RIGHT, |world| {
@@ -73,20 +68,19 @@ impl World {
     }
 
     /// Migrates the cluster once more: every controller is stopped, its directories are formatted anew, and it is started again.
-    pub(super) fn try_again(&mut self) {
+    pub(super) fn try_again(&mut self) -> Result<(), Violation> {
         self.note("another attempt", String::new);
         self.nodes.iter_mut().for_each(|node| *node = None);
         self.let_stragglers_go();
         self.disown_stragglers();
-        (self.seat, self.last_leader, self.log) = (None, None, Log::default());
+        self.log = Log::default();
         self.invariants.begin_anew();
         for at in 0..self.brokers.len() {
-            let time = self.time;
+            let time = self.time();
             self.brokers[at].in_zookeeper_mode = true;
             self.brokers[at].restart(time);
         }
-        (0..self.nodes.len()).for_each(|at| self.start(at));
-        self.after(Duration::ZERO, Event::Elect);
+        self.quorum.begin_anew()
     }
 
     /// Whatever is still on its way to ZooKeeper comes from a quorum that is no more: its epochs say nothing now.

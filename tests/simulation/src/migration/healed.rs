@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kraft_bridge_controller::Controller;
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::diff::Item;
 use kraft_bridge_migration::testing::differences;
@@ -17,15 +18,16 @@ pub(super) const LOOK: Duration = Duration::from_millis(100);
 
 impl World {
     /// Ends all faults and whatever anybody wants.
-    pub(super) fn heal(&mut self) {
+    pub(super) fn heal(&mut self) -> Result<(), Violation> {
         self.clean_up();
         self.plan = None;
         self.weather = Weather::fair(Vec::new());
         for at in 0..self.nodes.len() {
-            self.after(Duration::ZERO, Event::Start(at));
-            self.after(Duration::from_millis(1), Event::Hear(at));
+            self.after(Duration::ZERO, Event::Wake(at));
         }
         self.note("healed", String::new);
+        self.quorum.heal()?;
+        self.follow_quorum()
     }
 
     /// Lets both sides come to hold the same. Only what strangers have written takes until it is looked for.
@@ -34,6 +36,11 @@ impl World {
             let is_in_step = world.state() == Some(MigrationState::Migration) && world.is_in_step();
             is_in_step && (!world.invariants.has_strangers || world.differences().is_empty())
         })?;
+        self.hold_the_same()
+    }
+
+    /// Holds both sides to what the controller that leads says of them.
+    pub(super) fn hold_the_same(&self) -> Result<(), Violation> {
         let differences = self.differences();
         match differences.first() {
             None => Ok(()),
@@ -48,7 +55,7 @@ impl World {
     }
 
     /// What only one side holds.
-    pub(super) fn differences(&self) -> Vec<Item> {
+    fn differences(&self) -> Vec<Item> {
         differences(
             &self.ensemble.borrow().tree.cluster(None),
             self.log.replay.image(),
@@ -58,7 +65,7 @@ impl World {
     /// Restarts every broker in KRaft mode, and ends the migration: from then on nobody speaks to ZooKeeper.
     pub(super) fn change_over(&mut self) -> Result<(), Violation> {
         for at in 0..self.brokers.len() {
-            let time = self.time;
+            let time = self.time();
             self.brokers[at].in_zookeeper_mode = false;
             self.brokers[at].restart(time);
             self.wait_for("a broker that changes over is in service again", |world| {
@@ -67,7 +74,10 @@ impl World {
                 serves && world.is_in_step()
             })?;
         }
-        self.finalize()?;
+        if let Some(refusal) = self.order(Controller::finalize)? {
+            let sentence = "a migration without brokers in ZooKeeper mode can be ended";
+            return Err(Violation::new(sentence, refusal.to_string()));
+        }
         self.wait_for("a migration that is ended leaves ZooKeeper alone", |world| {
             let is_over = world.state() == Some(MigrationState::PostMigration);
             is_over && world.ensemble.borrow().is_left_alone()
@@ -84,9 +94,9 @@ impl World {
         sentence: &'static str,
         is_so: impl Fn(&World) -> bool,
     ) -> Result<(), Violation> {
-        let deadline = self.time + PATIENCE;
+        let deadline = self.time() + PATIENCE;
         while !is_so(self) {
-            if self.time > deadline {
+            if self.time() > deadline {
                 return Err(Violation::new(sentence, self.standing()));
             }
             self.run_for(LOOK)?;
@@ -96,7 +106,7 @@ impl World {
 
     /// How far everybody is, for who has to find out what is wrong.
     fn standing(&self) -> String {
-        let seat = self.seat.as_ref().map(|seat| (seat.at, seat.epoch));
+        let seat = self.active();
         let nodes = self.nodes.iter().flatten();
         let progress: Vec<String> = nodes
             .map(|node| format!("{:?}", node.knowledge.borrow().progress))

@@ -6,13 +6,14 @@ use kraft_bridge_metadata::records::MigrationState;
 
 use super::admins::wish;
 use super::cluster::Size;
-use super::seat::Answer;
 use super::strangers;
 use super::weather::{Foul, Weather};
 use super::world::{Event, World};
+use crate::host;
 use crate::invariants::Violation;
 use crate::random::Random;
 use crate::run::{Outcome, violation_of};
+use crate::scenario::Scenario;
 use crate::world::Statistics;
 
 /// What another quorum has written that is no more.
@@ -28,7 +29,7 @@ pub(super) enum Deed {
     Meddle,
     /// The broker that is controller in ZooKeeper mode does something, as long as it is.
     Rule,
-    /// A node or the quorum suffers.
+    /// ZooKeeper is down, or a node is cut off from it. The quorum has faults of its own.
     Fault,
     /// A broker is restarted.
     Restart,
@@ -46,7 +47,6 @@ pub(super) struct Plan {
     rule: u64,
     fault: u64,
     restart: u64,
-    length: Duration,
     finalizes: bool,
     /// Whether another quorum has tried before, and left `/migration` behind.
     leftovers: bool,
@@ -62,9 +62,8 @@ impl Plan {
             ask: random.pick(&[50, 200, 800]),
             meddle: random.chance(300).then(|| random.pick(&[300, 1000])),
             rule: random.pick(&[100, 500]),
-            fault: random.pick(&[300, 1000, 4000]),
+            fault: random.pick(&[1500, 5000, 20_000]),
             restart: random.pick(&[2000, 8000]),
-            length: Duration::from_secs(random.pick(&[10, 30])),
             finalizes: random.chance(500),
             leftovers: random.chance(100),
             goes_back: random.chance(400).then(|| random.pick(&[500, 3000, 10_000])),
@@ -96,32 +95,29 @@ pub(crate) fn run(seed: u64, readable: bool) -> Outcome {
         partitions: random.pick(&[1, 3]),
         replicas: 1 + random.index(brokers),
     };
-    let nodes = random.pick(&[1, 2, 3, 3]);
+    let scenario = Scenario::draw_for_migration(&mut random);
     let weather = Weather::Foul(Foul {
         delay_millis_max: random.pick(&[2, 20, 300]),
         answers_lost: random.pick(&[0, 10, 50]),
         requests_lost: random.pick(&[0, 10, 50]),
-        deaf_until: (0..nodes).map(|_| Duration::ZERO).collect(),
         down_until: Duration::ZERO,
     });
-    let mut world = World::new(size, nodes, random, weather, readable);
+    let mut world = World::new(size, scenario, random, weather, readable);
     world.invariants.has_strangers = plan.meddle.is_some();
     world.note("plan", || format!("{plan:?}, {size:?}"));
     let violation = violation_of(|| world.play(plan));
     let statistics = Statistics {
-        elections: world.elections,
-        crashes: world.crashes,
-        decided: u64::try_from(world.log.end().offset.0).unwrap_or(0),
-        written: world.written,
-        ..Statistics::default()
+        decided: u64::try_from(world.quorum.ledger.end().offset.0).unwrap_or(0),
+        ..world.quorum.statistics
     };
+    let history = world.quorum.history;
     Outcome {
         seed,
-        digest: world.history.digest(),
-        events: world.history.events,
+        digest: history.digest(),
+        events: history.events,
         statistics,
         violation,
-        lines: world.history.into_lines(),
+        lines: history.into_lines(),
     }
 }
 
@@ -142,16 +138,17 @@ impl World {
         ] {
             self.again(deed);
         }
-        self.run_for(plan.length)?;
+        self.quorum.begin()?;
+        self.run_for(self.quorum.scenario.length)?;
         // Not once it is migrated again.
         let goes_back = self.plan.is_some_and(|plan| plan.goes_back.is_some());
-        self.heal();
+        self.heal()?;
         if goes_back {
             self.come_back()?;
             if !plan.tries_again {
                 return Ok(());
             }
-            self.try_again();
+            self.try_again()?;
         }
         self.settle()?;
         if plan.finalizes {
@@ -174,12 +171,7 @@ impl World {
         }
         self.again(deed);
         match deed {
-            Deed::Ask => {
-                let brokers = self.brokers.len();
-                let request = wish(&mut self.random, self.log.replay.image(), brokers);
-                self.note("asked", || format!("{request:?}"));
-                self.ask(&request, |_| Answer::Nobody);
-            }
+            Deed::Ask => self.wish()?,
             Deed::Meddle => {
                 let writes = strangers::meddle(&mut self.random, &self.ensemble.borrow().tree);
                 self.write_behind_their_back(&writes);
@@ -190,24 +182,30 @@ impl World {
                     .iter()
                     .for_each(|writes| self.write_behind_their_back(writes));
             }
-            Deed::Fault => self.break_something()?,
+            Deed::Fault => self.break_something(),
             Deed::Restart => {
-                let (at, time) = (self.random.index(self.brokers.len()), self.time);
+                let (at, time) = (self.random.index(self.brokers.len()), self.time());
                 let is_copied = self.state() == Some(MigrationState::Migration);
                 let changes_over = is_copied && self.random.chance(300);
                 self.brokers[at].in_zookeeper_mode ^= changes_over;
                 self.brokers[at].restart(time);
             }
             Deed::CleanUp => self.clean_up(),
-            Deed::GoBack if !self.has_gone_back() => self.order_back(),
+            Deed::GoBack if !self.has_gone_back() => self.order_back()?,
             Deed::GoBack => {
                 if let Some(plan) = self.plan.as_mut().filter(|plan| plan.tries_again) {
                     plan.goes_back = None;
-                    self.try_again();
+                    self.try_again()?;
                 }
             }
         }
         Ok(())
+    }
+
+    /// Somebody asks the controllers for something.
+    pub(super) fn wish(&mut self) -> Result<(), Violation> {
+        let request = wish(&mut self.random, self.log.replay.image(), self.brokers.len());
+        self.ask(&request)
     }
 
     pub(super) fn clean_up(&mut self) {
@@ -221,35 +219,17 @@ impl World {
         }
     }
 
-    fn break_something(&mut self) -> Result<(), Violation> {
-        let at = self.random.index(self.nodes.len());
-        match self.random.between(0, 9) {
-            0..=2 => self.crash(at)?,
-            3..=5 => self.after(Duration::ZERO, Event::Elect),
-            6 => {
-                let until = self.time + self.random.skewed_millis(8000);
-                self.note("ZooKeeper is down", || format!("until {until:?}"));
-                if let Weather::Foul(foul) = &mut self.weather {
-                    foul.down_until = until;
-                }
-            }
-            7 => {
-                let node = self.voters[at];
-                self.ensemble.borrow_mut().cut_off(node);
-                self.note("cut off from ZooKeeper", || node.to_string());
-                self.after(Duration::ZERO, Event::Wake(at));
-            }
-            _ => {
-                let until = self.time + self.random.skewed_millis(10_000);
-                self.note("hears nothing", || format!("controller {at} until {until:?}"));
-                if let Weather::Foul(foul) = &mut self.weather {
-                    foul.deaf_until[at] = until;
-                }
-                if self.leads(at) {
-                    self.after(Duration::from_millis(1), Event::Elect);
-                }
-            }
+    fn break_something(&mut self) {
+        if self.random.chance(500) {
+            let at = self.random.index(self.nodes.len());
+            self.ensemble.borrow_mut().cut_off(host::id(at));
+            self.note("cut off from ZooKeeper", || format!("host{at}"));
+            return self.after(Duration::ZERO, Event::Wake(at));
         }
-        Ok(())
+        let until = self.time() + self.random.skewed_millis(8000);
+        self.note("ZooKeeper is down", || format!("until {until:?}"));
+        if let Weather::Foul(foul) = &mut self.weather {
+            foul.down_until = until;
+        }
     }
 }

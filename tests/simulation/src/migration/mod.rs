@@ -1,8 +1,8 @@
-//! A cluster in ZooKeeper mode that is migrated while it runs, by the very driver and controller that serve.
+//! A cluster in ZooKeeper mode that is migrated while it runs, by whole nodes: the very driver, controller, raft and log that serve.
 //!
-//! The quorum is a model here, of which only the outcome counts: who leads, and what is committed. The ensemble is another one:
-//! a data tree, connections that break at any request, and requests that come in long after. In between is everything that
-//! the program has for a migration, but sockets and threads.
+//! Beneath lies a quorum as in the other worlds, with all its faults and invariants. The ensemble is a model: a data tree,
+//! connections that break at any request, and requests that come in long after. In between is everything that the program has
+//! for a migration, but sockets and threads.
 
 mod admins;
 mod brokers;
@@ -16,7 +16,6 @@ mod life;
 mod log;
 pub mod points;
 mod quorum;
-mod seat;
 mod site;
 mod slot;
 mod strangers;

@@ -5,14 +5,16 @@ use std::thread;
 use std::time::Duration;
 
 use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_raft::log::{Fault, LogConfig};
+use kraft_bridge_raft::quorum::Timeouts;
 
-use super::admins::wish;
 use super::cluster::Size;
-use super::seat::Answer;
 use super::weather::{Point, Trouble, Weather};
 use super::world::World;
 use crate::invariants::Violation;
 use crate::random::Random;
+use crate::release::Release;
+use crate::scenario::{NetworkQuality, Scenario};
 
 /// A cluster of a thousand partitions.
 const SIZE: Size = Size {
@@ -51,30 +53,56 @@ const fn trouble(is_in: bool, crashes: bool, lateness: Option<Duration>) -> Trou
 fn troubles_at(point: Point) -> &'static [Trouble] {
     match point {
         Point::Read => &TROUBLES[2..4],
-        Point::Append => &TROUBLES[..2],
+        Point::Commit => &TROUBLES[..1],
         Point::Write => &TROUBLES,
     }
 }
 
+/// What goes wrong in a migration.
+#[derive(Clone, Copy, Debug)]
+enum Mishap {
+    /// At the point of this number.
+    At(usize, Trouble),
+    /// A host loses its power in the midst of this step of its disk, counted from when it has started.
+    PowerCut { at: usize, step: u64 },
+}
+
+/// Where something could have gone wrong in a migration.
+struct Course {
+    points: Vec<Point>,
+    /// The host that led in the end, and the steps of its disk: each write, sync, and change of a directory.
+    leader: usize,
+    steps: u64,
+}
+
+impl Course {
+    fn mishaps(&self) -> Vec<Mishap> {
+        let troubles = self.points.iter().enumerate().flat_map(|(at, point)| {
+            let troubles = troubles_at(*point).iter();
+            troubles.map(move |trouble| Mishap::At(at, *trouble))
+        });
+        let at = self.leader;
+        troubles
+            .chain((0..self.steps).map(|step| Mishap::PowerCut { at, step }))
+            .collect()
+    }
+}
+
 /// Migrates a cluster of a thousand partitions again and again: first undisturbed, then with one trouble at one request to
-/// ZooKeeper or one append to the log, until each has had its turn. Returns how many those were.
+/// ZooKeeper, one commit, or one step of the leader's disk, until each has had its turn. Returns how many those were.
 ///
 /// # Errors
 ///
 /// Each [`Violation`], with what went wrong where.
 pub fn play_all(jobs: usize) -> Result<usize, Vec<String>> {
-    let points = migrate(Vec::new()).map_err(|violation| vec![format!("undisturbed: {violation:?}")])?;
-    let troubles = points.into_iter().enumerate().flat_map(|(at, point)| {
-        let troubles = troubles_at(point).iter();
-        troubles.map(move |trouble| (at, *trouble))
-    });
-    let troubles: Vec<(usize, Trouble)> = troubles.collect();
+    let course = migrate(&[]).map_err(|violation| vec![format!("undisturbed: {violation:?}")])?;
+    let mishaps = course.mishaps();
     let next = AtomicUsize::new(0);
     let play = || {
         let mut violated = Vec::new();
-        while let Some(trouble) = troubles.get(next.fetch_add(1, Ordering::Relaxed)) {
-            if let Err(violation) = migrate(vec![*trouble]) {
-                violated.push(format!("{trouble:?}: {violation:?}"));
+        while let Some(mishap) = mishaps.get(next.fetch_add(1, Ordering::Relaxed)) {
+            if let Err(violation) = migrate(&[*mishap]) {
+                violated.push(format!("{mishap:?}: {violation:?}"));
             }
         }
         violated
@@ -85,13 +113,13 @@ pub fn play_all(jobs: usize) -> Result<usize, Vec<String>> {
         violated.flatten().collect()
     });
     if violated.is_empty() {
-        Ok(troubles.len())
+        Ok(mishaps.len())
     } else {
         Err(violated)
     }
 }
 
-/// Migrates the same cluster with a crash after each request and append, so to say: the first leader gets to one of them, each
+/// Migrates the same cluster with a crash after each request and commit, so to say: the first leader gets to one of them, each
 /// next one to one more. Returns how many leaders crashed.
 ///
 /// # Errors
@@ -99,30 +127,56 @@ pub fn play_all(jobs: usize) -> Result<usize, Vec<String>> {
 /// [`Violation`].
 pub fn play_relay() -> Result<usize, Violation> {
     let crash = TROUBLES[0];
-    let troubles: Vec<(usize, Trouble)> = (0..LEADERS)
-        .map(|leader| (leader * (leader + 3) / 2, crash))
-        .collect();
-    let points = migrate(troubles.clone())?.len();
-    Ok(troubles.iter().filter(|(at, _)| *at < points).count())
+    let points = (0..LEADERS).map(|leader| leader * (leader + 3) / 2);
+    let mishaps: Vec<Mishap> = points.clone().map(|at| Mishap::At(at, crash)).collect();
+    let met = migrate(&mishaps)?.points.len();
+    Ok(points.filter(|at| *at < met).count())
 }
 
-/// Migrates the cluster and changes it; returns where something could have gone wrong.
-fn migrate(troubles: Vec<(usize, Trouble)>) -> Result<Vec<Point>, Violation> {
-    let mut world = World::new(SIZE, 3, Random::new(1), Weather::fair(troubles), false);
-    let mut random = Random::new(2);
+/// Three controllers as people run them.
+fn scenario() -> Scenario {
+    Scenario {
+        voters: 3,
+        releases: vec![Release::Kafka4_3; 3],
+        timeouts: Timeouts::default(),
+        log: LogConfig::default(),
+        fetch_bytes_max: 1 << 20,
+        snapshot_bytes_max: 1 << 20,
+        network: NetworkQuality::GOOD,
+        flush_millis_max: 1,
+        checkpoint_millis: 3000,
+        ..Scenario::draw_for_migration(&mut Random::new(0))
+    }
+}
+
+/// Migrates the cluster and changes it.
+fn migrate(mishaps: &[Mishap]) -> Result<Course, Violation> {
+    let troubles = mishaps.iter().filter_map(|mishap| match mishap {
+        Mishap::At(at, trouble) => Some((*at, *trouble)),
+        Mishap::PowerCut { .. } => None,
+    });
+    let weather = Weather::fair(troubles.collect());
+    let mut world = World::new(SIZE, scenario(), Random::new(1), weather, false);
+    world.quorum.is_healed = true;
+    world.quorum.begin()?;
+    let steps_at_start: Vec<u64> = world.quorum.hosts.iter().map(|host| host.disk.steps()).collect();
+    for mishap in mishaps {
+        if let Mishap::PowerCut { at, step } = mishap {
+            world.quorum.hosts[*at].arm(*step, Fault::Stop);
+        }
+    }
     let in_step = |world: &World| world.state() == Some(MigrationState::Migration) && world.is_in_step();
     for _ in 0..CHANGES {
         world.wait_for(GOES_ON, in_step)?;
-        let request = wish(&mut random, world.log.replay.image(), SIZE.brokers);
-        world.ask(&request, |_| Answer::Nobody);
+        world.wish()?;
     }
     world.wait_for(GOES_ON, in_step)?;
-    let differences = world.differences();
-    match differences.first() {
-        None => Ok(world.weather.points().to_vec()),
-        Some(first) => Err(Violation::new(
-            "both sides hold the same once they are said to",
-            format!("{first:?}"),
-        )),
-    }
+    world.hold_the_same()?;
+    let leader = world.active().expect("somebody is in step");
+    let steps = world.quorum.hosts[leader].disk.steps();
+    Ok(Course {
+        points: world.weather.points().to_vec(),
+        leader,
+        steps: steps.saturating_sub(steps_at_start[leader]),
+    })
 }

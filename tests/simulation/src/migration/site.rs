@@ -14,20 +14,18 @@ use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::control_requests::{ClaimedImage, Unheeded};
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_migration::driver::{Consent, Driver, Host, NotMigrated, Progress, Terms};
-use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestamp};
+use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch};
 
 use super::client::{Client, Follower};
-
 use super::ensemble::{By, Ensemble};
-use super::log::{Leadership, Log, Replica};
+use super::log::{Log, Replica};
 use super::slot::Slot;
-use crate::host::CLUSTER;
+use crate::clock::Clock;
+use crate::host::{self, CLUSTER};
 use crate::random::Random;
 
 /// The least time that passes between two steps.
 const TICK: Duration = Duration::from_micros(1);
-/// What the wall clock shows when the other one shows nothing, in milliseconds.
-const BEGINNING: i64 = 1_700_000_000_000;
 
 /// What becomes of a step: where its records end, once they are committed.
 pub(super) type Taken = Slot<Result<Offset, NotMigrated>>;
@@ -42,34 +40,40 @@ pub(super) enum Order {
     Prove,
 }
 
-/// What a node knows, and what it wants of the world.
+/// What a process knows of its quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Standing {
+    /// The epoch that it leads, once everything before it is replayed.
+    pub(super) leads: Option<Epoch>,
+    pub(super) replayed: Offset,
+}
+
+/// What a driver knows, and what it wants of the world.
 pub(super) struct Knowledge {
-    pub(super) replica: Replica,
-    /// Who leads, as it has heard.
-    pub(super) leadership: Option<Leadership>,
-    pub(super) now: Duration,
+    replica: Replica,
+    /// See [`Standing::leads`].
+    leads: Option<Epoch>,
+    now: Now,
     random: Random,
     voters: Vec<NodeId>,
     /// The epoch in which the driver believes to lead.
     driven: Option<Epoch>,
     pub(super) progress: Progress,
-    /// When the driver wants to go on, unless there is news.
-    pub(super) wakes: Option<Duration>,
+    /// When the driver wants to go on, by its host's clock, unless there is news.
+    wakes: Option<Duration>,
     pub(super) order: Option<(Order, Taken)>,
     /// What brokers in ZooKeeper mode are told.
     pub(super) told: Option<ClaimedImage>,
 }
 
 impl Knowledge {
-    /// The epoch that the node leads, once everything before it is replayed.
-    fn leads(&self, own: NodeId) -> Option<Epoch> {
-        let leadership = self.leadership.filter(|known| known.leader == own)?;
-        let is_replayed = self.replica.end.is_some_and(|end| end.offset >= leadership.start);
-        is_replayed.then_some(leadership.epoch)
+    pub(super) fn hear(&mut self, standing: Standing, log: &Log) {
+        self.leads = standing.leads;
+        self.replica.read_on(log, standing.replayed);
     }
 
-    fn news(&self) -> (Option<OffsetAndEpoch>, Option<Leadership>) {
-        (self.replica.end, self.leadership)
+    fn news(&self) -> (Option<OffsetAndEpoch>, Option<Epoch>) {
+        (self.replica.end(), self.leads)
     }
 }
 
@@ -95,11 +99,8 @@ impl Site {
         let committed = slot.filled().await?;
         poll_fn(|_| {
             let knowledge = self.knowledge.borrow();
-            let is_replayed = knowledge.replica.end.is_some_and(|end| end.offset >= committed);
-            let leads = knowledge
-                .leadership
-                .is_some_and(|known| known.leader == self.terms.own);
-            match is_replayed || !leads {
+            let is_replayed = knowledge.replica.end().is_some_and(|end| end.offset >= committed);
+            match is_replayed || knowledge.leads.is_none() {
                 true => Poll::Ready(()),
                 false => Poll::Pending,
             }
@@ -128,7 +129,7 @@ impl Host for Site {
 
     fn look<T>(&self, at: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {
         let knowledge = self.knowledge.borrow();
-        Some(at(knowledge.replica.replay.image(), knowledge.replica.end?))
+        knowledge.replica.last().map(|last| at(&last.image, last.end))
     }
 
     async fn recall(
@@ -136,20 +137,20 @@ impl Host for Site {
         then: OffsetAndEpoch,
         _: (&MetadataImage, OffsetAndEpoch),
     ) -> Option<MetadataImage> {
-        self.knowledge.borrow().replica.images.get(&then).cloned()
+        self.knowledge.borrow().replica.image_at(then).cloned()
     }
 
     fn committed(&self, touched: &mut BTreeSet<Scope>) -> Option<(MetadataImage, OffsetAndEpoch)> {
         let mut knowledge = self.knowledge.borrow_mut();
         let replica = &mut knowledge.replica;
         touched.append(replica.touched.get_or_insert_default());
-        Some((replica.replay.image().clone(), replica.end?))
+        replica.last().map(|last| (last.image.clone(), last.end))
     }
 
     async fn news(&self, known: Option<OffsetAndEpoch>) {
         poll_fn(|_| {
             let knowledge = self.knowledge.borrow();
-            match knowledge.replica.end > known || knowledge.leads(self.terms.own).is_none() {
+            match knowledge.replica.end() > known || knowledge.leads.is_none() {
                 true => Poll::Ready(()),
                 false => Poll::Pending,
             }
@@ -184,12 +185,7 @@ impl Host for Site {
     }
 
     fn now(&self) -> Now {
-        let elapsed = self.knowledge.borrow().now;
-        let millis = i64::try_from(elapsed.as_millis()).expect("a world is short");
-        Now {
-            elapsed,
-            wall: Timestamp(BEGINNING + millis),
-        }
+        self.knowledge.borrow().now
     }
 
     fn entropy(&self) -> io::Result<[u8; 32]> {
@@ -214,28 +210,32 @@ impl Host for Site {
     }
 }
 
-/// A node that runs.
+/// The driver of a process that runs.
 pub(super) struct Node {
+    /// Which process of its host.
+    pub(super) incarnation: u32,
     pub(super) knowledge: Rc<RefCell<Knowledge>>,
+    /// The last that it has heard, or is about to.
+    pub(super) on_its_way: Option<Standing>,
+    /// When it is woken, by the world's time.
+    alarm: Option<Duration>,
     driving: Pin<Box<dyn Future<Output = ()>>>,
 }
 
 impl Node {
-    /// Starts one with what it finds on its disk.
+    /// Starts one that has heard nothing yet, in a quorum of so many voters.
     pub(super) fn start(
-        own: NodeId,
-        voters: &[NodeId],
-        log: &Log,
+        host: &host::Host,
+        voters: usize,
         ensemble: &Rc<RefCell<Ensemble>>,
         random: Random,
-        now: Duration,
     ) -> Node {
         let knowledge = Rc::new(RefCell::new(Knowledge {
-            replica: Replica::of(log),
-            leadership: log.leadership,
-            now,
+            replica: Replica::default(),
+            leads: None,
+            now: host.clock.now(Duration::ZERO),
             random,
-            voters: voters.to_vec(),
+            voters: (0..voters).map(host::id).collect(),
             driven: None,
             progress: Progress::default(),
             wakes: None,
@@ -243,7 +243,7 @@ impl Node {
             told: None,
         }));
         let terms = Terms {
-            own,
+            own: host.key().id,
             cluster_id: CLUSTER.to_owned(),
             password_encoder: None,
             forgets_acls: false,
@@ -255,39 +255,46 @@ impl Node {
             knowledge: Rc::clone(&knowledge),
         };
         let driving = Box::pin(drive(site, Rc::clone(&knowledge)));
-        Node { knowledge, driving }
+        Node {
+            incarnation: host.incarnation,
+            knowledge,
+            on_its_way: None,
+            alarm: None,
+            driving,
+        }
     }
 
-    /// Lets the driver do what it can until it waits for something.
-    pub(super) fn poll(&mut self, now: Duration) {
-        self.knowledge.borrow_mut().now = now;
+    /// Lets the driver do what it can until it waits for something; returns when it has to be woken, unless that was said before.
+    pub(super) fn poll(&mut self, clock: &Clock, time: Duration) -> Option<Duration> {
+        self.knowledge.borrow_mut().now = clock.now(time);
         let mut context = Context::from_waker(Waker::noop());
         let polled = self.driving.as_mut().poll(&mut context);
         debug_assert!(polled.is_pending(), "a driver goes on for ever");
+        let alarm = self.knowledge.borrow().wakes.map(|wakes| clock.when(wakes));
+        alarm.filter(|_| std::mem::replace(&mut self.alarm, alarm) != alarm)
     }
 }
 
 /// Drives the migration as the program does.
 async fn drive(site: Site, knowledge: Rc<RefCell<Knowledge>>) {
-    let own = site.terms.own;
     let mut driver = Driver::new(site);
     loop {
         let (leads, news) = {
             let mut knowledge = knowledge.borrow_mut();
-            knowledge.driven = knowledge.leads(own);
+            knowledge.driven = knowledge.leads;
             (knowledge.driven, knowledge.news())
         };
         let progress = driver.advance(leads).await;
         let until = {
             let mut knowledge = knowledge.borrow_mut();
-            let until = knowledge.now + progress.patience.max(TICK);
+            let until = knowledge.now.elapsed + progress.patience.max(TICK);
             knowledge.progress = progress;
             knowledge.wakes = Some(until);
             until
         };
         poll_fn(|_| {
             let mut knowledge = knowledge.borrow_mut();
-            if knowledge.now < until && knowledge.news() == news {
+            if knowledge.now.elapsed < until && knowledge.news() == news {
                 return Poll::Pending;
             }
             knowledge.wakes = None;

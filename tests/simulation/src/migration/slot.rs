@@ -24,9 +24,14 @@ impl<T> Slot<T> {
         *self.0.borrow_mut() = Some(answer);
     }
 
+    /// Empties it, if it is filled.
+    pub(super) fn take(&self) -> Option<T> {
+        self.0.borrow_mut().take()
+    }
+
     /// Waits until it is filled.
     pub(super) async fn filled(self) -> T {
-        poll_fn(|_| match self.0.borrow_mut().take() {
+        poll_fn(|_| match self.take() {
             Some(answer) => Poll::Ready(answer),
             None => Poll::Pending,
         })

@@ -6,8 +6,9 @@ use kraft_bridge_migration::legacy::ControllerZnode;
 use kraft_bridge_migration::plan::Operation;
 use kraft_bridge_migration::testing::ZooKeeper;
 use kraft_bridge_migration::zk::Write;
-use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
+use kraft_bridge_protocol::{Timestamp, Uuid};
 
+use super::cluster::broker;
 use crate::random::Random;
 
 /// Names that the old controller gives to topics.
@@ -62,9 +63,9 @@ pub(super) fn rule(random: &mut Random, tree: &ZooKeeper) -> Vec<Request> {
     }
     let id = Uuid::from_u128(u128::from(random.number()) << 64 | u128::from(random.number()));
     let payload = format!(
-        r#"{{"version":3,"topic_id":"{id}","partitions":{{"0":[1]}},"adding_replicas":{{}},"removing_replicas":{{}}}}"#
+        r#"{{"version":3,"topic_id":"{id}","partitions":{{"0":[11]}},"adding_replicas":{{}},"removing_replicas":{{}}}}"#
     );
-    let state = r#"{"controller_epoch":31,"leader":1,"version":1,"leader_epoch":0,"isr":[1]}"#;
+    let state = r#"{"controller_epoch":31,"leader":11,"version":1,"leader_epoch":0,"isr":[11]}"#;
     let mut steps = vec![
         proven(create(
             format!("/config/topics/{topic}"),
@@ -100,7 +101,7 @@ fn elect(epoch: &[u8], version: i32) -> Request {
     let epoch: i32 = String::from_utf8_lossy(epoch).parse().expect("it is a number");
     let next = (epoch + 1).to_string().into_bytes();
     let controller = ControllerZnode {
-        node: NodeId(1),
+        node: broker(0),
         kraft_epoch: None,
     };
     vec![

@@ -1,4 +1,4 @@
-//! What befalls requests, connections and nodes: by chance, or one thing at one point.
+//! What befalls requests to ZooKeeper and those who make them: by chance, or one thing at one point.
 
 use std::time::Duration;
 
@@ -26,8 +26,8 @@ pub(super) enum Point {
     Read,
     /// A request that writes.
     Write,
-    /// Records on their way into the log.
-    Append,
+    /// Records that have just been committed.
+    Commit,
 }
 
 /// One thing that goes wrong.
@@ -47,16 +47,12 @@ pub(super) struct Foul {
     pub(super) delay_millis_max: u64,
     pub(super) answers_lost: u64,
     pub(super) requests_lost: u64,
-    /// Until when each node hears nothing of the quorum.
-    pub(super) deaf_until: Vec<Duration>,
     /// Until when no server answers.
     pub(super) down_until: Duration,
 }
 
 /// How long everything takes in fair weather.
 const FAIR_DELAY: Duration = Duration::from_millis(1);
-/// After a crash.
-const FAIR_DOWNTIME: Duration = Duration::from_secs(5);
 
 impl Weather {
     /// Fair, but for these troubles.
@@ -108,12 +104,9 @@ impl Weather {
         }
     }
 
-    /// Whether an append is committed, and whether the leader crashes then.
-    pub(super) fn of_append(&mut self) -> (bool, bool) {
-        match self.trouble_at(Point::Append) {
-            None => (true, false),
-            Some(trouble) => (trouble.is_in, true),
-        }
+    /// Whether the leader crashes that has just committed something.
+    pub(super) fn crashes_at_commit(&mut self) -> bool {
+        self.trouble_at(Point::Commit).is_some()
     }
 
     /// After how long a write comes in whose connection broke before; never, mostly.
@@ -121,37 +114,6 @@ impl Weather {
         match self {
             Weather::Fair { troubles, .. } => troubles.first()?.1.lateness,
             Weather::Foul(_) => random.chance(500).then(|| random.skewed_millis(4000)),
-        }
-    }
-
-    /// How long a node hears nothing yet.
-    pub(super) fn deafness(&self, at: usize, now: Duration) -> Option<Duration> {
-        let Weather::Foul(foul) = self else { return None };
-        let until = *foul.deaf_until.get(at)?;
-        (until > now).then(|| until - now)
-    }
-
-    /// Who leads next.
-    pub(super) fn choose(&self, candidates: &[usize], last: Option<usize>, random: &mut Random) -> usize {
-        match self {
-            Weather::Fair { .. } => {
-                let behind = candidates.iter().find(|at| Some(**at) > last);
-                *behind.unwrap_or(&candidates[0])
-            }
-            Weather::Foul(_) => random.pick(candidates),
-        }
-    }
-
-    /// Whether the next leader has what the last one appended and nobody has committed.
-    pub(super) fn survives(&self, random: &mut Random) -> bool {
-        matches!(self, Weather::Foul(_)) && random.chance(600)
-    }
-
-    /// How long a node is down.
-    pub(super) fn downtime(&self, random: &mut Random) -> Duration {
-        match self {
-            Weather::Fair { .. } => FAIR_DOWNTIME,
-            Weather::Foul(_) => random.skewed_millis(10_000),
         }
     }
 }

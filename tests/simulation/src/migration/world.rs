@@ -2,10 +2,10 @@
 //!
 //! ```text
 //!  Node (driver) ─ requests ─▶ Ensemble ◀─ people, the old controller
-//!    ▲   │ copy                                │ each write that comes in
-//!    │   ▼                                     ▼
-//!    │  Seat (controller) ─ records ─▶ Log ─▶ invariants
-//!    └───────── what is committed ─────┘
+//!    ▲   │ copy                                        │ each write that comes in
+//!    │   ▼                                             ▼
+//!    │  quorum: controller, raft, disks ─ commits ─▶ Log ─▶ invariants
+//!    └───────── what its own process has replayed ─────┘
 //! ```
 
 use std::cell::RefCell;
@@ -13,22 +13,23 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use kraft_bridge_migration::driver::NotMigrated;
 use kraft_bridge_migration::zk::{Outcome, Write};
-use kraft_bridge_protocol::{Epoch, NodeId};
+use kraft_bridge_protocol::NodeId;
 
 use super::brokers::Broker;
 use super::cluster::{self, Size, broker};
 use super::ensemble::{By, Decided, Ensemble, Fate, Late};
 use super::invariants::Invariants;
 use super::life::{Deed, Plan};
-use super::log::{BEGINNING, Log};
-use super::seat::Seat;
+use super::log::Log;
+use super::quorum::office;
 use super::site::Node;
 use super::weather::Weather;
-use crate::history::History;
 use crate::invariants::Violation;
+use crate::life::End;
 use crate::random::Random;
+use crate::scenario::Scenario;
+use crate::world::World as Quorum;
 
 /// More than any migration takes.
 const STEPS_MAX: u64 = 200_000;
@@ -41,86 +42,73 @@ pub(super) enum Event {
     Late(Late),
     /// A driver goes on.
     Wake(usize),
-    /// The oldest of what a controller has appended is committed.
-    Commit(Epoch),
-    /// A node hears how the log goes on.
+    /// A driver hears how the log goes on, and whether its node leads.
     Hear(usize),
-    /// Somebody begins to lead.
-    Elect,
-    /// A node starts.
-    Start(usize),
     /// A broker says that it is there.
     Beat(usize),
-    /// The controller does what is due.
-    Tick,
     /// Whatever a seed has in store.
     Life(Deed),
 }
 
 /// All of it.
 pub(super) struct World {
-    pub(super) time: Duration,
+    /// Has the time, and the history.
+    pub(super) quorum: Quorum,
     pub(super) queue: BTreeMap<(Duration, u64), Event>,
     scheduled: u64,
     steps: u64,
     pub(super) random: Random,
     pub(super) weather: Weather,
-    pub(super) history: History,
     pub(super) ensemble: Rc<RefCell<Ensemble>>,
     pub(super) log: Log,
+    /// One for each host.
     pub(super) nodes: Vec<Option<Node>>,
-    pub(super) voters: Vec<NodeId>,
-    pub(super) seat: Option<Seat>,
     pub(super) brokers: Vec<Broker>,
     pub(super) invariants: Invariants,
-    pub(super) last_leader: Option<usize>,
     pub(super) plan: Option<Plan>,
-    pub(super) elections: u64,
-    pub(super) crashes: u64,
-    /// Requests that wrote something.
-    pub(super) written: u64,
 }
 
 impl World {
-    /// A cluster in ZooKeeper mode, and so many controllers that have just started.
-    pub(super) fn new(size: Size, nodes: i32, mut random: Random, weather: Weather, readable: bool) -> World {
+    /// A cluster in ZooKeeper mode, and a quorum that has yet to begin.
+    pub(super) fn new(
+        size: Size,
+        scenario: Scenario,
+        mut random: Random,
+        weather: Weather,
+        readable: bool,
+    ) -> World {
         let tree = cluster::znodes(size, &mut random);
-        let voters: Vec<NodeId> = (0..nodes).map(|index| NodeId(3000 + index)).collect();
+        let quorum = Quorum::new(scenario, Some(office()), Random::new(random.number()), readable);
         let mut world = World {
-            time: BEGINNING,
+            nodes: quorum.hosts.iter().map(|_| None).collect(),
+            quorum,
             queue: BTreeMap::new(),
             scheduled: 0,
             steps: 0,
             random,
             weather,
-            history: History::new(readable),
             ensemble: Rc::new(RefCell::new(Ensemble::new(tree))),
             log: Log::default(),
-            nodes: voters.iter().map(|_| None).collect(),
-            voters,
-            seat: None,
             brokers: (0..size.brokers)
                 .map(|index| Broker::new(broker(index)))
                 .collect(),
             invariants: Invariants::default(),
-            last_leader: None,
             plan: None,
-            elections: 0,
-            crashes: 0,
-            written: 0,
         };
-        (0..world.nodes.len()).for_each(|at| world.start(at));
         for index in 0..world.brokers.len() {
             world.after(Duration::ZERO, Event::Beat(index));
         }
-        world.after(Duration::ZERO, Event::Elect);
         world
+    }
+
+    pub(super) fn time(&self) -> Duration {
+        self.quorum.time
     }
 
     /// Has something happen later.
     pub(super) fn after(&mut self, delay: Duration, event: Event) {
         self.scheduled += 1;
-        self.queue.insert((self.time + delay, self.scheduled), event);
+        self.queue.insert((self.time() + delay, self.scheduled), event);
     }
 
     pub(super) fn soon(&mut self, event: Event) {
@@ -129,63 +117,54 @@ impl World {
     }
 
     pub(super) fn note(&mut self, what: &'static str, text: impl FnOnce() -> String) {
-        self.history
-            .note(self.time, what, || format!("{what}: {}", text()));
+        let time = self.time();
+        self.quorum
+            .history
+            .note(time, what, || format!("{what}: {}", text()));
     }
 
-    /// Lets the next thing happen.
+    /// Lets things happen for so long; of two at one moment the quorum's comes first.
     ///
     /// # Errors
     ///
     /// [`Violation`].
-    pub(super) fn step(&mut self) -> Result<(), Violation> {
-        let Some(((time, _), event)) = self.queue.pop_first() else {
-            return Ok(());
-        };
-        self.time = time;
+    pub(super) fn run_for(&mut self, length: Duration) -> Result<(), Violation> {
+        let end = self.time() + length;
+        loop {
+            self.follow_quorum()?;
+            let next = self.queue.first_key_value().map(|((time, _), _)| *time);
+            let next = next.filter(|next| *next <= end);
+            if self.quorum.go_on_until(next.unwrap_or(end))? {
+                continue;
+            }
+            match next.and_then(|_| self.queue.pop_first()) {
+                Some((_, event)) => self.happen(event)?,
+                None => return Ok(()),
+            }
+        }
+    }
+
+    fn happen(&mut self, event: Event) -> Result<(), Violation> {
         self.steps += 1;
         if self.steps > STEPS_MAX {
             let problem = format!("{STEPS_MAX} steps, and no end");
             return Err(Violation::new("nobody does the same again and again", problem));
         }
         match event {
-            Event::Request(connection, by) => self.serve(connection, by)?,
-            Event::Late(late) => self.arrive(late)?,
+            Event::Request(connection, by) => self.serve(connection, by),
+            Event::Late(late) => self.arrive(late),
             Event::Wake(at) => self.poll(at),
-            Event::Commit(epoch) => self.commit(epoch)?,
             Event::Hear(at) => self.hear(at),
-            Event::Elect => self.elect()?,
-            Event::Start(at) => self.start(at),
             Event::Beat(index) => self.beat(index),
-            Event::Tick => self.tick(),
-            Event::Life(deed) => self.live(deed)?,
+            Event::Life(deed) => self.live(deed),
         }
-        Ok(())
-    }
-
-    /// Lets things happen for so long.
-    ///
-    /// # Errors
-    ///
-    /// [`Violation`].
-    pub(super) fn run_for(&mut self, length: Duration) -> Result<(), Violation> {
-        let end = self.time + length;
-        while self
-            .queue
-            .first_key_value()
-            .is_some_and(|((time, _), _)| *time <= end)
-        {
-            self.step()?;
-        }
-        self.time = end;
-        Ok(())
     }
 
     fn serve(&mut self, connection: u64, by: By) -> Result<(), Violation> {
         let Some(is_write) = self.ensemble.borrow().is_next_a_write(connection) else {
             return Ok(());
         };
-        let (fate, crashes) = self.weather.of_request(is_write, self.time, &mut self.random);
+        let (fate, crashes) = self.weather.of_request(is_write, self.time(), &mut self.random);
         if fate != Fate::Answered {
             self.note("connection breaks", || format!("{by:?}, {fate:?}"));
         }
@@ -195,11 +174,10 @@ impl World {
         }
         let at = self.index(by.node);
         if crashes {
-            self.crash(at)?;
+            self.quorum.end(at, End::PowerCut);
         }
         self.let_stragglers_go();
-        self.poll(at);
-        Ok(())
+        self.poll(at)
     }
 
     /// Writes whose connection broke come in later, or never.
@@ -233,7 +211,7 @@ impl World {
         if *outcome != Outcome::Applied {
             return Ok(());
         }
-        self.written += 1;
+        self.quorum.statistics.written += 1;
         let ensemble = self.ensemble.borrow();
         self.invariants.see_write(*by, writes, &ensemble.tree, &self.log)
     }
@@ -244,35 +222,35 @@ impl World {
         self.note("a stranger writes", || format!("{writes:?}: {outcome:?}"));
     }
 
-    pub(super) fn index(&self, node: NodeId) -> usize {
-        let found = self.voters.iter().position(|voter| *voter == node);
+    fn index(&self, node: NodeId) -> usize {
+        let found = self.quorum.hosts.iter().position(|host| host.key().id == node);
         found.expect("it is one of them")
     }
 
-    /// Lets a driver go on, and sees to what it asks for.
-    pub(super) fn poll(&mut self, at: usize) {
-        if let Some(node) = &mut self.nodes[at] {
-            node.poll(self.time);
-            let (wakes, order) = {
-                let mut knowledge = node.knowledge.borrow_mut();
-                (knowledge.wakes.take(), knowledge.order.take())
-            };
-            if let Some(wakes) = wakes {
-                self.after(wakes.saturating_sub(self.time), Event::Wake(at));
-            }
-            if let Some((order, slot)) = order {
-                match self.seat.as_mut().filter(|seat| seat.at == at) {
-                    Some(seat) => seat.carry_out(order, slot),
-                    None => slot.fill(Err(NotMigrated::NotController)),
-                }
-                self.after(Duration::from_micros(1), Event::Wake(at));
-                self.look_after_seat();
-            }
+    /// Lets a driver go on, unless its process stands still, and sees to what it asks for.
+    pub(super) fn poll(&mut self, at: usize) -> Result<(), Violation> {
+        let (host, time) = (&self.quorum.hosts[at], self.time());
+        let Some(node) = self.nodes[at].as_mut().filter(|_| host.running.is_some()) else {
+            return Ok(());
+        };
+        if host.paused_until > time {
+            self.after(host.paused_until - time, Event::Wake(at));
+            return Ok(());
+        }
+        let alarm = node.poll(&host.clock, time);
+        let order = node.knowledge.borrow_mut().order.take();
+        if let Some(alarm) = alarm {
+            self.after(alarm.saturating_sub(time), Event::Wake(at));
+        }
+        if let Some((order, taken)) = order {
+            self.carry_out(at, order, taken)?;
+            self.after(Duration::from_micros(1), Event::Wake(at));
         }
         let fresh = std::mem::take(&mut self.ensemble.borrow_mut().fresh);
         for (connection, by) in fresh {
             self.soon(Event::Request(connection, by));
         }
+        Ok(())
     }
 }
 

@@ -9,13 +9,13 @@ pub(super) fn check(written: &Written<'_>, memory: &mut Memory) -> Result<(), St
     let Some(end) = memory.forward.end.filter(|_| memory.forward.is_new) else {
         return Ok(());
     };
-    if !written.log.is_end(end) {
+    let Some(image) = written.log.image_at(end) else {
         return Err(format!("no commit ends at {end:?}"));
-    }
-    // Whoever wrote behind the controllers' back is put right later.
-    let Some(image) = written.log.image_at(end).filter(|_| !written.has_strangers) else {
-        return Ok(());
     };
+    // Whoever wrote behind the controllers' back is put right later.
+    if written.has_strangers {
+        return Ok(());
+    }
     let differences = differences(&written.tree.cluster(None), image);
     match differences.first() {
         None => Ok(()),

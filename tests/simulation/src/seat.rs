@@ -4,22 +4,33 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use kraft_bridge_controller::{Begun, Controller, Decision, Requester};
-use kraft_bridge_metadata::records::{AclOperation, ResourceType};
+use kraft_bridge_controller::{Begun, Controller, Decision, Requester, Settings};
+use kraft_bridge_metadata::records::{AclOperation, MetadataRecord, ResourceType};
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};
 use kraft_bridge_protocol::{BrokerEpoch, Epoch, NodeId, Offset};
 use kraft_bridge_raft::quorum::{AppendId, Input};
 
-use super::Call;
 use crate::host::{Host, Running};
 use crate::invariants::Violation;
 use crate::ledger::Fate;
 use crate::replica::metadata;
 use crate::world::World;
 
+/// What every controller of a world begins with.
+#[derive(Debug)]
+pub struct Office {
+    /// But for the node.
+    pub settings: Settings,
+    /// What an empty log begins with.
+    pub bootstrap: Vec<MetadataRecord>,
+}
+
+/// Is told where the log ends once a decision is committed; or nothing, if its controller has left before.
+type Reply = Box<dyn FnOnce(&mut World, Option<Offset>)>;
+
 /// Somebody who may do everything.
-pub(crate) struct Anybody;
+struct Anybody;
 
 impl Requester for Anybody {
     fn may(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
@@ -50,13 +61,14 @@ pub(crate) struct Seat {
     contacts: BTreeMap<NodeId, Duration>,
     began: Duration,
     has_failed: bool,
+    /// Whether its image was held to the log since it decided last.
+    is_compared: bool,
 }
 
 /// An answer that waits for what it rests on.
-#[derive(Debug)]
 struct Owed {
     appends: VecDeque<u64>,
-    answer: Option<(Call, AnyResponse)>,
+    reply: Option<Reply>,
 }
 
 impl std::fmt::Debug for Seat {
@@ -66,17 +78,21 @@ impl std::fmt::Debug for Seat {
 }
 
 impl Seat {
+    pub(crate) fn epoch(&self) -> Epoch {
+        self.epoch
+    }
+
     /// When it has to do something by time alone, on its host's clock.
     pub(crate) fn deadline(&self) -> Duration {
         self.controller.deadline()
     }
 
     /// Whether everything that it decided is committed.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.owed.is_empty()
     }
 
-    pub(super) fn controller(&self) -> &Controller {
+    pub(crate) fn controller(&self) -> &Controller {
         &self.controller
     }
 
@@ -98,7 +114,7 @@ impl Seat {
 impl World {
     /// Begins and ends controllers as the quorum has it, and gives the answers that are due.
     pub(crate) fn look_after_seat(&mut self, at: usize) -> Result<(), Violation> {
-        if self.cluster.is_none() {
+        if self.office.is_none() {
             return Ok(());
         }
         let host = &mut self.hosts[at];
@@ -109,8 +125,8 @@ impl World {
         let epoch = leads.map(|(epoch, _)| epoch);
         if let Some(left) = running.seat.take_if(|seat| Some(seat.epoch) != epoch) {
             self.note(at, "leaves", || format!("{left:?} leaves"));
-            let callers = left.owed.into_iter().filter_map(|owed| owed.answer);
-            callers.for_each(|(call, _)| self.give(call, None));
+            let replies = left.owed.into_iter().filter_map(|owed| owed.reply);
+            replies.for_each(|reply| reply(self, None));
         }
         let running = self.hosts[at].running.as_ref();
         if let Some((epoch, start)) = leads
@@ -123,7 +139,7 @@ impl World {
 
     fn take_seat(&mut self, at: usize, epoch: Epoch) -> Result<(), Violation> {
         let seed = self.random.number();
-        let plan = &self.cluster.as_ref().expect("there is one").plan;
+        let office = self.office.as_ref().expect("there is one");
         let host = &mut self.hosts[at];
         let (now, node) = (host.clock.now(self.time).elapsed, host.key().id);
         let Some(running) = &mut host.running else {
@@ -131,8 +147,11 @@ impl World {
         };
         let replay = running.replica.metadata();
         let end = running.replica.end.offset;
-        let (settings, bootstrap) = (plan.settings(node), plan.bootstrap());
-        let begun = Controller::take_over(settings, replay, end, &bootstrap, now, seed);
+        let settings = Settings {
+            node_id: node,
+            ..office.settings.clone()
+        };
+        let begun = Controller::take_over(settings, replay, end, &office.bootstrap, now, seed);
         let Begun {
             controller, batches, ..
         } = begun.map_err(|error| Violation::new("every log can be gone on with", error.to_string()))?;
@@ -144,25 +163,35 @@ impl World {
             contacts: BTreeMap::new(),
             began: now,
             has_failed: false,
+            is_compared: false,
         });
         self.note(at, "takes over", || format!("decides from {end} on"));
         self.write(at, epoch, batches, None)
     }
 
-    /// A request reaches a host.
-    pub(super) fn decide(&mut self, at: usize, call: Call, request: &AnyRequest) -> Result<(), Violation> {
+    /// A request reaches a host; `reply` gets no answer if that is not the active controller, or not for long enough.
+    pub(crate) fn decide(
+        &mut self,
+        at: usize,
+        request: &AnyRequest,
+        reply: impl FnOnce(&mut World, Option<AnyResponse>) + 'static,
+    ) -> Result<(), Violation> {
         let now = self.hosts[at].clock.now(self.time);
         let Some(running) = &mut self.hosts[at].running else {
             return Ok(());
         };
         let Some(seat) = running.seat.as_mut().filter(|seat| !seat.has_failed) else {
-            self.give(call, None);
+            reply(self, None);
             return Ok(());
         };
         seat.controller.appended(seat.committed);
         let versions = request.api().known.as_ref().expect("it is known");
         let decision = seat.controller.handle(now, &Anybody, *versions.end(), request);
-        let Decision { batches, answer } = decision.expect("it decides upon all of these");
+        // Before a migration's copy counts, and once the cluster goes back, it leaves most to ZooKeeper's controller.
+        let Some(Decision { batches, answer }) = decision else {
+            reply(self, None);
+            return Ok(());
+        };
         if let Some((broker, epoch)) = contact(request, &answer) {
             let known = seat.controller.image().brokers.get(&broker);
             if known.is_none_or(|known| known.broker_epoch != epoch) {
@@ -177,9 +206,36 @@ impl World {
         let epoch = seat.epoch;
         self.note(at, "decides", || {
             let records: usize = batches.iter().map(BatchBuilder::count).sum();
-            format!("decides {call:?} by {records} records: {answer:?}")
+            format!("decides by {records} records: {answer:?}")
         });
-        self.write(at, epoch, batches, Some((call, answer)))
+        let reply = |world: &mut World, end: Option<Offset>| reply(world, end.map(|_| answer));
+        self.write(at, epoch, batches, Some(Box::new(reply)))
+    }
+
+    /// The controller of a host takes a step that no request stands for. `reply` is told where the log ends once that is committed,
+    /// or nothing as for a request; it is dropped if the step is refused, which is returned.
+    pub(crate) fn take_step<E>(
+        &mut self,
+        at: usize,
+        step: impl FnOnce(&mut Controller) -> Result<Vec<BatchBuilder>, E>,
+        reply: impl FnOnce(&mut World, Option<Offset>) + 'static,
+    ) -> Result<Option<E>, Violation> {
+        let seat = self.hosts[at]
+            .running
+            .as_mut()
+            .and_then(|running| running.seat.as_mut());
+        let Some(seat) = seat.filter(|seat| !seat.has_failed) else {
+            reply(self, None);
+            return Ok(None);
+        };
+        seat.controller.appended(seat.committed);
+        let epoch = seat.epoch;
+        match step(&mut seat.controller) {
+            Ok(batches) => self
+                .write(at, epoch, batches, Some(Box::new(reply)))
+                .map(|()| None),
+            Err(refusal) => Ok(Some(refusal)),
+        }
     }
 
     /// A controller does what is due.
@@ -195,7 +251,12 @@ impl World {
         let before = seat.in_service();
         let batches = seat.controller.tick(now);
         let after = seat.in_service();
-        let patience = self.cluster.as_ref().expect("there is one").plan.session_timeout;
+        let patience = self
+            .office
+            .as_ref()
+            .expect("there is one")
+            .settings
+            .session_timeout;
         let mut fenced = before.iter().filter(|id| !after.contains(id));
         if let Some(id) = fenced.find(|id| seat.silence(**id, now.elapsed) < patience) {
             let silence = seat.silence(*id, now.elapsed);
@@ -222,7 +283,7 @@ impl World {
         at: usize,
         epoch: Epoch,
         batches: Vec<BatchBuilder>,
-        answer: Option<(Call, AnyResponse)>,
+        reply: Option<Reply>,
     ) -> Result<(), Violation> {
         let mut appends = VecDeque::new();
         let mut is_refused = false;
@@ -234,7 +295,8 @@ impl World {
         let Some(seat) = self.seat(at, epoch) else {
             return Ok(());
         };
-        seat.owed.push_back(Owed { appends, answer });
+        seat.owed.push_back(Owed { appends, reply });
+        seat.is_compared = false;
         for (append, batch) in batches {
             self.ledger.begin(append, batch.count());
             let batch = batch.values().map(|record| metadata(append, record)).collect();
@@ -264,7 +326,7 @@ impl World {
         else {
             return Ok(());
         };
-        let mut answers = Vec::new();
+        let mut replies = Vec::new();
         while let Some(owed) = seat.owed.front_mut() {
             while let Some(append) = owed.appends.front()
                 && let Fate::Acknowledged(_, end) = self.ledger.fate(*append)
@@ -275,11 +337,14 @@ impl World {
             if !owed.appends.is_empty() {
                 break;
             }
-            answers.extend(seat.owed.pop_front().and_then(|owed| owed.answer));
+            let reply = seat.owed.pop_front().and_then(|owed| owed.reply);
+            replies.extend(reply.map(|reply| (reply, seat.committed)));
         }
-        for (call, answer) in answers {
-            self.note(at, "gives", || format!("answers {call:?}"));
-            self.give(call, Some(answer));
+        for (reply, end) in replies {
+            self.note(at, "gives", || {
+                format!("answers what rests on the log up to {end}")
+            });
+            reply(self, Some(end));
         }
         self.compare_images(at)
     }
@@ -290,12 +355,15 @@ impl World {
             seat: Some(seat),
             replica,
             ..
-        }) = &self.hosts[at].running
+        }) = &mut self.hosts[at].running
         else {
             return Ok(());
         };
-        let is_comparable = seat.is_settled() && replica.end.offset >= seat.committed;
-        if is_comparable && replica.metadata().image() != seat.controller.image() {
+        if seat.is_compared || !seat.is_settled() || replica.end.offset < seat.committed {
+            return Ok(());
+        }
+        seat.is_compared = true;
+        if replica.metadata().image() != seat.controller.image() {
             let problem = format!("host{at}: {seat:?} takes the cluster for another than its log says");
             return Err(Violation::new(
                 "a controller's image is what its log comes to",
@@ -307,7 +375,7 @@ impl World {
 }
 
 /// The epoch that a host leads, and where that begins.
-fn leads(host: &Host) -> Option<(Epoch, Offset)> {
+pub(crate) fn leads(host: &Host) -> Option<(Epoch, Offset)> {
     let own = host.key().id;
     let told = host.running.as_ref()?.told?;
     let start = told.epoch_start.filter(|_| told.leader == Some(own))?;
