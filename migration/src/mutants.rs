@@ -70,4 +70,6 @@ kraft_bridge_protocol::mutants! {
     SetsMissingStates,
     /// The cluster goes back without what was acknowledged and not written yet (Kafka 3.9.2).
     GoesBackUndrained,
+    /// A broker in ZooKeeper mode is taken to know what it was told, though no answer came.
+    TrustsLostErrands,
 }

@@ -203,6 +203,7 @@ impl LegacyBrokers {
                 broker.fails_at_whole = outcome == Outcome::FailedAtWhole;
                 match outcome {
                     Outcome::Done => broker.acknowledge(told),
+                    Outcome::Uncertain if mutant!(TrustsLostErrands) => broker.acknowledge(told),
                     Outcome::Uncertain | Outcome::FailedAtWhole => broker.lose(),
                 }
             }

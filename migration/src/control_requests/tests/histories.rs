@@ -7,8 +7,8 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::cluster::Cluster;
-use super::model::Broker;
 use crate::control_requests::{Errand, LegacyBrokers, Outcome};
+use crate::testing::LegacyBroker;
 
 /// In ZooKeeper mode; one more is in KRaft mode.
 const BROKERS: [i32; 3] = [1, 2, 3];
@@ -84,7 +84,7 @@ fn any_step() -> impl Strategy<Value = Step> {
 pub(super) struct History {
     pub(super) cluster: Cluster,
     told: LegacyBrokers,
-    pub(super) brokers: BTreeMap<NodeId, Broker>,
+    pub(super) brokers: BTreeMap<NodeId, LegacyBroker>,
     under_way: BTreeMap<NodeId, Errand>,
 }
 
@@ -108,7 +108,7 @@ impl History {
     fn new() -> History {
         let mut cluster = Cluster::of(BROKERS);
         cluster.register(IN_KRAFT_MODE, false);
-        let broker = |id| (NodeId(id), Broker::new(id, cluster.epoch(id)));
+        let broker = |id| (NodeId(id), LegacyBroker::new(NodeId(id), cluster.epoch(id)));
         History {
             told: LegacyBrokers::new("INSIDE".to_owned()),
             brokers: BROKERS.map(broker).into(),
@@ -250,7 +250,7 @@ fn a_broker_forgets_all_of_a_topic_whose_name_was_given_away_twice() {
     ];
     let history = History::of(&steps);
     for broker in history.brokers.values() {
-        broker.assert_is_in_step(&history.cluster);
+        assert_eq!(broker.is_in_step(&history.cluster.image), Ok(()));
     }
 }
 
@@ -260,7 +260,7 @@ proptest! {
     fn brokers_end_up_in_step_whatever_is_changed_restarted_and_lost(steps in any_steps()) {
         let history = History::of(&steps);
         for broker in history.brokers.values() {
-            broker.assert_is_in_step(&history.cluster);
+            assert_eq!(broker.is_in_step(&history.cluster.image), Ok(()));
         }
     }
 }

@@ -4,7 +4,6 @@ mod cluster;
 mod histories;
 mod jvm;
 mod line;
-mod model;
 
 use std::collections::BTreeSet;
 

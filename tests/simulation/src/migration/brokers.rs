@@ -1,8 +1,9 @@
-//! Brokers as controllers hear of them: first in ZooKeeper mode, later in KRaft mode.
+//! Brokers as controllers hear of them, and tell them: first in ZooKeeper mode, later in KRaft mode.
 
 use std::time::Duration;
 
-use kraft_bridge_metadata::image::BACK_TO_ZOOKEEPER;
+use kraft_bridge_metadata::image::{BACK_TO_ZOOKEEPER, MetadataImage};
+use kraft_bridge_migration::testing::LegacyBroker;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     ControllerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
@@ -14,6 +15,8 @@ use crate::host::CLUSTER;
 
 /// 3.9-IV0, the last level at which a cluster can migrate.
 pub(super) const LEVEL: i16 = 21;
+/// By which controllers reach brokers.
+pub(super) const LISTENER: &str = "PLAINTEXT";
 /// How long a broker may be silent.
 pub(super) const SESSION: Duration = Duration::from_secs(3);
 /// How often a broker is heard of.
@@ -29,6 +32,8 @@ pub(super) struct Broker {
     epoch: Option<BrokerEpoch>,
     /// What it was answered last in this run.
     answer: Slot<Option<AnyResponse>>,
+    /// What it has been told in ZooKeeper mode. In KRaft mode it reads the log.
+    told: LegacyBroker,
     /// Until when it is down.
     pub(super) down_until: Duration,
 }
@@ -41,6 +46,7 @@ impl Broker {
             run: 1,
             epoch: None,
             answer: Slot::empty(),
+            told: LegacyBroker::new(id, BrokerEpoch::default()),
             down_until: Duration::ZERO,
         }
     }
@@ -50,6 +56,27 @@ impl Broker {
         self.run += 1;
         (self.epoch, self.answer) = (None, Slot::empty());
         self.down_until = now + 2 * SESSION;
+    }
+
+    /// Who takes a controller's requests: it does while it runs in ZooKeeper mode, and knows that it has registered.
+    pub(super) fn listening(&mut self) -> Option<&mut LegacyBroker> {
+        (self.in_zookeeper_mode && self.epoch.is_some()).then_some(&mut self.told)
+    }
+
+    /// Whether it is in service in the mode that it runs in, and knows what the log says.
+    ///
+    /// # Errors
+    ///
+    /// What is missing.
+    pub(super) fn serves(&self, image: &MetadataImage) -> Result<(), String> {
+        let known = image.brokers.get(&self.id);
+        if !known.is_some_and(|known| Some(known.broker_epoch) == self.epoch && !known.fenced) {
+            return Err(format!("broker {} is not in service", self.id));
+        }
+        match self.in_zookeeper_mode {
+            true => self.told.is_in_step(image),
+            false => Ok(()),
+        }
     }
 
     /// What it asks for next, having read the log to its end, and where the answer goes.
@@ -77,7 +104,7 @@ impl Broker {
             cluster_id: CLUSTER.to_owned(),
             incarnation_id: Uuid::from_u128(1000 * u128::from(self.run) + id),
             listeners: vec![RegisteredListener {
-                name: "PLAINTEXT".to_owned(),
+                name: LISTENER.to_owned(),
                 host: format!("broker-{}", self.id),
                 port: 9092,
                 ..Default::default()
@@ -93,6 +120,7 @@ impl Broker {
         match answer {
             AnyResponse::BrokerRegistration(answer) if answer.error_code == ErrorCode::None => {
                 self.epoch = Some(answer.broker_epoch);
+                self.told.restart(answer.broker_epoch);
             }
             AnyResponse::BrokerHeartbeat(answer) if answer.error_code != ErrorCode::None => self.epoch = None,
             _ => {}

@@ -83,8 +83,10 @@ impl World {
         self.quorum.begin_anew()
     }
 
-    /// Whatever is still on its way to ZooKeeper comes from a quorum that is no more: its epochs say nothing now.
+    /// Whatever is still on its way to ZooKeeper comes from a quorum that is no more: its epochs say nothing now. Brokers are
+    /// restarted, and get nothing of it.
     fn disown_stragglers(&mut self) {
+        self.queue.retain(|_, event| !matches!(event, Event::Errand(_)));
         for event in self.queue.values_mut() {
             if let Event::Late(late) = event {
                 late.by.epoch = Epoch(0);

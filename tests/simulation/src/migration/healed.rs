@@ -36,7 +36,21 @@ impl World {
             let is_in_step = world.state() == Some(MigrationState::Migration) && world.is_in_step();
             is_in_step && (!world.invariants.has_strangers || world.differences().is_empty())
         })?;
-        self.hold_the_same()
+        self.hold_the_same()?;
+        self.let_brokers_serve()
+    }
+
+    /// Lets every broker get into service, and both sides hold the same again.
+    pub(super) fn let_brokers_serve(&mut self) -> Result<(), Violation> {
+        self.wait_for(
+            "brokers of either mode come to serve what the log says",
+            |world| world.is_in_step() && world.not_serving().next().is_none(),
+        )
+    }
+
+    fn not_serving(&self) -> impl Iterator<Item = String> {
+        let brokers = self.brokers.iter();
+        brokers.filter_map(|broker| broker.serves(self.log.replay.image()).err())
     }
 
     /// Holds both sides to what the controller that leads says of them.
@@ -68,11 +82,7 @@ impl World {
             let time = self.time();
             self.brokers[at].in_zookeeper_mode = false;
             self.brokers[at].restart(time);
-            self.wait_for("a broker that changes over is in service again", |world| {
-                let known = world.log.replay.image().brokers.get(&world.brokers[at].id);
-                let serves = known.is_some_and(|known| !known.fenced && !known.is_migrating_zk_broker);
-                serves && world.is_in_step()
-            })?;
+            self.let_brokers_serve()?;
         }
         if let Some(refusal) = self.order(Controller::finalize)? {
             let sentence = "a migration without brokers in ZooKeeper mode can be ended";
@@ -110,6 +120,7 @@ impl World {
         let nodes = self.nodes.iter().flatten();
         let progress: Vec<String> = nodes
             .map(|node| format!("{:?}", node.knowledge.borrow().progress))
+            .chain(self.not_serving())
             .collect();
         let (state, end) = (self.state(), self.log.end());
         format!(

@@ -9,6 +9,7 @@ mod brokers;
 mod client;
 mod cluster;
 mod ensemble;
+mod errands;
 mod going_back;
 mod healed;
 mod invariants;

@@ -172,6 +172,7 @@ fn migrate(mishaps: &[Mishap]) -> Result<Course, Violation> {
     }
     world.wait_for(GOES_ON, in_step)?;
     world.hold_the_same()?;
+    world.let_brokers_serve()?;
     let leader = world.active().expect("somebody is in step");
     let steps = world.quorum.hosts[leader].disk.steps();
     Ok(Course {

@@ -11,11 +11,12 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::image::{Excerpt, MetadataImage};
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::control_requests::{ClaimedImage, Unheeded};
+use kraft_bridge_migration::control_requests::{ClaimedImage, LegacyBrokers, Unheeded};
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_migration::driver::{Consent, Driver, Host, NotMigrated, Progress, Terms};
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch};
 
+use super::brokers::LISTENER;
 use super::client::{Client, Follower};
 use super::ensemble::{By, Ensemble};
 use super::log::{Log, Replica};
@@ -26,6 +27,8 @@ use crate::random::Random;
 
 /// The least time that passes between two steps.
 const TICK: Duration = Duration::from_micros(1);
+/// How long brokers may take to acknowledge what they host, before they get a controller of their own.
+const LAST_WORDS: Duration = Duration::from_secs(5);
 
 /// What becomes of a step: where its records end, once they are committed.
 pub(super) type Taken = Slot<Result<Offset, NotMigrated>>;
@@ -63,7 +66,7 @@ pub(super) struct Knowledge {
     wakes: Option<Duration>,
     pub(super) order: Option<(Order, Taken)>,
     /// What brokers in ZooKeeper mode are told.
-    pub(super) told: Option<ClaimedImage>,
+    pub(super) brokers: LegacyBrokers,
 }
 
 impl Knowledge {
@@ -174,7 +177,13 @@ impl Host for Site {
         self.have(Order::LetGo).await
     }
 
-    async fn hear_out(&self, _: OffsetAndEpoch) {}
+    async fn hear_out(&self, end: OffsetAndEpoch) {
+        let is_known = |(_, offset): (NodeId, Option<Offset>)| offset >= Some(end.offset);
+        wait(&self.knowledge, LAST_WORDS, |knowledge| {
+            knowledge.brokers.acknowledged().all(is_known)
+        })
+        .await;
+    }
 
     async fn still_leads(&self) -> bool {
         self.have(Order::Prove).await.is_ok()
@@ -202,11 +211,11 @@ impl Host for Site {
     }
 
     fn tell(&self, now: ClaimedImage) {
-        self.knowledge.borrow_mut().told = Some(now);
+        self.knowledge.borrow_mut().brokers.tell(now);
     }
 
     fn rest(&self) {
-        self.knowledge.borrow_mut().told = None;
+        self.knowledge.borrow_mut().brokers.rest();
     }
 }
 
@@ -240,7 +249,7 @@ impl Node {
             progress: Progress::default(),
             wakes: None,
             order: None,
-            told: None,
+            brokers: LegacyBrokers::new(LISTENER.to_owned()),
         }));
         let terms = Terms {
             own: host.key().id,
@@ -285,21 +294,20 @@ async fn drive(site: Site, knowledge: Rc<RefCell<Knowledge>>) {
             (knowledge.driven, knowledge.news())
         };
         let progress = driver.advance(leads).await;
-        let until = {
-            let mut knowledge = knowledge.borrow_mut();
-            let until = knowledge.now.elapsed + progress.patience.max(TICK);
-            knowledge.progress = progress;
-            knowledge.wakes = Some(until);
-            until
-        };
-        poll_fn(|_| {
-            let mut knowledge = knowledge.borrow_mut();
-            if knowledge.now.elapsed < until && knowledge.news() == news {
-                return Poll::Pending;
-            }
-            knowledge.wakes = None;
-            Poll::Ready(())
-        })
-        .await;
+        let patience = progress.patience.max(TICK);
+        knowledge.borrow_mut().progress = progress;
+        wait(&knowledge, patience, |knowledge| knowledge.news() != news).await;
     }
+}
+
+/// Waits until something is so, or that long.
+async fn wait(knowledge: &RefCell<Knowledge>, patience: Duration, is_so: impl Fn(&Knowledge) -> bool) {
+    let until = knowledge.borrow().now.elapsed + patience;
+    poll_fn(|_| {
+        let mut knowledge = knowledge.borrow_mut();
+        let goes_on = knowledge.now.elapsed >= until || is_so(&knowledge);
+        knowledge.wakes = (!goes_on).then_some(until);
+        if goes_on { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
 }

@@ -1,4 +1,4 @@
-//! What befalls requests to ZooKeeper and those who make them: by chance, or one thing at one point.
+//! What befalls requests to ZooKeeper and to brokers, and those who make them: by chance, or one thing at one point.
 
 use std::time::Duration;
 
@@ -51,6 +51,16 @@ pub(super) struct Foul {
     pub(super) down_until: Duration,
 }
 
+impl Foul {
+    fn fate(&self, random: &mut Random) -> Fate {
+        match random.between(0, 999) {
+            number if number < self.answers_lost => Fate::AnswerLost,
+            number if number < self.answers_lost + self.requests_lost => Fate::Lost,
+            _ => Fate::Answered,
+        }
+    }
+}
+
 /// How long everything takes in fair weather.
 const FAIR_DELAY: Duration = Duration::from_millis(1);
 
@@ -89,18 +99,21 @@ impl Weather {
     /// What becomes of a request, and whether the node crashes that made it.
     pub(super) fn of_request(&mut self, is_write: bool, now: Duration, random: &mut Random) -> (Fate, bool) {
         if let Weather::Foul(foul) = self {
-            let fate = match random.between(0, 999) {
-                _ if now < foul.down_until => Fate::Lost,
-                number if number < foul.answers_lost => Fate::AnswerLost,
-                number if number < foul.answers_lost + foul.requests_lost => Fate::Lost,
-                _ => Fate::Answered,
-            };
-            return (fate, false);
+            let fate = foul.fate(random);
+            return (if now < foul.down_until { Fate::Lost } else { fate }, false);
         }
         match self.trouble_at(if is_write { Point::Write } else { Point::Read }) {
             None => (Fate::Answered, false),
             Some(trouble) if trouble.is_in => (Fate::AnswerLost, trouble.crashes),
             Some(trouble) => (Fate::Lost, trouble.crashes),
+        }
+    }
+
+    /// What becomes of a request to a broker.
+    pub(super) fn of_errand(&self, random: &mut Random) -> Fate {
+        match self {
+            Weather::Fair { .. } => Fate::Answered,
+            Weather::Foul(foul) => foul.fate(random),
         }
     }
 

@@ -1,6 +1,7 @@
 //! All that takes part in a migration, on one virtual clock.
 //!
 //! ```text
+//!      ┌─ errands ─▶ brokers in ZooKeeper mode
 //!  Node (driver) ─ requests ─▶ Ensemble ◀─ people, the old controller
 //!    ▲   │ copy                                        │ each write that comes in
 //!    │   ▼                                             ▼
@@ -19,6 +20,7 @@ use kraft_bridge_protocol::NodeId;
 use super::brokers::Broker;
 use super::cluster::{self, Size, broker};
 use super::ensemble::{By, Decided, Ensemble, Fate, Late};
+use super::errands::UnderWay;
 use super::invariants::Invariants;
 use super::life::{Deed, Plan};
 use super::log::Log;
@@ -46,6 +48,8 @@ pub(super) enum Event {
     Hear(usize),
     /// A broker says that it is there.
     Beat(usize),
+    /// What a broker in ZooKeeper mode is told gets one step further.
+    Errand(Box<UnderWay>),
     /// Whatever a seed has in store.
     Life(Deed),
 }
@@ -156,6 +160,7 @@ impl World {
             Event::Wake(at) => self.poll(at),
             Event::Hear(at) => self.hear(at),
             Event::Beat(index) => self.beat(index),
+            Event::Errand(under_way) => self.run_errand(under_way),
             Event::Life(deed) => self.live(deed),
         }
     }
@@ -246,6 +251,7 @@ impl World {
             self.carry_out(at, order, taken)?;
             self.after(Duration::from_micros(1), Event::Wake(at));
         }
+        self.send_errands(at);
         let fresh = std::mem::take(&mut self.ensemble.borrow_mut().fresh);
         for (connection, by) in fresh {
             self.soon(Event::Request(connection, by));

@@ -3,19 +3,20 @@
 //! Source: `ReplicaManager` and `ZkMetadataCache` of Kafka 3.9.2, with what they do wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 
+use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, ControlRequestType, ErrorCode, LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderOrDeleted,
     StopReplicaRequest, UpdateMetadataPartition, UpdateMetadataRequest, UpdateMetadataTopic,
 };
 use kraft_bridge_protocol::{BrokerEpoch, LeaderEpoch, NodeId, PartitionId, Uuid};
 
-use super::cluster::Cluster;
-
 type Key = (String, PartitionId);
 
+/// What such a broker has and knows.
 #[derive(Debug, Default)]
-pub(super) struct Broker {
+pub struct LegacyBroker {
     id: NodeId,
     epoch: BrokerEpoch,
     controller_epoch: i32,
@@ -30,28 +31,33 @@ pub(super) struct Broker {
     offsets: BTreeMap<Key, Uuid>,
     committed: BTreeSet<(Key, Uuid)>,
     /// Each UpdateMetadata that it took since it started.
-    pub(super) heard: Vec<AnyRequest>,
+    pub heard: Vec<AnyRequest>,
 }
 
-impl Broker {
-    pub(super) fn new(id: i32, epoch: BrokerEpoch) -> Broker {
-        Broker {
-            id: NodeId(id),
+impl LegacyBroker {
+    /// One that has registered in this epoch, and was told nothing.
+    pub fn new(id: NodeId, epoch: BrokerEpoch) -> LegacyBroker {
+        LegacyBroker {
+            id,
             epoch,
             ..Default::default()
         }
     }
 
     /// Starts anew: what is on disk stays.
-    pub(super) fn restart(&mut self, epoch: BrokerEpoch) {
-        *self = Broker {
+    pub fn restart(&mut self, epoch: BrokerEpoch) {
+        *self = LegacyBroker {
             logs: std::mem::take(&mut self.logs),
-            ..Broker::new(self.id.0, epoch)
+            ..LegacyBroker::new(self.id, epoch)
         };
     }
 
     /// The first error that it answers.
-    pub(super) fn take(&mut self, request: &AnyRequest) -> Option<ErrorCode> {
+    ///
+    /// # Panics
+    ///
+    /// If the request is one that a real broker would take, and be harmed by.
+    pub fn take(&mut self, request: &AnyRequest) -> Option<ErrorCode> {
         let (broker_epoch, controller_epoch) = match request {
             AnyRequest::UpdateMetadata(request) => (request.broker_epoch, request.controller_epoch),
             AnyRequest::LeaderAndIsr(request) => (request.broker_epoch, request.controller_epoch),
@@ -201,94 +207,94 @@ impl Broker {
         error
     }
 
-    /// That it hosts, leads, follows and tells clients just what the cluster is like.
-    pub(super) fn assert_is_in_step(&self, cluster: &Cluster) {
-        let topics = || cluster.image.topics.iter();
-        let partitions = || {
-            topics().flat_map(|(name, topic)| {
-                let partitions = topic.partitions.iter();
-                partitions.map(move |(id, partition)| ((name.to_owned(), *id), topic.id, partition))
-            })
-        };
-        let hosted = || partitions().filter(|(_, _, partition)| partition.replicas.contains(&self.id));
-        let logs: BTreeMap<_, _> = hosted().map(|(key, id, _)| (key, id)).collect();
-        assert_eq!(self.logs, logs, "logs of broker {}", self.id);
+    /// Whether it hosts, leads, follows and tells clients just what the cluster is like.
+    ///
+    /// # Errors
+    ///
+    /// The first thing that it has otherwise.
+    pub fn is_in_step(&self, image: &MetadataImage) -> Result<(), String> {
+        let in_step = self.hosts_as(image).and_then(|()| self.tells_as(image));
+        in_step.map_err(|problem| format!("broker {}: {problem}", self.id))
+    }
 
-        let leadership: Vec<_> = hosted()
-            .map(|(key, _, is)| {
-                (
-                    key,
-                    is.leader,
-                    is.leader_epoch,
-                    is.partition_epoch,
-                    is.isr.to_vec(),
-                )
-            })
-            .collect();
+    fn hosts_as(&self, image: &MetadataImage) -> Result<(), String> {
+        let hosted = || partitions(image).filter(|(_, _, partition)| partition.replicas.contains(&self.id));
+        same(
+            "logs",
+            &self.logs,
+            &hosted().map(|(key, id, _)| (key, id)).collect(),
+        )?;
         let known = self.hosted.iter();
-        let known: Vec<_> = known
-            .map(|(key, is)| {
-                (
-                    key.clone(),
-                    is.leader,
-                    is.leader_epoch,
-                    is.partition_epoch,
-                    is.isr.clone(),
-                )
-            })
-            .collect();
-        assert_eq!(known, leadership, "leadership on broker {}", self.id);
+        let known = known.map(|(key, is)| {
+            (
+                key.clone(),
+                (is.leader, is.leader_epoch, is.partition_epoch, &is.isr[..]),
+            )
+        });
+        let wanted =
+            hosted().map(|(key, _, is)| (key, (is.leader, is.leader_epoch, is.partition_epoch, &is.isr[..])));
+        same("leadership", &known.collect(), &wanted.collect())
+    }
 
-        let offsets: BTreeMap<_, _> = partitions().map(|(key, id, _)| (key, id)).collect();
-        assert_eq!(self.offsets, offsets, "offsets kept by broker {}", self.id);
-
-        let ids: BTreeMap<_, _> = topics()
-            .map(|(name, topic)| (name.to_owned(), topic.id))
-            .collect();
-        assert_eq!(self.topic_ids, ids, "ids known to broker {}", self.id);
-        let offline = |replicas: &[NodeId]| -> Vec<NodeId> {
-            replicas
-                .iter()
-                .copied()
-                .filter(|id| !cluster.is_live(*id))
-                .collect()
-        };
-        let metadata: Vec<_> = partitions()
-            .map(|(key, _, is)| {
-                (
-                    key,
-                    is.leader.into(),
-                    is.leader_epoch,
-                    is.replicas.to_vec(),
-                    offline(&is.replicas),
-                )
-            })
-            .collect();
+    fn tells_as(&self, image: &MetadataImage) -> Result<(), String> {
+        let offsets = partitions(image).map(|(key, id, _)| (key, id));
+        same("offsets", &self.offsets, &offsets.collect())?;
+        let ids = image
+            .topics
+            .iter()
+            .map(|(name, topic)| (name.to_owned(), topic.id));
+        same("ids", &self.topic_ids, &ids.collect())?;
+        let live = image.brokers.values().filter(|broker| !broker.fenced);
+        let live: BTreeSet<NodeId> = live.map(|broker| broker.broker_id).collect();
+        if self.live != live {
+            return Err(format!("knows brokers {:?}, and not {live:?}", self.live));
+        }
         let known = self.metadata.iter().flat_map(|(name, partitions)| {
             partitions.iter().map(|(id, is)| {
-                let key = (name.clone(), *id);
+                let offline = is.offline_replicas.clone();
                 (
-                    key,
-                    is.leader,
-                    is.leader_epoch,
-                    is.replicas.clone(),
-                    is.offline_replicas.clone(),
+                    (name.clone(), *id),
+                    (is.leader, is.leader_epoch, &is.replicas[..], offline),
                 )
             })
         });
-        assert_eq!(
-            known.collect::<Vec<_>>(),
-            metadata,
-            "metadata of broker {}",
-            self.id
-        );
-        let live = cluster
-            .image
-            .brokers
-            .keys()
-            .copied()
-            .filter(|id| cluster.is_live(*id));
-        assert_eq!(self.live, live.collect(), "brokers known to broker {}", self.id);
+        let wanted = partitions(image).map(|(key, _, is)| {
+            let offline = is.replicas.iter().copied().filter(|id| !live.contains(id));
+            (
+                key,
+                (
+                    is.leader.into(),
+                    is.leader_epoch,
+                    &is.replicas[..],
+                    offline.collect(),
+                ),
+            )
+        });
+        same("metadata", &known.collect(), &wanted.collect())
+    }
+}
+
+/// Each with the id of its topic.
+fn partitions(image: &MetadataImage) -> impl Iterator<Item = (Key, Uuid, &Partition)> {
+    image.topics.iter().flat_map(|(name, topic)| {
+        let partitions = topic.partitions.iter();
+        partitions.map(move |(id, partition)| ((name.to_owned(), *id), topic.id, partition))
+    })
+}
+
+fn same<K: Debug + Ord, V: Debug + PartialEq>(
+    what: &str,
+    known: &BTreeMap<K, V>,
+    wanted: &BTreeMap<K, V>,
+) -> Result<(), String> {
+    let mut keys = known.keys().chain(wanted.keys());
+    match keys.find(|key| known.get(key) != wanted.get(key)) {
+        None => Ok(()),
+        Some(key) => Err(format!(
+            "{what} of {key:?}: {:?}, and not {:?}",
+            known.get(key),
+            wanted.get(key)
+        )),
     }
 }
 
