@@ -16,8 +16,7 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset};
 
 use super::ClaimedImage;
 use super::change::Change;
-use super::contents::Partitions;
-use super::everything::Everything;
+use super::everything::{Doubtful, Everything};
 use super::former::FormerReplicas;
 
 /// Tells errands apart.
@@ -70,8 +69,7 @@ struct Broker {
     missed: Option<ClaimedImage>,
     /// What the broker may know a part of, since it acknowledged something last.
     half_known: Vec<ClaimedImage>,
-    /// What the broker may know of, and is no more.
-    doubtful: Partitions,
+    doubtful: Doubtful,
     /// What it may have on its disks, and hosts no more.
     former: FormerReplicas,
     /// Whether it has just failed at the list of all that it hosts. One of 3.9 does as long as it has a replica without a topic id
@@ -115,8 +113,13 @@ impl LegacyBrokers {
                 if now.endpoint(id, &self.listener).is_none() {
                     tracing::warn!(broker = %id, listener = self.listener, "has no such listener, and is told nothing");
                 }
+                let heard = now.heard_of_others((id, epoch));
                 Broker {
-                    heard: now.heard_of_others((id, epoch)),
+                    doubtful: Doubtful {
+                        is_incomplete: heard.is_some(),
+                        ..Doubtful::default()
+                    },
+                    heard,
                     ..Broker::new(epoch)
                 }
             });
@@ -233,7 +236,7 @@ impl Broker {
             heard: None,
             missed: None,
             half_known: Vec::new(),
-            doubtful: Partitions::new(),
+            doubtful: Doubtful::default(),
             former: FormerReplicas::default(),
             fails_at_whole: false,
         }
@@ -247,7 +250,7 @@ impl Broker {
         }
         self.knows = Knows::InStep(told);
         self.half_known.clear();
-        self.doubtful.clear();
+        self.doubtful = Doubtful::default();
         self.former = FormerReplicas::default();
     }
 
@@ -307,6 +310,7 @@ impl Broker {
             if !is_there {
                 let partitions = topic.partitions.keys().copied();
                 self.doubtful
+                    .partitions
                     .entry(name.to_owned())
                     .or_default()
                     .extend(partitions);

@@ -10,6 +10,14 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId};
 use super::ClaimedImage;
 use super::contents::Partitions;
 
+/// What a broker may know of, and is no more.
+#[derive(Debug, Default)]
+pub(super) struct Doubtful {
+    pub(super) partitions: Partitions,
+    /// Whether there may be others: nobody knows how much it has heard from a leader before.
+    pub(super) is_incomplete: bool,
+}
+
 /// What each broker is told alike. Copies share nearly all of it.
 pub(super) struct Everything {
     all: UpdateMetadataRequest,
@@ -50,7 +58,7 @@ impl Everything {
         (broker, epoch): (NodeId, BrokerEpoch),
         listener: &str,
         heard: Option<&ClaimedImage>,
-        doubtful: &Partitions,
+        doubtful: &Doubtful,
         as_whole: bool,
     ) -> Vec<AnyRequest> {
         let hosted = now.image.topics.iter().filter_map(|(name, topic)| {
@@ -74,12 +82,13 @@ impl Everything {
         };
         let hosted = now.leader_and_isr(epoch, request_type, hosted, listener);
         // A broker follows only leaders that it has heard of.
-        let is_back = doubtful.keys().any(|name| now.image.topics.get(name).is_some());
-        let forget_by_id = is_back.then(|| UpdateMetadataRequest {
+        let is_back = |name: &String| now.image.topics.get(name).is_some();
+        let may_be_back = doubtful.is_incomplete || doubtful.partitions.keys().any(is_back);
+        let forget_by_id = may_be_back.then(|| UpdateMetadataRequest {
             request_type: ControlRequestType::Full,
             ..self.ids.clone()
         });
-        let gone = gone(doubtful, now);
+        let gone = gone(&doubtful.partitions, now);
         let forget = (!gone.is_empty()).then(|| now.forget(&gone));
         let metadata = forget_by_id.into_iter().chain(forget);
         let metadata = metadata.chain([self.all.clone(), self.ids.clone()]);

@@ -243,7 +243,10 @@ impl LegacyBroker {
             .topics
             .iter()
             .map(|(name, topic)| (name.to_owned(), topic.id));
-        same("ids", &self.topic_ids, &ids.collect())?;
+        // Only its partitions take an id with them: one that came without any stays if its topic goes, and no client hears of it.
+        let mut known = self.topic_ids.clone();
+        known.retain(|name, _| self.metadata.contains_key(name));
+        same("ids", &known, &ids.collect())?;
         let live = image.brokers.values().filter(|broker| !broker.fenced);
         let live: BTreeSet<NodeId> = live.map(|broker| broker.broker_id).collect();
         if self.live != live {

@@ -373,6 +373,23 @@ fn of_a_topic_that_was_created_anew_only_partitions_that_are_no_more_are_deleted
     );
 }
 
+/// Else it keeps the offsets that consumers have committed, and they skip as many messages of the new topic.
+#[test]
+fn a_broker_that_another_leader_has_told_forgets_topics_that_were_created_anew_before_it_hears_of_the_new_ones()
+ {
+    let mut cluster = Cluster::of([1]);
+    cluster.create("orders", &[&[1]]);
+    cluster.change_leader();
+    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    assert_eq!(
+        told(&errands, 1)[..2],
+        [
+            "UpdateMetadata Full: orders",
+            "UpdateMetadata Full: orders-0 of 1"
+        ]
+    );
+}
+
 /// While a directory of its has failed, it creates no others: it may have lost their logs.
 #[test]
 fn a_broker_that_is_told_everything_again_hears_which_replicas_are_new() {
