@@ -1,6 +1,9 @@
 //! `kraft-bridge preflight`
 
+mod shadow;
+
 use std::fmt;
+use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
@@ -9,12 +12,18 @@ use kraft_bridge_migration::preflight::{MustReturn, NotCarried, Preflight as Loo
 use kraft_bridge_migration::target::Target;
 use serde::Serialize;
 
+use self::shadow::Shadow;
 use super::capture::SummaryText;
 use super::findings::{FindingsText, blockers};
 use super::source::{Captured, SourceArgs};
 use super::{Outcome, Output};
+use crate::client::QuorumUri;
+use crate::config::ClientConfig;
 
 /// Look at a cluster and say what stands in the way of migrating it, what is not carried, and which brokers must return.
+///
+/// With --with the cluster is one that is to be migrated while it runs: its brokers are not in the way, the release is that of the
+/// controllers' log, and they say what they wait for.
 #[derive(Debug, Args)]
 pub(crate) struct Preflight {
     #[command(flatten)]
@@ -22,6 +31,12 @@ pub(crate) struct Preflight {
     /// The oldest Kafka that will run in the new cluster; cannot be lowered afterwards.
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
+    /// Controllers that keep a copy of the cluster in step, to take it over while it runs: kafka://host:9093,host2:9093.
+    #[arg(long, value_name = "QUORUM", conflicts_with = "release_version")]
+    with: Option<QuorumUri>,
+    /// Kafka's client properties, for a quorum that wants TLS or a login.
+    #[arg(long, value_name = "FILE", requires = "with")]
+    command_config: Option<PathBuf>,
 }
 
 #[derive(Serialize)]
@@ -33,32 +48,44 @@ struct Answer {
     blockers: usize,
     #[serde(flatten)]
     report: Report,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shadow: Option<Shadow>,
 }
 
 impl Preflight {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let captured = self.source.read()?;
+        let shadow = self.shadow(&captured)?;
         let target = Target {
-            release: self.release_version,
+            release: shadow
+                .as_ref()
+                .map_or(self.release_version, |shadow| shadow.release),
             min_insync_replicas: captured
                 .legacy_broker
                 .as_ref()
                 .map(|broker| broker.min_insync_replicas),
         };
-        let report = report(&captured, &target);
+        let report = match shadow {
+            Some(_) => report(&captured, &target).without_stopping(),
+            None => report(&captured, &target),
+        };
         let blockers = blockers(&report.findings);
+        let is_clear = blockers == 0 && shadow.as_ref().is_none_or(|shadow| shadow.is_ready);
         out.answer(&Answer {
             source: captured.summary,
             release: target.release.name(),
             metadata_version: target.metadata_version().name(),
             blockers,
             report,
+            shadow,
         })?;
-        Ok(if blockers == 0 {
-            Outcome::Done
-        } else {
-            Outcome::Found
-        })
+        Ok(if is_clear { Outcome::Done } else { Outcome::Found })
+    }
+
+    fn shadow(&self, captured: &Captured) -> anyhow::Result<Option<Shadow>> {
+        let Some(quorum) = &self.with else { return Ok(None) };
+        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
+        Shadow::ask(quorum, &config, captured.cluster.cluster_id.as_deref()).map(Some)
     }
 }
 
@@ -90,6 +117,9 @@ impl fmt::Display for Answer {
         write!(f, "{}", MustReturnText(must_return))?;
         writeln!(f, "in the cluster: {}", TotalsText(totals))?;
         writeln!(f, "not carried: {}", NotCarriedText(not_carried))?;
+        if let Some(shadow) = &self.shadow {
+            return shadow.conclude(f, self.blockers);
+        }
         let running = findings
             .iter()
             .filter(|finding| finding.code == "brokers-running")

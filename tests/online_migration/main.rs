@@ -33,6 +33,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
     std::fs::create_dir(replica).unwrap();
     let mut cluster = DualWrite::prepare(legacy, LOOKED_AT).unwrap();
     the_shadow_is_equal(&mut cluster);
+    preflight_tells_what_the_shadow_waits_for(&cluster);
     let [first, others @ ..] = &*cluster.legacy.brokers.members.clone() else {
         panic!("there are brokers")
     };
@@ -112,6 +113,33 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
         format!("{refused:#}").contains("Invalid cluster.id"),
         "{refused:#}"
     );
+}
+
+/// Brokers, which are in nobody's way for running; and a znode that the log cannot take, until it is gone.
+fn preflight_tells_what_the_shadow_waits_for(cluster: &DualWrite) {
+    const BAD: &str = "/config/ips/broker.example.com";
+    let says = |status: i32, awaited: &str| {
+        let said = wait_for(Duration::from_secs(20), || {
+            let (ended, report) = ask_of_both(cluster, "preflight", &["--with"]);
+            let is_said = ended == status && report["shadow"]["waitsFor"].to_string().contains(awaited);
+            let is_counted = report["blockers"] == status && report["release"] == "3.9";
+            (is_said && is_counted)
+                .then_some(())
+                .ok_or_else(|| format!("{report:#}"))
+        });
+        said.unwrap();
+    };
+    says(
+        0,
+        "broker 1 is registered in ZooKeeper and not at the controllers",
+    );
+    let znodes = cluster.legacy.znodes();
+    znodes
+        .create(BAD, r#"{"version":1,"config":{"connection_creation_rate":"5"}}"#)
+        .unwrap();
+    says(1, BAD);
+    znodes.delete(BAD).unwrap();
+    says(0, "broker 3");
 }
 
 /// The log does not hold its topics yet: it would take all that it has for strays.

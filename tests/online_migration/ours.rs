@@ -79,12 +79,13 @@ pub(crate) fn ask_of_both(cluster: &DualWrite, command: &str, options: &[&str]) 
     ask(cluster, command, &[&from, options].concat())
 }
 
-/// Exit status and answer of a command that asks the controllers.
+/// Exit status and answer of a command that asks the controllers, who are named behind the options.
 pub(crate) fn ask(cluster: &DualWrite, command: &str, options: &[&str]) -> (i32, Value) {
     let mut asking = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
     let output = asking
-        .args([command, "--json", &quorum(cluster)])
+        .args([command, "--json"])
         .args(options)
+        .arg(quorum(cluster))
         .output()
         .unwrap();
     (output.status.code().unwrap(), report(&output))

@@ -56,6 +56,8 @@ pub struct Progress {
     pub written: Option<OffsetAndEpoch>,
     /// Whether that is all, and nothing in ZooKeeper differs.
     pub is_in_step: bool,
+    /// Whether the log follows ZooKeeper, and nothing but brokers is waited for.
+    pub shadows: bool,
     /// What has to be done before it goes on.
     pub obstacles: Vec<String>,
     /// The one of them for which nothing at all may be written.
@@ -102,6 +104,7 @@ impl<H: Host> Driver<H> {
         let progress = Progress {
             written: self.tenure.as_ref().and_then(|tenure| tenure.written),
             is_in_step: outlook.step == Step::InStep && problem.is_none(),
+            shadows: outlook.step == Step::Shadow && problem.is_none(),
             obstacles: outlook.obstacles().chain(problem).collect(),
             refusal: outlook.refusal(),
             assigned_brokers: outlook.assigned_brokers.clone(),

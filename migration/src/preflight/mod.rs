@@ -86,6 +86,23 @@ pub struct Report {
     pub not_carried: NotCarried,
 }
 
+/// Findings about a cluster that is to be stopped.
+const OF_STOPPING: [&str; 3] = [
+    "brokers-running",
+    "capture-not-consistent",
+    "unclean-leader-election",
+];
+
+impl Report {
+    /// What is left of it for a cluster that is migrated while it runs.
+    pub fn without_stopping(mut self) -> Report {
+        self.findings
+            .retain(|finding| !OF_STOPPING.contains(&finding.code));
+        self.must_return.clear();
+        self
+    }
+}
+
 impl Preflight<'_> {
     /// Looks at everything.
     pub fn report(&self) -> Report {

@@ -78,6 +78,8 @@ crate::messages! {
         confirmation: Option<String>, since 0;
         /// Whether the active controller speaks to ZooKeeper; without `zookeeper.metadata.migration.enable` it does not.
         speaks_to_zookeeper: bool, since 0;
+        /// Whether the log follows ZooKeeper, and nothing but brokers is waited for.
+        shadows: bool, since 0, tag 0;
     }
 }
 

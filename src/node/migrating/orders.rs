@@ -163,6 +163,7 @@ impl Orders {
                 .filter(|_| phase == MigrationPhase::Migration && speaks_to_zookeeper),
             confirmation: Some(confirmation::word(&self.cluster_id, epoch)),
             speaks_to_zookeeper,
+            shadows: progress.driven.shadows,
             ..Default::default()
         }
     }

@@ -190,3 +190,12 @@ fn findings_come_worst_first_then_by_kind_and_path() {
         ]
     );
 }
+
+#[test]
+fn brokers_that_run_and_write_are_not_in_the_way_of_an_online_migration_and_a_bad_znode_is() {
+    let mut running = given(&[("/brokers/ids/1", BROKER), ("/config/topics/t", "{")]);
+    running.consistent_cut = false;
+    let findings = running.report().without_stopping().findings;
+    let codes: Vec<_> = findings.iter().map(|finding| finding.code).collect();
+    assert_eq!(codes, ["undecodable"]);
+}
