@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use jiff::Timestamp;
-use kraft_bridge_harness::{DualWrite, Proxy, now, pause, wait_for};
+use kraft_bridge_harness::{
+    DualWrite, LegacyCluster, Proxy, Shutdown, Zookeeper, fill, now, pause, wait_for,
+};
 
 use crate::ours::{OURS, ask, serve};
 use crate::support::{ensemble, fresh_dir, quorum, verify};
@@ -21,7 +23,7 @@ const CAUGHT_UP: Duration = Duration::from_secs(1);
 const HEALED: Duration = Duration::from_secs(30);
 /// Longer than ZooKeeper keeps the session of a controller that is cut off.
 const EXPIRED: Duration = Duration::from_secs(25);
-/// How many controllers there are, and how many brokers.
+/// How many controllers there are, how many brokers, and how many ZooKeeper servers.
 const NODES: usize = 3;
 /// Which of the brokers runs in KRaft mode.
 const MOVED: usize = 2;
@@ -31,7 +33,9 @@ const MOVED: usize = 2;
 enum Fault {
     KilledController(usize),
     KilledBroker(usize),
-    KilledZookeeper,
+    KilledZookeeper(usize),
+    /// All servers but this one: after that Kafka's own migration was seen to be stuck for good.
+    LostMajority(usize),
     LostConnections,
     LostAnswers,
     ExpiredSessions,
@@ -42,7 +46,9 @@ impl Fault {
     fn in_turn() -> impl Iterator<Item = Fault> {
         let controllers = (0..NODES).map(Fault::KilledController);
         let brokers = (0..NODES).map(Fault::KilledBroker);
-        controllers.chain(brokers).chain([Fault::KilledZookeeper])
+        controllers
+            .chain(brokers)
+            .chain((0..NODES).map(Fault::KilledZookeeper))
     }
 
     fn any(random: &mut Rng) -> Fault {
@@ -50,7 +56,8 @@ impl Fault {
         let faults = [
             Fault::KilledController(at),
             Fault::KilledBroker(at),
-            Fault::KilledZookeeper,
+            Fault::KilledZookeeper(at),
+            Fault::LostMajority(at),
             Fault::LostConnections,
             Fault::LostAnswers,
             Fault::ExpiredSessions,
@@ -61,8 +68,11 @@ impl Fault {
 
 /// With brokers in either mode.
 pub(crate) fn both_stores_come_to_hold_the_same_whatever_strikes(seed: u64) {
-    let mut cluster = DualWrite::start_by(&fresh_dir("struck"), OURS).unwrap();
-    let proxy = lead_through_proxy(&mut cluster);
+    let legacy =
+        LegacyCluster::start_with_ensemble("3.9.2", &fresh_dir("struck"), Shutdown::Controlled).unwrap();
+    fill(&legacy).unwrap();
+    let mut cluster = DualWrite::provision(legacy, OURS).unwrap();
+    let proxies = lead_through_proxies(&mut cluster);
     let moved = cluster.legacy.brokers.members[MOVED].clone();
     cluster.move_broker(&moved).unwrap();
     let traffic = Traffic::start(&cluster.legacy.brokers);
@@ -70,12 +80,12 @@ pub(crate) fn both_stores_come_to_hold_the_same_whatever_strikes(seed: u64) {
     let mut random = Rng::with_seed(seed);
     let mut struck = Vec::new();
     for fault in Fault::in_turn() {
-        struck.push((heals(&mut cluster, &proxy, fault, &mut random), fault));
+        struck.push((heals(&mut cluster, &proxies, fault, &mut random), fault));
     }
     let begun = now();
     while begun.elapsed() < STRUCK {
         let fault = Fault::any(&mut random);
-        struck.push((heals(&mut cluster, &proxy, fault, &mut random), fault));
+        struck.push((heals(&mut cluster, &proxies, fault, &mut random), fault));
     }
     struck.sort_by_key(|(caught_up, _)| *caught_up);
     println!("within which time ZooKeeper held all that was committed: {struck:.1?}");
@@ -86,9 +96,14 @@ pub(crate) fn both_stores_come_to_hold_the_same_whatever_strikes(seed: u64) {
 }
 
 /// Strikes, and waits until all is well again. Returns how long ZooKeeper took to catch up.
-fn heals(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, random: &mut Rng) -> Duration {
+fn heals(cluster: &mut DualWrite, proxies: &[Proxy], fault: Fault, random: &mut Rng) -> Duration {
     let at = Timestamp::now();
-    strike(cluster, proxy, fault, Duration::from_millis(random.u64(0..4000)));
+    strike(
+        cluster,
+        proxies,
+        fault,
+        Duration::from_millis(random.u64(0..4000)),
+    );
     let caught_up = zookeeper_catches_up(cluster);
     println!("{at:.1}: {fault:?}, ZooKeeper held all {caught_up:.1?} after it was mended");
     both_sides_become_equal(cluster);
@@ -96,18 +111,32 @@ fn heals(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, random: &mut Rng)
     caught_up
 }
 
-/// From now on the controllers reach ZooKeeper through it, and nobody else does.
-fn lead_through_proxy(cluster: &mut DualWrite) -> Proxy {
-    let server = cluster.legacy.zookeeper.address.clone();
-    let proxy = Proxy::to(&server).unwrap();
+/// From now on the controllers reach each ZooKeeper server through one, and nobody else does.
+fn lead_through_proxies(cluster: &mut DualWrite) -> Vec<Proxy> {
+    let proxies = cluster
+        .legacy
+        .servers()
+        .map(|server| Proxy::to(&server.address).unwrap());
+    let proxies: Vec<Proxy> = proxies.collect();
+    let addresses: Vec<&str> = proxies.iter().map(|proxy| &*proxy.address).collect();
+    let (direct, indirect) = (cluster.legacy.connect(), format!("{}/kafka", addresses.join(",")));
     for at in 0..cluster.kraft.controllers.len() {
         let config = &cluster.kraft.controllers[at].config_file;
         let settings = std::fs::read_to_string(config).unwrap();
-        assert!(settings.contains(&server), "{settings}");
-        std::fs::write(config, settings.replace(&server, &proxy.address)).unwrap();
+        assert!(settings.contains(&direct), "{settings}");
+        std::fs::write(config, settings.replace(&direct, &indirect)).unwrap();
         revive_controller(cluster, at, Duration::ZERO);
     }
-    proxy
+    proxies
+}
+
+/// Those of the ZooKeeper servers that are meant, by their numbers.
+fn revive_servers(cluster: &mut DualWrite, is_meant: impl Fn(usize) -> bool, dead_for: Duration) {
+    let servers = cluster.legacy.servers().enumerate();
+    let mut meant: Vec<_> = servers
+        .filter_map(|(at, server)| is_meant(at).then_some(server))
+        .collect();
+    Zookeeper::revive(&mut meant, dead_for).unwrap();
 }
 
 fn revive_controller(cluster: &mut DualWrite, at: usize, dead_for: Duration) {
@@ -116,7 +145,7 @@ fn revive_controller(cluster: &mut DualWrite, at: usize, dead_for: Duration) {
 }
 
 /// Breaks something, and mends it after a while.
-fn strike(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, a_while: Duration) {
+fn strike(cluster: &mut DualWrite, proxies: &[Proxy], fault: Fault, a_while: Duration) {
     match fault {
         Fault::KilledController(at) => revive_controller(cluster, at, a_while),
         Fault::KilledBroker(MOVED) => {
@@ -129,17 +158,18 @@ fn strike(cluster: &mut DualWrite, proxy: &Proxy, fault: Fault, a_while: Duratio
             let broker = cluster.legacy.brokers.members[at].clone();
             cluster.revive_broker(&broker).unwrap();
         }
-        Fault::KilledZookeeper => cluster.legacy.zookeeper.revive(a_while).unwrap(),
-        Fault::LostConnections => proxy.cut(),
+        Fault::KilledZookeeper(killed) => revive_servers(cluster, |at| at == killed, a_while),
+        Fault::LostMajority(left) => revive_servers(cluster, |at| at != left, a_while),
+        Fault::LostConnections => proxies.iter().for_each(Proxy::cut),
         Fault::LostAnswers => {
-            proxy.mute();
+            proxies.iter().for_each(Proxy::mute);
             pause(a_while);
-            proxy.cut();
+            proxies.iter().for_each(Proxy::cut);
         }
         Fault::ExpiredSessions => {
-            proxy.close();
+            proxies.iter().for_each(Proxy::close);
             pause(EXPIRED);
-            proxy.open();
+            proxies.iter().for_each(Proxy::open);
         }
     }
 }

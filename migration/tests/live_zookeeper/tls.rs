@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_harness::{Product, ZookeeperOptions, free_port};
+use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::key_material::{KeyMaterial, KeyMaterialKind};
 use kraft_bridge_migration::legacy::Secret;
@@ -167,7 +167,7 @@ fn a_session_that_is_opened_anew_is_by_the_stores_as_they_are_then() {
     for store in ["authority.pem", "server.pem", "client.pem"] {
         std::fs::copy(renewed.file(store), pem.file(store)).unwrap();
     }
-    server.zookeeper.revive(Duration::ZERO).unwrap();
+    Zookeeper::revive(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
     Writer::open(&server.zookeeper.address).create([("/new", b"".as_slice())]);
     followed.catch_up(&BTreeSet::new(), &mut got).unwrap();
     assert!(got.znodes.contains_key("/new"));

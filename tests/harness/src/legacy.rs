@@ -58,15 +58,24 @@ impl LegacyCluster {
     pub fn start(version: &str, dir: &Path, shutdown: Shutdown) -> anyhow::Result<LegacyCluster> {
         let zookeeper = Zookeeper::start(Product::Kafka, version, dir, &ZookeeperOptions::default())?;
         let access = Properties::new().with(CONNECT, format!("{}/kafka", zookeeper.address));
-        LegacyCluster {
-            brokers: Brokers::new(dir, version)?,
-            zookeeper,
-            others: Vec::new(),
-            access,
-            shutdown,
-            running: BTreeMap::new(),
-        }
-        .begin()
+        LegacyCluster::begin(Brokers::new(dir, version)?, vec![zookeeper], access, shutdown)
+    }
+
+    /// The same with three ZooKeeper servers.
+    ///
+    /// # Errors
+    ///
+    /// As [`LegacyCluster::start`].
+    pub fn start_with_ensemble(
+        version: &str,
+        dir: &Path,
+        shutdown: Shutdown,
+    ) -> anyhow::Result<LegacyCluster> {
+        let servers =
+            Zookeeper::start_ensemble(Product::Kafka, version, dir, vec![ZookeeperOptions::default(); 3])?;
+        let addresses: Vec<&str> = servers.iter().map(|server| &*server.address).collect();
+        let access = Properties::new().with(CONNECT, format!("{}/kafka", addresses.join(",")));
+        LegacyCluster::begin(Brokers::new(dir, version)?, servers, access, shutdown)
     }
 
     /// The same with three ZooKeeper servers that brokers reach by TLS and log in to, and znodes that belong to that login.
@@ -77,29 +86,35 @@ impl LegacyCluster {
     pub fn start_secured(version: &str, dir: &Path, shutdown: Shutdown) -> anyhow::Result<LegacyCluster> {
         std::fs::create_dir_all(dir)?;
         let mut brokers = Brokers::new(dir, version)?;
-        let Secured {
-            first,
-            others,
-            access,
-        } = Secured::start(&mut brokers)?;
-        LegacyCluster {
+        let Secured { servers, access } = Secured::start(&mut brokers)?;
+        LegacyCluster::begin(brokers, servers, access, shutdown)
+    }
+
+    fn begin(
+        brokers: Brokers,
+        mut servers: Vec<Zookeeper>,
+        access: Properties,
+        shutdown: Shutdown,
+    ) -> anyhow::Result<LegacyCluster> {
+        let mut cluster = LegacyCluster {
             brokers,
-            zookeeper: first,
-            others,
+            zookeeper: servers.remove(0),
+            others: servers,
             access,
             shutdown,
             running: BTreeMap::new(),
-        }
-        .begin()
+        };
+        Znodes::of(&cluster.zookeeper.address).create("/kafka", "")?;
+        // Brokers log in to each other: these users must be there before the first one starts.
+        let users = ["admin", "broker"].map(|user| cluster.scram_user_by_zookeeper(user));
+        cluster.brokers.tools()?.run(&users)?;
+        cluster.start_brokers()?;
+        Ok(cluster)
     }
 
-    fn begin(mut self) -> anyhow::Result<LegacyCluster> {
-        Znodes::of(&self.zookeeper.address).create("/kafka", "")?;
-        // Brokers log in to each other: these users must be there before the first one starts.
-        let users = ["admin", "broker"].map(|user| self.scram_user_by_zookeeper(user));
-        self.brokers.tools()?.run(&users)?;
-        self.start_brokers()?;
-        Ok(self)
+    /// All ZooKeeper servers.
+    pub fn servers(&mut self) -> impl Iterator<Item = &mut Zookeeper> {
+        std::iter::once(&mut self.zookeeper).chain(&mut self.others)
     }
 
     /// `host:port/kafka`, as in `zookeeper.connect`.

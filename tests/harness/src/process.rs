@@ -152,15 +152,12 @@ impl Process {
         Ok(())
     }
 
-    /// Kills it, and runs this in its place after a while.
+    /// Runs this in the place of one that has ended.
     ///
     /// # Errors
     ///
     /// As [`Process::start`].
-    pub(crate) fn revive(&mut self, dead_for: Duration, command: Command) -> anyhow::Result<()> {
-        self.child.kill()?;
-        self.child.wait()?;
-        pause(dead_for);
+    pub(crate) fn start_again(&mut self, command: Command) -> anyhow::Result<()> {
         *self = Process::start(&self.name, command, &self.output)?;
         Ok(())
     }
@@ -171,6 +168,11 @@ impl Process {
     ///
     /// When the process cannot be waited for.
     pub fn kill(mut self) -> anyhow::Result<()> {
+        self.strike_down()
+    }
+
+    /// The same, of one that is to be started again.
+    pub(crate) fn strike_down(&mut self) -> anyhow::Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())

@@ -115,6 +115,9 @@ impl Shared {
 
     fn pass(self: &Arc<Shared>, client: TcpStream) -> anyhow::Result<()> {
         let server = TcpStream::connect(&self.server)?;
+        // As both ends have it: else the second of two short messages waits for 40 ms.
+        client.set_nodelay(true)?;
+        server.set_nodelay(true)?;
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         // Under the lock, so that no connection slips through a cut.
         if self.is_closed.load(Ordering::SeqCst) {

@@ -15,8 +15,7 @@ const LOGIN_MODULE: &str = "org.apache.zookeeper.server.auth.DigestLoginModule";
 
 /// Three servers. Each has a port in clear besides, for the tools of the tests, which change only what belongs to nobody.
 pub(crate) struct Secured {
-    pub(crate) first: Zookeeper,
-    pub(crate) others: Vec<Zookeeper>,
+    pub(crate) servers: Vec<Zookeeper>,
     /// `zookeeper.*` of the brokers.
     pub(crate) access: Properties,
 }
@@ -49,11 +48,10 @@ impl Secured {
         let members = ports
             .map(|port| member(port, [&key_store, &trust_store], &users))
             .into();
-        let mut servers = Zookeeper::start_ensemble(Product::Kafka, &brokers.version, &dir, members)?;
+        let servers = Zookeeper::start_ensemble(Product::Kafka, &brokers.version, &dir, members)?;
         let addresses = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
         Ok(Secured {
-            first: servers.remove(0),
-            others: servers,
+            servers,
             access: Properties::new()
                 .with(CONNECT, format!("{addresses}/kafka"))
                 .with("zookeeper.set.acl", true)

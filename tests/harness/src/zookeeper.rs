@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
+use crate::clock::pause;
 use crate::install::{Product, libs};
 use crate::jvm::LEAN;
 use crate::process::{Process, free_port, java, missing};
@@ -187,14 +188,22 @@ impl Zookeeper {
         Ok(())
     }
 
-    /// Kills it, leaves it dead for a while, and starts it again on the same files.
+    /// Kills these servers, leaves them dead for a while, and starts them again on the same files.
     ///
     /// # Errors
     ///
-    /// When it does not come up.
-    pub fn revive(&mut self, dead_for: Duration) -> anyhow::Result<()> {
-        self.jvm.revive(dead_for, java(&self.arguments))?;
-        self.wait_until_serving()
+    /// When one of them does not come up.
+    pub fn revive(servers: &mut [&mut Zookeeper], dead_for: Duration) -> anyhow::Result<()> {
+        servers
+            .iter_mut()
+            .try_for_each(|server| server.jvm.strike_down())?;
+        pause(dead_for);
+        for server in &mut *servers {
+            server.jvm.start_again(java(&server.arguments))?;
+        }
+        servers
+            .iter_mut()
+            .try_for_each(|server| server.wait_until_serving())
     }
 
     /// Stops it in an orderly way.
