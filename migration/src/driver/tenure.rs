@@ -19,7 +19,7 @@ use self::beside::write_beside;
 use self::braking::{Agreed, BRAKE};
 use self::copying::Stillness;
 use self::telling::{claimed, committed, heard};
-use super::error::MigratingError;
+use super::error::{MigratingError, NotMigrated};
 use super::host::Host;
 use super::mirror::{InDoubt, Mirror};
 use super::view::Step;
@@ -74,6 +74,8 @@ pub(super) struct Tenure<H: Host> {
     last_took: Duration,
     /// When the log is brought up to date again, while brokers are waited for.
     next_copy: Duration,
+    /// Why the log was not brought up to date the last time.
+    refusal: Option<NotMigrated>,
 }
 
 impl<H: Host> Tenure<H> {
@@ -99,6 +101,7 @@ impl<H: Host> Tenure<H> {
             next_look: Duration::ZERO,
             last_took: Duration::ZERO,
             next_copy: Duration::ZERO,
+            refusal: None,
         }
     }
 

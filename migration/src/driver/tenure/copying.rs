@@ -13,6 +13,7 @@ use super::excerpts::{excerpts, parts, touched};
 use super::still_leads;
 use super::telling::{claimed, committed};
 use crate::diff::Scope;
+use crate::driver::RETRY;
 use crate::driver::error::{MigratingError, NotMigrated};
 use crate::driver::host::Host;
 use crate::parity::Kind;
@@ -49,14 +50,20 @@ impl<H: Host> Tenure<H> {
     pub(super) async fn shadow(&mut self, host: &H) -> Result<(), MigratingError> {
         // Brokers without a controller come first.
         self.reclaim_unused(host).await?;
-        let mut filled = Ok(());
         if self.is_touched() && host.now().elapsed >= self.next_copy {
-            filled = self.fill(host).await;
-            if filled.is_ok() {
-                self.next_copy = host.now().elapsed + BETWEEN_COPIES;
+            match self.fill(host).await {
+                Err(MigratingError::Log(refusal)) => self.refusal = Some(refusal),
+                filled => filled?,
             }
+            let pause = if self.refusal.is_some() {
+                RETRY
+            } else {
+                BETWEEN_COPIES
+            };
+            self.next_copy = host.now().elapsed + pause;
         }
-        self.look(host).await.and(filled)
+        self.look(host).await?;
+        self.refusal.clone().map_or(Ok(()), |refusal| Err(refusal.into()))
     }
 
     /// Brings the log up to date, right before the role is taken.
@@ -89,6 +96,7 @@ impl<H: Host> Tenure<H> {
             tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "the log holds what ZooKeeper does");
         }
         self.pending.clear();
+        self.refusal = None;
         Ok(())
     }
 

@@ -75,6 +75,8 @@ struct World {
     locked: Cell<Option<&'static str>>,
     /// Whether the log refuses what ZooKeeper holds.
     refuses_copies: Cell<bool>,
+    /// How often it has.
+    refused_copies: Cell<usize>,
     /// Whether another node was elected, which this one has not heard of.
     is_deposed: Cell<bool>,
     /// A broker that would not heed these controllers.
@@ -109,6 +111,7 @@ impl World {
             is_mute: Cell::default(),
             locked: Cell::default(),
             refuses_copies: Cell::default(),
+            refused_copies: Cell::default(),
             is_deposed: Cell::default(),
             unheeded_by: RefCell::default(),
             told: RefCell::default(),
@@ -274,6 +277,7 @@ impl Host for Node {
 
     async fn copy_ahead(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
         if self.0.refuses_copies.get() {
+            self.0.refused_copies.update(|count| count + 1);
             return Err(NotMigrated::Refused("it does not fit".to_owned()));
         }
         let mut log = self.0.log.borrow_mut();

@@ -39,6 +39,25 @@ fn what_is_in_the_way_stays_out_of_the_log_until_it_is_mended() {
     assert_eq!(follows(&mut driver, "2000").as_deref(), Some("2000"));
 }
 
+/// Each commit has the next step be taken at once, those of the pieces that the log did take among them.
+#[test]
+fn a_copy_that_the_log_refuses_is_told_all_the_time_and_tried_again_after_a_pause() {
+    let world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
+    world.refuses_copies.set(true);
+    let mut driver = Driver::new(Node(Rc::clone(&world)));
+    at_once(driver.advance(Some(Epoch(5))));
+    for _ in 0..10 {
+        world.elapsed.set(Duration::ZERO);
+        let progress = at_once(driver.advance(Some(Epoch(5))));
+        assert!(progress.obstacles.contains(&"it does not fit".to_owned()) && !progress.shadows);
+    }
+    assert_eq!(world.refused_copies.get(), 1);
+
+    world.refuses_copies.set(false);
+    assert_eq!(follows(&mut driver, "1000").as_deref(), Some("1000"));
+    assert!(at_once(driver.advance(Some(Epoch(5)))).shadows);
+}
+
 /// After going back it would be carried out again.
 #[test]
 fn a_request_to_reassign_that_came_since_the_first_copy_goes_at_the_takeover() {
