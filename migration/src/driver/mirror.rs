@@ -20,14 +20,33 @@ const BULK: usize = 4_000;
 /// What ZooKeeper holds.
 pub(super) struct Mirror<F> {
     background: Background<F>,
-    decoder: Decoder,
+    known: Known,
     findings: Vec<Finding>,
+    /// Znodes that this node has written, and of which something was read that may be newer.
+    in_doubt: BTreeSet<String>,
+}
+
+/// What changes with each write.
+struct Known {
+    decoder: Decoder,
     /// What the model does not tell of the tree.
     seen: Seen,
     /// Znodes that this node has written since reading was last begun, one for each write: what is read of them may be older.
     written: Vec<String>,
-    /// Those of which something was read that may be newer.
-    in_doubt: BTreeSet<String>,
+}
+
+impl Known {
+    /// Takes in what this node has written.
+    fn wrote(&mut self, units: &[Unit]) {
+        for operation in units.iter().flatten() {
+            self.seen.wrote(operation);
+            // The path of a notification is not known: ZooKeeper numbers it.
+            if !matches!(operation, Operation::Notify { .. }) {
+                self.written.push(operation.path().to_owned());
+            }
+            self.decoder.wrote(operation);
+        }
+    }
 }
 
 /// What ZooKeeper has refused to write, because it holds something else than was assumed.
@@ -92,9 +111,11 @@ impl<F: Follow> Mirror<F> {
         Ok(Mirror {
             findings: decoder.findings(),
             background: Background::new(follower),
-            decoder,
-            seen,
-            written: Vec::new(),
+            known: Known {
+                decoder,
+                seen,
+                written: Vec::new(),
+            },
             in_doubt: BTreeSet::new(),
         })
     }
@@ -114,7 +135,7 @@ impl<F: Follow> Mirror<F> {
     /// Begins to read what has changed, unless that is under way.
     pub(super) fn begin(&mut self) {
         if !self.background.is_busy() {
-            let mut written = std::mem::take(&mut self.written);
+            let mut written = std::mem::take(&mut self.known.written);
             if mutant!(ForgetsOwnWrites) {
                 written.clear();
             }
@@ -133,28 +154,32 @@ impl<F: Follow> Mirror<F> {
         self.background.finish_before(other).await;
     }
 
-    /// Has `session` write these units, after which ZooKeeper holds the log up to `end`, and reads on meanwhile.
+    /// Has `session` write these units, after which ZooKeeper holds the log up to `end`. While ZooKeeper is at work
+    /// on some, those before them are taken in, and reading goes on.
     pub(super) async fn write<E: Ensemble>(
         &mut self,
         session: &mut ControllerSession<E>,
         units: &[Unit],
-        end: OffsetAndEpoch,
+        end: Option<OffsetAndEpoch>,
     ) -> Result<(), WriteError> {
+        let take_in = &mut |units: &[Unit]| self.known.wrote(units);
         let mut left = units;
         while let Some(bulk) = Bulk::of(left) {
             if let Some(follower) = self.background.at_rest() {
-                let write = async |units: &[Unit]| session.apply(units, None).await;
+                let write = async |units: &[Unit]| session.apply_noting(units, None, take_in).await;
                 follower.overlook(&left[..bulk.most], write).await?;
                 left = &left[bulk.most..];
             } else {
                 // Reading that is under way needs the watch, and no write waits for it.
                 self.background
-                    .beside(session.apply(&left[..bulk.fewest], None))
+                    .beside(session.apply_noting(&left[..bulk.fewest], None, take_in))
                     .await?;
                 left = &left[bulk.fewest..];
             }
         }
-        self.background.beside(session.apply(left, Some(end))).await
+        self.background
+            .beside(session.apply_noting(left, end, take_in))
+            .await
     }
 
     /// Takes in what has been read, if all has; adds to `scopes` as [`Mirror::catch_up`] does.
@@ -162,35 +187,22 @@ impl<F: Follow> Mirror<F> {
         let Some(changes) = self.background.take() else {
             return Ok(false);
         };
-        let written = self.written.iter().map(String::as_str).collect();
-        let mut sink = Touched::new(&mut self.decoder, scopes);
+        let written = self.known.written.iter().map(String::as_str).collect();
+        let mut sink = Touched::new(&mut self.known.decoder, scopes);
         self.in_doubt.append(&mut changes?.deliver(&written, &mut sink)?);
-        if let Some(findings) = self.decoder.changed_findings() {
+        if let Some(findings) = self.known.decoder.changed_findings() {
             self.findings = findings;
         }
         Ok(true)
     }
 
-    /// Takes in what this node has written.
-    pub(super) fn wrote(&mut self, units: &[Unit]) -> Result<(), CaptureError> {
-        for operation in units.iter().flatten() {
-            self.seen.wrote(operation);
-            // The path of a notification is not known: ZooKeeper numbers it.
-            if !matches!(operation, Operation::Notify { .. }) {
-                self.written.push(operation.path().to_owned());
-            }
-            self.decoder.wrote(operation)?;
-        }
-        Ok(())
-    }
-
     pub(super) fn cluster(&self) -> &LegacyCluster {
-        self.decoder.cluster()
+        self.known.decoder.cluster()
     }
 
     /// What its model does not tell.
     pub(super) fn seen(&self) -> &Seen {
-        &self.seen
+        &self.known.seen
     }
 
     /// What cannot be carried over as it is.
@@ -299,7 +311,7 @@ mod tests {
         put(2);
         let data = configs(2).into_bytes();
         let path = PATH.to_owned();
-        mirror.wrote(&[vec![Operation::Set { path, data }]]).unwrap();
+        mirror.known.wrote(&[vec![Operation::Set { path, data }]]);
         assert!(mirror.take_in(&mut BTreeSet::new()).unwrap());
         holds(&mirror, 2);
 

@@ -337,7 +337,7 @@ impl<H: Host> Tenure<H> {
             BRAKE.check(&unasked, cluster)?;
         }
         if !units.is_empty() || self.written != Some(end) {
-            let written = mirror.write(session, &units, end).await;
+            let written = mirror.write(session, &units, Some(end)).await;
             if let Err(WriteError::Mismatch { path, .. }) = &written {
                 self.in_doubt.add(&units, path);
             }
@@ -356,7 +356,6 @@ impl<H: Host> Tenure<H> {
                 written if !mutant!(ForgetsFailedWrites) => written?,
                 _ => {}
             }
-            mirror.wrote(&units)?;
             self.in_doubt = InDoubt::default();
         }
         self.pending.clear();

@@ -12,12 +12,8 @@ impl Decoder {
     ///
     /// Of the znode's stat it knows the version of a partition's state alone: no other is of any use while both sides
     /// are written.
-    ///
-    /// # Errors
-    ///
-    /// Never: a decoder takes whatever comes.
-    pub fn wrote(&mut self, operation: &Operation) -> Result<(), SinkError> {
-        match operation {
+    pub fn wrote(&mut self, operation: &Operation) {
+        let taken = match operation {
             Operation::Create { path, data } => self.take(path, data, 0),
             Operation::Set { path, data } => {
                 let version = self.state_version(path).map_or(0, |version| version + 1);
@@ -25,7 +21,8 @@ impl Decoder {
             }
             Operation::Delete { path } => self.gone(path),
             Operation::Notify { .. } => Ok(()),
-        }
+        };
+        taken.expect("a decoder takes whatever comes");
     }
 
     fn take(&mut self, path: &str, data: &[u8], version: i32) -> Result<(), SinkError> {
@@ -63,16 +60,14 @@ mod tests {
         let mut decoder = Decoder::new();
 
         let (data, again) = (state.clone(), state);
-        decoder.wrote(&Operation::Create { path: path(), data }).unwrap();
+        decoder.wrote(&Operation::Create { path: path(), data });
         assert_eq!(epoch(&decoder), 0);
-        decoder
-            .wrote(&Operation::Set {
-                path: path(),
-                data: again,
-            })
-            .unwrap();
+        decoder.wrote(&Operation::Set {
+            path: path(),
+            data: again,
+        });
         assert_eq!(epoch(&decoder), 1);
-        decoder.wrote(&Operation::Delete { path: path() }).unwrap();
+        decoder.wrote(&Operation::Delete { path: path() });
         assert!(decoder.cluster().topics.is_empty());
     }
 }

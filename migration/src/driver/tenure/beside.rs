@@ -9,7 +9,7 @@ use crate::zk::{ControllerSession, Ensemble, WriteError};
 /// If more than these are refused, everything may be, and brokers still have to hear who leads.
 const REFUSED_MAX: usize = 10;
 
-/// Writes these units but those that have to do with a refused znode, and notes what came in. Returns whether it takes another
+/// Writes these units but those that have to do with a refused znode. Returns whether it takes another
 /// look at ZooKeeper to write the rest: it holds something else than was assumed.
 pub(super) async fn write_beside<F: Follow, E: Ensemble>(
     mirror: &mut Mirror<F>,
@@ -22,11 +22,8 @@ pub(super) async fn write_beside<F: Follow, E: Ensemble>(
     let mut is_news = false;
     for _ in 0..REFUSED_MAX {
         left.retain(|unit| unit.iter().all(|operation| operation.path() != refused));
-        match session.apply(&left, None).await {
-            Ok(()) => {
-                mirror.wrote(&left)?;
-                break;
-            }
+        match mirror.write(session, &left, None).await {
+            Ok(()) => break,
             Err(WriteError::Refused { path, .. }) => refused = path,
             // What builds on a unit that was left out has to wait as well: it is looked for once.
             Err(WriteError::Mismatch { path, .. }) => {

@@ -137,9 +137,23 @@ impl<E: Ensemble> ControllerSession<E> {
     /// [`WriteError::Fenced`], [`WriteError::Mismatch`], [`WriteError::Refused`], [`WriteError::Unsettled`] and
     /// [`WriteError::Unreachable`]. The claim outlives a mismatch and a refusal alone.
     pub async fn apply(&mut self, units: &[Unit], log_end: Option<OffsetAndEpoch>) -> Result<(), WriteError> {
+        self.apply_noting(units, log_end, &mut |_| ()).await
+    }
+
+    /// The same; `are_in` gets the units in order as soon as they are known to be in, while later ones are still on their way.
+    ///
+    /// # Errors
+    ///
+    /// As [`ControllerSession::apply`].
+    pub async fn apply_noting(
+        &mut self,
+        units: &[Unit],
+        log_end: Option<OffsetAndEpoch>,
+        are_in: &mut impl FnMut(&[Unit]),
+    ) -> Result<(), WriteError> {
         // Taken, so that nothing is written after an error, or by a future that was dropped.
         let mut hold = self.hold.take().ok_or(WriteError::Fenced)?;
-        let written = self.deliver(&mut hold, units, log_end).await;
+        let written = self.deliver(&mut hold, units, log_end, are_in).await;
         if matches!(
             written,
             Ok(()) | Err(WriteError::Mismatch { .. } | WriteError::Refused { .. })

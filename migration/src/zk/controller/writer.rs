@@ -61,17 +61,19 @@ impl<E: Ensemble> ControllerSession<E> {
         hold: &mut Hold,
         units: &[Unit],
         log_end: Option<OffsetAndEpoch>,
+        are_in: &mut impl FnMut(&[Unit]),
     ) -> Result<(), WriteError> {
         let parcels = parcels(units, hold.migration.value, log_end);
         let (mut left, mut attempts) = (parcels.as_slice(), Attempts::default());
         while let Some(first) = left.first() {
-            let (applied, odd) = self.send(hold, left).await;
+            let (applied, odd) = self.send(hold, left, are_in).await;
             hold.advance(&left[..applied]);
             left = &left[applied..];
             if odd.is_empty() {
                 continue;
             }
             let applied_too = self.settle(hold, left, &odd).await?;
+            left[..applied_too].iter().for_each(|parcel| are_in(parcel.units));
             left = &left[applied_too..];
             match odd.into_iter().nth(applied_too) {
                 Some(Answer::Failed(refusal) | Answer::Rejected(refusal)) => {
@@ -88,7 +90,12 @@ impl<E: Ensemble> ControllerSession<E> {
 
     /// Sends one multi behind the other until all are in or something is odd: how many are in, and the answers from the
     /// first odd one on.
-    async fn send(&self, hold: &Hold, parcels: &[Parcel<'_>]) -> (usize, Vec<Answer>) {
+    async fn send(
+        &self,
+        hold: &Hold,
+        parcels: &[Parcel<'_>],
+        are_in: &mut impl FnMut(&[Unit]),
+    ) -> (usize, Vec<Answer>) {
         let mut multis = parcels
             .iter()
             .zip(hold.migration.version..)
@@ -105,7 +112,10 @@ impl<E: Ensemble> ControllerSession<E> {
                 return (applied, odd);
             };
             match reply.await {
-                Answer::Applied if odd.is_empty() => applied += 1,
+                Answer::Applied if odd.is_empty() => {
+                    are_in(parcels[applied].units);
+                    applied += 1;
+                }
                 answer => odd.push(answer),
             }
         }

@@ -46,12 +46,16 @@ pub struct Follower {
     outline: Outline,
     /// Znodes read or written since, which the outline does not know as they are. Those that the sink knows to be gone
     /// are left out: each notification that brokers ever got would be among them.
-    since_walk: BTreeSet<String>,
+    since_walk: Paths,
     own: OwnWrites,
     /// Znodes to be read again the next time, changed or not.
     in_doubt: BTreeSet<String>,
     counters: Counters,
 }
+
+/// Each write comes in here twice, and the next one waits for that: paths share most of their bytes, and are slow to compare.
+#[expect(clippy::disallowed_types, reason = "they are sorted before they are read")]
+type Paths = std::collections::HashSet<String>;
 
 /// What has happened to a znode, and its path.
 type Told = (EventType, String);
@@ -86,7 +90,7 @@ impl Follower {
             watch: None,
             before_watch: Vec::new(),
             outline,
-            since_walk: BTreeSet::new(),
+            since_walk: Paths::new(),
             own: OwnWrites::default(),
             in_doubt: BTreeSet::new(),
             counters,
@@ -180,8 +184,9 @@ impl Follower {
         self.outline = pass.comparison.end(|path| sink.gone(path))?;
         self.counters = pass.counters;
         // What came and went between two walks, neither of them saw.
-        let paths = std::mem::take(&mut self.since_walk);
-        self.deliver(paths.into_iter().collect(), sink).await
+        let mut paths: Vec<String> = std::mem::take(&mut self.since_walk).into_iter().collect();
+        paths.sort_unstable();
+        self.deliver(paths, sink).await
     }
 
     async fn drain_watch(
