@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use kraft_bridge_migration::control_requests::{Errand, Outcome};
 
+use super::brokers::Broker;
 use super::ensemble::Fate;
 use super::world::{Event, World};
 use crate::invariants::Violation;
@@ -50,21 +51,20 @@ impl World {
             node.knowledge.borrow_mut().brokers.answered(broker, id, outcome);
             return self.poll(at);
         };
-        let mut fate = self.weather.of_errand(&mut self.random);
+        let fate = self.weather.of_errand(&mut self.random);
         let told = self.brokers.iter_mut().find(|known| known.id == broker);
-        let told = told
-            .and_then(|told| told.listening())
-            .filter(|_| fate != Fate::Lost);
-        match told.map(|told| told.take(&request)) {
-            Some(None) => {}
-            Some(Some(_)) => under_way.outcome = Outcome::Uncertain,
-            None => fate = Fate::Lost,
-        }
+        let reached = told.and_then(Broker::listening).filter(|_| fate != Fate::Lost);
+        let answer = reached
+            .map(|told| told.take(&request))
+            .filter(|_| fate == Fate::Answered);
         self.note("told", || {
-            format!("host{at} to broker {broker}, {fate:?}: {request:?}")
+            format!("host{at} to broker {broker}, {answer:?}: {request:?}")
         });
-        if fate != Fate::Answered {
+        // One that is refused keeps none of the others back.
+        if answer.is_none() {
             under_way.errand.requests.clear();
+        }
+        if answer != Some(None) {
             under_way.outcome = Outcome::Uncertain;
         }
         match under_way.errand.requests.is_empty() && under_way.outcome != Outcome::Done {

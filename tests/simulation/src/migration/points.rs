@@ -11,6 +11,7 @@ use kraft_bridge_raft::quorum::Timeouts;
 use super::cluster::Size;
 use super::weather::{Point, Trouble, Weather};
 use super::world::World;
+use crate::host::Host;
 use crate::invariants::Violation;
 use crate::random::Random;
 use crate::release::Release;
@@ -65,6 +66,12 @@ enum Mishap {
     At(usize, Trouble),
     /// A host loses its power in the midst of this step of its disk, counted from when it has started.
     PowerCut { at: usize, step: u64 },
+}
+
+impl Mishap {
+    fn crashes(&self) -> bool {
+        !matches!(self, Mishap::At(_, Trouble { crashes: false, .. }))
+    }
 }
 
 /// Where something could have gone wrong in a migration.
@@ -173,6 +180,8 @@ fn migrate(mishaps: &[Mishap]) -> Result<Course, Violation> {
     world.wait_for(GOES_ON, in_step)?;
     world.hold_the_same()?;
     world.let_brokers_serve()?;
+    let has_crashed = world.quorum.statistics.crashes > 0 || world.quorum.hosts.iter().any(Host::has_failed);
+    assert_eq!(has_crashed, mishaps.iter().any(Mishap::crashes), "{mishaps:?}");
     let leader = world.active().expect("somebody is in step");
     let steps = world.quorum.hosts[leader].disk.steps();
     Ok(Course {

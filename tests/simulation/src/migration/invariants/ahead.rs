@@ -1,12 +1,13 @@
 //! KIP-866: what `/migration` names is there, so that going back loses nothing; and it names nothing that the quorum has not
-//! committed.
+//! committed. That holds after each request, so that a batch never shows in parts: none here is larger than a request may be.
 
 use kraft_bridge_migration::testing::differences;
 
+use super::forward::log_end;
 use super::{Memory, Written};
 
-pub(super) fn check(written: &Written<'_>, memory: &mut Memory) -> Result<(), String> {
-    let Some(end) = memory.forward.end.filter(|_| memory.forward.is_new) else {
+pub(super) fn check(written: &Written<'_>, _: &mut Memory) -> Result<(), String> {
+    let Some(end) = log_end(written)? else {
         return Ok(());
     };
     let Some(image) = written.log.image_at(end) else {

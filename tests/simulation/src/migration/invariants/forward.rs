@@ -9,12 +9,10 @@ use super::{Memory, Written};
 #[derive(Default)]
 pub(super) struct Furthest {
     pub(super) end: Option<OffsetAndEpoch>,
-    /// Whether the last write has brought it there.
-    pub(super) is_new: bool,
 }
 
 /// Up to where ZooKeeper is said to hold the log.
-fn log_end(written: &Written<'_>) -> Result<Option<OffsetAndEpoch>, String> {
+pub(super) fn log_end(written: &Written<'_>) -> Result<Option<OffsetAndEpoch>, String> {
     let Some((data, _)) = written.tree.get("/migration") else {
         return Ok(None);
     };
@@ -27,13 +25,11 @@ pub(super) fn check(written: &Written<'_>, memory: &mut Memory) -> Result<(), St
     let end = log_end(written)?;
     if end.is_none() && written.log.replay.image().features.goes_back() {
         // It says nothing any more; what it said last counts for who gets the cluster back.
-        memory.forward.is_new = false;
         return Ok(());
     }
     if end < furthest {
         return Err(format!("/migration said {furthest:?}, and says {end:?}"));
     }
-    let is_new = end > furthest;
-    memory.forward = Furthest { end, is_new };
+    memory.forward.end = end;
     Ok(())
 }

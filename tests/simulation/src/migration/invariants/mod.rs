@@ -49,7 +49,7 @@ const ALL: [(&str, Check); 9] = [
     ("the epoch that brokers go by only rises", epochs::check),
     ("ZooKeeper is never said to hold less than it did", forward::check),
     (
-        "ZooKeeper holds the log up to where it is said to, and never more than is committed",
+        "ZooKeeper holds whole batches, up to where it is said to, and never more than is committed",
         ahead::check,
     ),
     (
