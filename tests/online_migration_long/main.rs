@@ -1,8 +1,8 @@
 //! Migrations of clusters that run, as docs/online-migration.md tells them: under load from the first minute to the last, and
-//! going back. Takes long, so it has a command of its own:
+//! going back. Takes long, so it has a command of its own; and holds the program to times, so it is built as for users:
 //!
 //! ```text
-//! cargo test --test online_migration_long
+//! cargo test --release --test online_migration_long
 //! ```
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
