@@ -144,12 +144,33 @@ fn retain(topic: &str, retention: u32) -> AnyRequest {
 }
 
 fn burst(ensemble: &Ensemble, port: u16, name: &str) -> anyhow::Result<Duration> {
+    let begun = now();
+    let names = create_large(port, name)?;
+    ensemble.wait_for_topics(&names, LARGE)?;
+    Ok(begun.elapsed())
+}
+
+/// How long ZooKeeper takes to get a burst that was committed while it stood still: dual write alone, without the work of three
+/// controllers that commit on the same cores.
+pub(crate) fn backlog(ensemble: &mut Ensemble, ports: &[u16]) -> anyhow::Result<Duration> {
+    ensemble.collect_garbage()?;
+    let names = ensemble.standing_still(|| {
+        // Whoever writes this waits for ZooKeeper, and prepares nothing of the rest meanwhile.
+        let (_, created, leader) = ask_leader(ports, &create(std::iter::once("in-the-way".to_owned()), 1))?;
+        check_created(&created)?;
+        create_large(ports[leader], "backlog")
+    })?;
+    let begun = now();
+    ensemble.wait_for_topics(&names, LARGE)?;
+    Ok(begun.elapsed())
+}
+
+/// Creates topics that have 100,000 znodes; returns their names.
+fn create_large(port: u16, name: &str) -> anyhow::Result<Vec<String>> {
     let names: Vec<String> = (0..LARGE_TOPICS).map(|at| format!("{name}-{at}")).collect();
     let mut connection = Connection::open(port)?;
-    let begun = now();
     for name in &names {
         check_created(&connection.ask(&create(std::iter::once(name.clone()), LARGE))?)?;
     }
-    ensemble.wait_for_topics(&names, LARGE)?;
-    Ok(begun.elapsed())
+    Ok(names)
 }

@@ -75,6 +75,14 @@ impl Ensemble {
         self.server.collect_garbage()
     }
 
+    /// Does something while the server does nothing.
+    pub(crate) fn standing_still<T>(&mut self, act: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<T> {
+        self.server.pause()?;
+        let acted = act();
+        self.server.resume()?;
+        acted
+    }
+
     /// Has a client of its own ask something.
     pub(crate) fn ask<T>(&self, ask: impl AsyncFnOnce(&Client) -> T) -> T {
         self.runtime.block_on(ask(&self.client))

@@ -14,7 +14,8 @@
 //! first that says that both sides hold the same. All the while another client writes a znode every few milliseconds, as
 //! brokers do whose ISRs change, and is to notice little of it.
 //!
-//! Then both sides are written: how long after its answer a change is in ZooKeeper, too, and how fast a burst of znodes gets there.
+//! Then both sides are written: how long after its answer a change is in ZooKeeper, too, and how fast a burst of znodes gets there:
+//! from the first request on, and as a backlog that is committed already.
 //! Of ours that is measured between two of their comparisons of both stores, which take up to a sixth of the time and slow it down.
 //! What ZooKeeper takes for such writes when it does nothing else stands above. Four servers flush to one disk here, which each
 //! has to itself in a real cluster: `--below /dev/shm` leaves the disk out.
@@ -120,11 +121,13 @@ struct Run {
     /// Within which 99 of 100 writes of another client were made.
     others_write: Duration,
     dual_write: DualWrite,
+    /// See [`dual_write::backlog`].
+    backlog: Duration,
 }
 
 fn migrate(program: Program, partitions: u32, below: &Path) -> anyhow::Result<Run> {
     let dir = tempfile::tempdir_in(below)?;
-    let ensemble = Ensemble::start(dir.path(), partitions)?;
+    let mut ensemble = Ensemble::start(dir.path(), partitions)?;
     let controllers = Controllers::start(program, dir.path(), ensemble.address())?;
     let brokers = brokers::start(&controllers.ports)?;
     let begin = || {
@@ -142,11 +145,12 @@ fn migrate(program: Program, partitions: u32, below: &Path) -> anyhow::Result<Ru
         megabytes: controllers.peak_memory()? / 1_000_000,
         others_write,
         dual_write: dual_write::measure(&ensemble, &controllers.ports)?,
+        backlog: dual_write::backlog(&mut ensemble, &controllers.ports)?,
     };
     println!(
         "{program}, {partitions} partitions: without a controller for {:.1?}, copied in {:.1?} with {} MB, in dual write after \
-         {waited:.1?}; another client writes within {:.1?}; {}",
-        run.without_controller, run.copy, run.megabytes, run.others_write, run.dual_write
+         {waited:.1?}; another client writes within {:.1?}; {}, a backlog of as many after {:.2?}",
+        run.without_controller, run.copy, run.megabytes, run.others_write, run.dual_write, run.backlog
     );
     Ok(run)
 }
@@ -171,6 +175,7 @@ fn migration_rows(who: &str, runs: &[Run]) -> String {
         ),
         times("99 of 100 writes of another client", |run| run.others_write),
         dual_write_rows(who, runs.iter().map(|run| &run.dual_write)),
+        times("a backlog of 100,000 is", |run| run.backlog),
     ];
     rows.concat()
 }
