@@ -13,9 +13,8 @@ use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_bridge_controller::{Begun, Controller, Decision, NotBegun, Requester, Settings};
-use kraft_bridge_metadata::image::Excerpt;
 use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_migration::driver::NotMigrated;
+use kraft_bridge_migration::driver::{NotMigrated, Order};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};
 use kraft_bridge_protocol::{Epoch, Now, Offset};
 use tokio::runtime::Handle;
@@ -42,7 +41,7 @@ enum Asked {
     /// By a broker, a tool or another controller.
     Request(Box<Request>),
     /// By what migrates the cluster.
-    Migration(Box<Migration>, oneshot::Sender<Result<Offset, NotMigrated>>),
+    Migration(Migration, oneshot::Sender<Result<Offset, NotMigrated>>),
 }
 
 /// A request for the controller.
@@ -57,18 +56,12 @@ struct Request {
 
 /// A step of an online migration that the log takes.
 pub(super) enum Migration {
-    /// The log says what ZooKeeper holds in these parts, which does not count yet.
-    CopyAhead(Excerpt),
-    /// The same with the last parts: what ZooKeeper holds becomes the cluster's metadata.
-    Copy(Excerpt),
+    /// What the driver orders that took this node for the leader of that epoch.
+    Driven(Epoch, Box<Order>),
     /// The cluster is done with ZooKeeper.
     Finalize,
     /// The cluster goes back to ZooKeeper.
     GoBack,
-    /// It has gone.
-    LetGo,
-    /// Nothing changes, but is committed.
-    Prove,
 }
 
 /// What comes of a request.
@@ -125,7 +118,7 @@ impl Decisions {
     pub(super) async fn migrate(&self, step: Migration) -> Result<Offset, NotMigrated> {
         let (reply, answer) = oneshot::channel();
         // A node that has stopped drops both ends.
-        drop(self.queue.send(Asked::Migration(Box::new(step), reply)).await);
+        drop(self.queue.send(Asked::Migration(step, reply)).await);
         answer.await.unwrap_or(Err(NotMigrated::NotController))
     }
 }
@@ -203,7 +196,7 @@ impl Controlling {
                 changed = self.leads.changed() => if changed.is_err() { return },
                 request = asked.0.recv() => match request {
                     Some(Asked::Request(request)) => self.attend(active.as_mut(), *request).await,
-                    Some(Asked::Migration(step, reply)) => self.migrate(active.as_mut(), *step, reply).await,
+                    Some(Asked::Migration(step, reply)) => self.migrate(active.as_mut(), step, reply).await,
                     None => return,
                 },
                 () = sleep(patience) => if let Some(active) = &mut active {
@@ -339,19 +332,15 @@ impl Controlling {
         } = active;
         controller.appended(owing.committed());
         let batches = match step {
-            Migration::CopyAhead(excerpt) => {
-                controller.copy_ahead(&excerpt).map_err(|error| error.to_string())
-            }
-            Migration::Copy(excerpt) => controller.copy(&excerpt).map_err(|error| error.to_string()),
-            Migration::Finalize => controller.finalize().map_err(|error| error.to_string()),
-            Migration::GoBack => controller.go_back().map_err(|error| error.to_string()),
-            Migration::LetGo => controller.let_go().map_err(|error| error.to_string()),
-            Migration::Prove => Ok(controller.say_nothing()),
+            Migration::Driven(epoch, order) if epoch == owing.epoch => order.give(controller),
+            Migration::Driven(..) => Err(NotMigrated::NotController),
+            Migration::Finalize => controller.finalize().map_err(NotMigrated::refused),
+            Migration::GoBack => controller.go_back().map_err(NotMigrated::refused),
         };
         match batches {
             Ok(batches) => owing.append(batches, Answer::Migration(reply)).await,
             // Whoever asked may be gone.
-            Err(problem) => drop(reply.send(Err(NotMigrated::Refused(problem)))),
+            Err(refusal) => drop(reply.send(Err(refusal))),
         }
     }
 }
@@ -366,9 +355,8 @@ mod tests {
     use super::super::testing::{replay, status};
     use super::*;
 
-    /// What is due is a record that says nothing, and the requests come to nothing.
-    #[tokio::test(flavor = "multi_thread")]
-    async fn requests_that_never_end_put_off_nothing_that_is_due() {
+    /// A controller that leads and says nothing every 10 ms: who asks it, who gets its records, and who tells it its epoch.
+    fn leading() -> (Decisions, mpsc::Receiver<Event>, watch::Sender<Option<Epoch>>) {
         let own = NodeId(1);
         let image = Image::default();
         replay(&image);
@@ -376,8 +364,8 @@ mod tests {
         known.leader.epoch_start = Some(Offset(1));
         let (clock, epoch) = (Clock::start(), known.leader.epoch);
         let (decisions, asked) = queue(clock);
-        let (events, mut happened) = driver::queue();
-        let (_leading, leads) = watch::channel(Some(epoch));
+        let (events, happened) = driver::queue();
+        let (leading, leads) = watch::channel(Some(epoch));
         let controlling = Controlling {
             keeps: true,
             settings: Settings {
@@ -400,6 +388,32 @@ mod tests {
                 .build();
             runtime.unwrap().block_on(controlling.run(asked));
         });
+        (decisions, happened, leading)
+    }
+
+    /// It may have waited for ZooKeeper while another node led, took the role there, and gave it back.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn what_a_migration_orders_in_an_earlier_epoch_of_the_same_node_is_not_done() {
+        let (decisions, mut happened, leading) = leading();
+        tokio::spawn(async move {
+            let mut ends = (3..).map(Offset);
+            while let Some(event) = happened.recv().await {
+                if let Event::Append(_, _, reply) = event {
+                    reply.send(Ok(ends.next().unwrap())).unwrap();
+                }
+            }
+        });
+        let epoch = leading.borrow().unwrap();
+        let prove = |epoch| decisions.migrate(Migration::Driven(epoch, Box::new(Order::Prove)));
+        assert!(prove(epoch).await.is_ok());
+        let earlier = prove(Epoch(epoch.0 - 1)).await;
+        assert!(matches!(earlier, Err(NotMigrated::NotController)), "{earlier:?}");
+    }
+
+    /// What is due is a record that says nothing, and the requests come to nothing.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn requests_that_never_end_put_off_nothing_that_is_due() {
+        let (decisions, mut happened, _leading) = leading();
         for _ in 0..4 {
             let decisions = decisions.clone();
             tokio::spawn(async move {

@@ -72,6 +72,13 @@ pub enum NotMigrated {
     Refused(String),
 }
 
+impl NotMigrated {
+    /// For this reason.
+    pub fn refused(why: impl ToString) -> NotMigrated {
+        NotMigrated::Refused(why.to_string())
+    }
+}
+
 impl MigratingError {
     /// Whether it will be the same until somebody changes something.
     pub(super) fn needs_a_person(&self) -> bool {

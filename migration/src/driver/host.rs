@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use kraft_bridge_metadata::image::{Excerpt, MetadataImage};
-use kraft_bridge_protocol::{NodeId, Now, OffsetAndEpoch};
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
 use super::error::NotMigrated;
+use super::order::Order;
 use crate::capture::{CaptureError, Follow};
 use crate::control_requests::{ClaimedImage, Unheeded};
 use crate::diff::Scope;
@@ -81,31 +82,13 @@ pub trait Host {
     /// Lets nobody note any more what is touched.
     fn forget_touched(&self);
 
-    /// Has the log say what ZooKeeper holds in these parts, which does not count yet, and waits until that is committed and in
-    /// the image.
+    /// Has the controller of that epoch carry an order out, and waits until that is committed and in the image. One of a later epoch
+    /// does not, though it is this node's: others may have led in between, and whoever orders has seen nothing of it.
     ///
     /// # Errors
     ///
     /// [`NotMigrated`].
-    fn copy_ahead(&self, excerpt: Excerpt) -> impl Future<Output = Result<(), NotMigrated>>;
-
-    /// The same with the last parts, after which all of it counts.
-    ///
-    /// # Errors
-    ///
-    /// [`NotMigrated`].
-    fn copy(&self, excerpt: Excerpt) -> impl Future<Output = Result<(), NotMigrated>>;
-
-    /// Has the log say that a cluster which goes back is ZooKeeper's alone, and waits until that is in the image.
-    ///
-    /// # Errors
-    ///
-    /// [`NotMigrated`].
-    fn let_go(&self) -> impl Future<Output = Result<(), NotMigrated>>;
-
-    /// Whether this node leads, and nobody was elected since: has the log take something that says nothing, and waits until that
-    /// is committed.
-    fn still_leads(&self) -> impl Future<Output = bool>;
+    fn order(&self, epoch: Epoch, order: Order) -> impl Future<Output = Result<(), NotMigrated>>;
 
     /// Who the quorum's voters are; nobody if the node has stopped.
     fn voters(&self) -> impl Future<Output = Vec<NodeId>>;

@@ -20,6 +20,7 @@ mod error;
 pub mod event;
 mod host;
 mod mirror;
+mod order;
 mod outlook;
 mod tenure;
 #[cfg(test)]
@@ -33,6 +34,7 @@ use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 
 pub use self::error::NotMigrated;
 pub use self::host::{Consent, Host, Terms};
+pub use self::order::Order;
 use self::outlook::Outlook;
 use self::tenure::Tenure;
 pub use self::view::{Awaited, Refusal, Step, View};

@@ -22,6 +22,7 @@ use self::telling::{claimed, committed, heard};
 use super::error::{MigratingError, NotMigrated};
 use super::host::Host;
 use super::mirror::{InDoubt, Mirror};
+use super::order::Order;
 use super::view::Step;
 use super::{LOOKING, RETRY, event};
 use crate::diff::Scope;
@@ -202,7 +203,7 @@ impl<H: Host> Tenure<H> {
         let voters = host.voters().await;
         let mut session = ControllerSession::new(host.connect().await.map_err(WriteError::from)?);
         let reclaimed = session
-            .reclaim(self.leader(host), &voters, forget, still_leads(host))
+            .reclaim(self.leader(host), &voters, forget, still_leads(host, self.epoch))
             .await;
         session.close().await;
         Ok(reclaimed?)
@@ -265,8 +266,16 @@ impl<H: Host> Tenure<H> {
         let (leader, now) = (self.leader(host), host.now());
         self.claimed_at = now.elapsed;
         let claim = match is_first {
-            true => session.claim(leader, now.wall, still_leads(host)).await?,
-            false => session.resume(leader, now.wall, still_leads(host)).await?,
+            true => {
+                session
+                    .claim(leader, now.wall, still_leads(host, self.epoch))
+                    .await?
+            }
+            false => {
+                session
+                    .resume(leader, now.wall, still_leads(host, self.epoch))
+                    .await?
+            }
         };
         (self.role, self.stillness, self.has_led) = (Some((session, claim)), None, true);
         tracing::info!(event = event::ROLE_TAKEN, epoch = %self.epoch, "has taken the ZooKeeper controller role");
@@ -387,8 +396,16 @@ impl<H: Host> Tenure<H> {
         let leader = self.leader(host);
         match self.inherited.features.migration_state {
             // Before the copy ZooKeeper has had everything all the time.
-            Some(MigrationState::PreMigration) => session.release(leader, true, still_leads(host)).await?,
-            _ => session.give_back(leader, self.written, still_leads(host)).await?,
+            Some(MigrationState::PreMigration) => {
+                session
+                    .release(leader, true, still_leads(host, self.epoch))
+                    .await?
+            }
+            _ => {
+                session
+                    .give_back(leader, self.written, still_leads(host, self.epoch))
+                    .await?
+            }
         }
         session.close().await;
         tracing::info!(epoch = %self.epoch, "the brokers have the ZooKeeper controller role again");
@@ -398,7 +415,7 @@ impl<H: Host> Tenure<H> {
 
     /// Has the log say that the cluster is ZooKeeper's alone.
     async fn let_go(&self, host: &H) -> Result<(), MigratingError> {
-        host.let_go().await?;
+        host.order(self.epoch, Order::LetGo).await?;
         tracing::info!(event = event::GONE_BACK, epoch = %self.epoch, "the cluster is ZooKeeper's again");
         Ok(())
     }
@@ -434,9 +451,9 @@ impl<H: Host> Tenure<H> {
     }
 }
 
-/// Finds out whether this node still leads when it is about to take the role, or to give it back.
-fn still_leads<H: Host>(host: &H) -> impl AsyncFn() -> bool {
-    async || host.still_leads().await
+/// Finds out whether this node still leads that epoch when it is about to take the role, or to give it back.
+fn still_leads<H: Host>(host: &H, epoch: Epoch) -> impl AsyncFn() -> bool {
+    async move || host.order(epoch, Order::Prove).await.is_ok()
 }
 
 /// How long to wait after a step that took so long and failed.

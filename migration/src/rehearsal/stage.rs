@@ -6,15 +6,15 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use kraft_bridge_metadata::image::{Excerpt, MetadataImage};
+use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{MigrationState, ZkMigrationStateRecord};
-use kraft_bridge_protocol::{NodeId, Now, OffsetAndEpoch, Timestamp};
+use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch, Timestamp};
 
 use super::sessions::{Reader, Shared, Writer};
 use crate::capture::CaptureError;
 use crate::control_requests::{ClaimedImage, Unheeded};
 use crate::diff::Scope;
-use crate::driver::{Host, NotMigrated, Terms};
+use crate::driver::{Host, NotMigrated, Order, Terms};
 
 /// A node that leads alone.
 pub(super) struct Stage {
@@ -61,25 +61,20 @@ impl Host for Stage {
 
     fn forget_touched(&self) {}
 
-    async fn copy_ahead(&self, _: Excerpt) -> Result<(), NotMigrated> {
-        Err(NotMigrated::Refused("the cluster goes back".to_owned()))
-    }
-
-    async fn copy(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        self.copy_ahead(excerpt).await
-    }
-
-    async fn let_go(&self) -> Result<(), NotMigrated> {
+    async fn order(&self, _: Epoch, order: Order) -> Result<(), NotMigrated> {
         let none = ZkMigrationStateRecord {
             zk_migration_state: MigrationState::None,
             ..Default::default()
         };
-        let replayed = self.log.borrow_mut().replay(none.into());
-        replayed.map_err(|error| NotMigrated::Refused(error.to_string()))
-    }
-
-    async fn still_leads(&self) -> bool {
-        true
+        match order {
+            Order::CopyAhead(_) | Order::Copy(_) => Err(NotMigrated::refused("the cluster goes back")),
+            Order::LetGo => self
+                .log
+                .borrow_mut()
+                .replay(none.into())
+                .map_err(NotMigrated::refused),
+            Order::Prove => Ok(()),
+        }
     }
 
     async fn voters(&self) -> Vec<NodeId> {

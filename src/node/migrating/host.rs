@@ -5,14 +5,14 @@ use std::io;
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use kraft_bridge_metadata::image::{Excerpt, MetadataImage};
+use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::control_requests::{ClaimedImage, Unheeded};
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_migration::driver::{Host, NotMigrated, Terms};
+use kraft_bridge_migration::driver::{Host, NotMigrated, Order, Terms};
 use kraft_bridge_migration::zk::{EnsembleClient, Follower};
-use kraft_bridge_protocol::{NodeId, Now, OffsetAndEpoch};
+use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
 use super::{Migrating, UNHURRIED};
 use crate::node::controlling::Migration;
@@ -79,20 +79,19 @@ impl Host for Migrating {
         self.image.write().unwrap_or_else(PoisonError::into_inner).touched = None;
     }
 
-    async fn copy_ahead(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        self.take(Migration::CopyAhead(excerpt)).await
-    }
-
-    async fn copy(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        self.take(Migration::Copy(excerpt)).await
-    }
-
-    async fn let_go(&self) -> Result<(), NotMigrated> {
-        self.take(Migration::LetGo).await
-    }
-
-    async fn still_leads(&self) -> bool {
-        self.decisions.migrate(Migration::Prove).await.is_ok()
+    async fn order(&self, epoch: Epoch, order: Order) -> Result<(), NotMigrated> {
+        let committed = self
+            .decisions
+            .migrate(Migration::Driven(epoch, Box::new(order)))
+            .await?;
+        let is_over = |replayed: &Option<OffsetAndEpoch>| {
+            let is_replayed = replayed.is_some_and(|end| end.offset >= committed);
+            is_replayed || self.leads.borrow().is_none()
+        };
+        let mut replayed = self.replayed.clone();
+        // If the node stops, nothing more comes.
+        drop(replayed.wait_for(is_over).await);
+        Ok(())
     }
 
     async fn voters(&self) -> Vec<NodeId> {
@@ -131,20 +130,5 @@ impl Host for Migrating {
 
     fn rest(&self) {
         self.telling.rest();
-    }
-}
-
-impl Migrating {
-    /// Has the log take a step, and waits until that is replayed here, or another node leads.
-    async fn take(&self, step: Migration) -> Result<(), NotMigrated> {
-        let committed = self.decisions.migrate(step).await?;
-        let is_over = |replayed: &Option<OffsetAndEpoch>| {
-            let is_replayed = replayed.is_some_and(|end| end.offset >= committed);
-            is_replayed || self.leads.borrow().is_none()
-        };
-        let mut replayed = self.replayed.clone();
-        // If the node stops, nothing more comes.
-        drop(replayed.wait_for(is_over).await);
-        Ok(())
     }
 }

@@ -16,6 +16,7 @@ use crate::diff::Scope;
 use crate::driver::RETRY;
 use crate::driver::error::{MigratingError, NotMigrated};
 use crate::driver::host::Host;
+use crate::driver::order::Order;
 use crate::parity::Kind;
 use crate::plan;
 use crate::project::Projection;
@@ -112,7 +113,9 @@ impl<H: Host> Tenure<H> {
             let leader = self.leader(host);
             if let Some((mut session, _)) = self.role.take() {
                 host.rest();
-                session.release(leader, false, still_leads(host)).await?;
+                session
+                    .release(leader, false, still_leads(host, self.epoch))
+                    .await?;
             }
         }
         copied
@@ -159,13 +162,11 @@ impl<H: Host> Tenure<H> {
         let mut excerpts = excerpts(&translation, parts);
         let mut excerpt = excerpts.next().transpose()?.unwrap_or_default();
         while let Some(next) = excerpts.next().transpose()? {
-            host.copy_ahead(std::mem::replace(&mut excerpt, next)).await?;
+            let ahead = Order::CopyAhead(std::mem::replace(&mut excerpt, next));
+            host.order(self.epoch, ahead).await?;
         }
-        match is_last {
-            true => host.copy(excerpt).await?,
-            false => host.copy_ahead(excerpt).await?,
-        }
-        Ok(())
+        let last = if is_last { Order::Copy } else { Order::CopyAhead };
+        Ok(host.order(self.epoch, last(excerpt)).await?)
     }
 
     /// Has brokers know who the controller is, and waits until nothing changes in ZooKeeper any more: the controller before

@@ -26,7 +26,7 @@ use kraft_bridge_metadata::records::{
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, PartitionId, Timestamp, Uuid};
 
-use super::{Consent, Driver, Host, LOOKING, NotMigrated, Terms};
+use super::{Consent, Driver, Host, LOOKING, NotMigrated, Order, Terms};
 use crate::capture::{CaptureError, Follow, ZnodeSink};
 use crate::control_requests::{ClaimedImage, Unheeded};
 use crate::diff::Scope;
@@ -137,6 +137,18 @@ impl World {
                 at_once(driver.advance(Some(Epoch(epoch))));
             }
         }
+    }
+
+    fn copy(&self, excerpt: &Excerpt) -> Result<(), NotMigrated> {
+        if self.refuses_copies.get() {
+            self.refused_copies.update(|count| count + 1);
+            return Err(NotMigrated::refused("it does not fit"));
+        }
+        let mut log = self.log.borrow_mut();
+        for record in excerpt.missing_from(&log) {
+            log.replay(record).unwrap();
+        }
+        Ok(())
     }
 
     /// Commits how long a topic keeps its records.
@@ -275,37 +287,21 @@ impl Host for Node {
 
     fn forget_touched(&self) {}
 
-    async fn copy_ahead(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        if self.0.refuses_copies.get() {
-            self.0.refused_copies.update(|count| count + 1);
-            return Err(NotMigrated::Refused("it does not fit".to_owned()));
-        }
-        let mut log = self.0.log.borrow_mut();
-        for record in excerpt.missing_from(&log) {
-            log.replay(record).unwrap();
+    async fn order(&self, _: Epoch, order: Order) -> Result<(), NotMigrated> {
+        let enter = |now| self.0.log.borrow_mut().replay(state(now).into()).unwrap();
+        match order {
+            Order::CopyAhead(excerpt) => return self.0.copy(&excerpt),
+            // Another node leads before this one hears that all is committed.
+            Order::Copy(excerpt) => {
+                self.0.copy(&excerpt)?;
+                enter(MigrationState::Migration);
+                return Err(NotMigrated::NotController);
+            }
+            Order::LetGo if !self.0.is_dead() => enter(MigrationState::None),
+            Order::Prove if !self.0.is_deposed.get() => {}
+            Order::LetGo | Order::Prove => return Err(NotMigrated::NotController),
         }
         Ok(())
-    }
-
-    /// Another node leads before this one hears that all is committed.
-    async fn copy(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        self.copy_ahead(excerpt).await?;
-        let counts = state(MigrationState::Migration);
-        self.0.log.borrow_mut().replay(counts.into()).unwrap();
-        Err(NotMigrated::NotController)
-    }
-
-    async fn let_go(&self) -> Result<(), NotMigrated> {
-        if self.0.is_dead() {
-            return Err(NotMigrated::NotController);
-        }
-        let none = state(MigrationState::None);
-        self.0.log.borrow_mut().replay(none.into()).unwrap();
-        Ok(())
-    }
-
-    async fn still_leads(&self) -> bool {
-        !self.0.is_deposed.get()
     }
 
     async fn voters(&self) -> Vec<NodeId> {

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use kraft_bridge_controller::{Controller, Settings};
 use kraft_bridge_metadata::records::{FeatureLevelRecord, MigrationState};
-use kraft_bridge_migration::driver::NotMigrated;
+use kraft_bridge_migration::driver::{NotMigrated, Order};
+use kraft_bridge_protocol::Epoch;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::AnyRequest;
 
 use super::brokers::{BEAT, LEVEL, SESSION, registration_of_controller};
-use super::site::{Node, Order, Standing, Taken};
+use super::site::{Node, Standing, Taken};
 use super::world::{Event, World};
 use crate::faults::Repair;
 use crate::host::{self, CLUSTER, Host};
@@ -124,19 +125,26 @@ impl World {
     }
 
     /// Has the controller of a host take the step that its driver asks for.
-    pub(super) fn carry_out(&mut self, at: usize, order: Order, taken: Taken) -> Result<(), Violation> {
-        let step = |controller: &mut Controller| match order {
-            Order::CopyAhead(excerpt) => controller.copy_ahead(&excerpt).map_err(|error| error.to_string()),
-            Order::Copy(excerpt) => controller.copy(&excerpt).map_err(|error| error.to_string()),
-            Order::LetGo => controller.let_go().map_err(|error| error.to_string()),
-            Order::Prove => Ok(controller.say_nothing()),
+    pub(super) fn carry_out(
+        &mut self,
+        at: usize,
+        epoch: Epoch,
+        order: Order,
+        taken: Taken,
+    ) -> Result<(), Violation> {
+        let is_its_own = self.quorum.hosts[at]
+            .seat()
+            .is_some_and(|seat| seat.epoch() == epoch);
+        let step = |controller: &mut Controller| match is_its_own {
+            true => order.give(controller),
+            false => Err(NotMigrated::NotController),
         };
         let slot = taken.clone();
         let refusal = self.quorum.take_step(at, step, move |_, end| {
             slot.fill(end.ok_or(NotMigrated::NotController));
         })?;
-        if let Some(problem) = refusal {
-            taken.fill(Err(NotMigrated::Refused(problem)));
+        if let Some(refusal) = refusal {
+            taken.fill(Err(refusal));
         }
         Ok(())
     }

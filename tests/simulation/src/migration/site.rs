@@ -9,11 +9,11 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use kraft_bridge_metadata::image::{Excerpt, MetadataImage};
+use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::control_requests::{ClaimedImage, LegacyBrokers, Unheeded};
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_migration::driver::{Consent, Driver, Host, NotMigrated, Progress, Terms};
+use kraft_bridge_migration::driver::{Consent, Driver, Host, NotMigrated, Order, Progress, Terms};
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch};
 
 use super::brokers::LISTENER;
@@ -32,16 +32,6 @@ const LAST_WORDS: Duration = Duration::from_secs(5);
 
 /// What becomes of a step: where its records end, once they are committed.
 pub(super) type Taken = Slot<Result<Offset, NotMigrated>>;
-
-/// A step of the migration that the controller is asked for.
-pub(super) enum Order {
-    CopyAhead(Excerpt),
-    Copy(Excerpt),
-    /// The log is to say that the cluster is ZooKeeper's alone.
-    LetGo,
-    /// Something is to be committed, whatever it says.
-    Prove,
-}
 
 /// What a process knows of its quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +54,7 @@ pub(super) struct Knowledge {
     pub(super) progress: Progress,
     /// When the driver wants to go on, by its host's clock, unless there is news.
     wakes: Option<Duration>,
-    pub(super) order: Option<(Order, Taken)>,
+    pub(super) order: Option<(Epoch, Order, Taken)>,
     /// What brokers in ZooKeeper mode are told.
     pub(super) brokers: LegacyBrokers,
 }
@@ -93,23 +83,6 @@ impl Site {
             node: self.terms.own,
             epoch: self.knowledge.borrow().driven.unwrap_or(Epoch(0)),
         }
-    }
-
-    /// Has the controller take a step, and waits until that is replayed here, or another node leads.
-    async fn have(&self, order: Order) -> Result<(), NotMigrated> {
-        let slot = Slot::empty();
-        self.knowledge.borrow_mut().order = Some((order, slot.clone()));
-        let committed = slot.filled().await?;
-        poll_fn(|_| {
-            let knowledge = self.knowledge.borrow();
-            let is_replayed = knowledge.replica.end().is_some_and(|end| end.offset >= committed);
-            match is_replayed || knowledge.leads.is_none() {
-                true => Poll::Ready(()),
-                false => Poll::Pending,
-            }
-        })
-        .await;
-        Ok(())
     }
 }
 
@@ -165,16 +138,20 @@ impl Host for Site {
         self.knowledge.borrow_mut().replica.touched = None;
     }
 
-    async fn copy_ahead(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        self.have(Order::CopyAhead(excerpt)).await
-    }
-
-    async fn copy(&self, excerpt: Excerpt) -> Result<(), NotMigrated> {
-        self.have(Order::Copy(excerpt)).await
-    }
-
-    async fn let_go(&self) -> Result<(), NotMigrated> {
-        self.have(Order::LetGo).await
+    async fn order(&self, epoch: Epoch, order: Order) -> Result<(), NotMigrated> {
+        let slot = Slot::empty();
+        self.knowledge.borrow_mut().order = Some((epoch, order, slot.clone()));
+        let committed = slot.filled().await?;
+        poll_fn(|_| {
+            let knowledge = self.knowledge.borrow();
+            let is_replayed = knowledge.replica.end().is_some_and(|end| end.offset >= committed);
+            match is_replayed || knowledge.leads.is_none() {
+                true => Poll::Ready(()),
+                false => Poll::Pending,
+            }
+        })
+        .await;
+        Ok(())
     }
 
     async fn hear_out(&self, end: OffsetAndEpoch) {
@@ -183,10 +160,6 @@ impl Host for Site {
             knowledge.brokers.acknowledged().all(is_known)
         })
         .await;
-    }
-
-    async fn still_leads(&self) -> bool {
-        self.have(Order::Prove).await.is_ok()
     }
 
     async fn voters(&self) -> Vec<NodeId> {

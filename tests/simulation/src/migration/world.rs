@@ -247,8 +247,8 @@ impl World {
         if let Some(alarm) = alarm {
             self.after(alarm.saturating_sub(time), Event::Wake(at));
         }
-        if let Some((order, taken)) = order {
-            self.carry_out(at, order, taken)?;
+        if let Some((epoch, order, taken)) = order {
+            self.carry_out(at, epoch, order, taken)?;
             self.after(Duration::from_micros(1), Event::Wake(at));
         }
         self.send_errands(at);
