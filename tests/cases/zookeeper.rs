@@ -1,0 +1,107 @@
+//! A ZooKeeper server that the cases share, with one chroot per case.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::runtime::Runtime;
+use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Permission};
+
+const JAAS: &str = r#"Server {
+    org.apache.zookeeper.server.auth.DigestLoginModule required
+    user_kafka="made-up";
+};
+"#;
+
+/// The running server. A static is never dropped, so the reference is weak: the server stops when no case uses it.
+static SERVER: Mutex<Weak<Server>> = Mutex::new(Weak::new());
+
+struct Server {
+    zookeeper: Zookeeper,
+    _dir: TempDir,
+}
+
+impl Server {
+    fn shared() -> Arc<Server> {
+        let mut shared = SERVER.lock().unwrap_or_else(PoisonError::into_inner);
+        let server = shared.upgrade().unwrap_or_else(|| Arc::new(Server::start()));
+        *shared = Arc::downgrade(&server);
+        server
+    }
+
+    fn start() -> Server {
+        let dir = tempfile::tempdir().unwrap();
+        let jaas = dir.path().join("jaas.conf");
+        std::fs::write(&jaas, JAAS).unwrap();
+        let options = ZookeeperOptions {
+            config: vec![
+                "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider".to_owned(),
+            ],
+            jvm_arguments: vec![format!("-Djava.security.auth.login.config={}", jaas.display())],
+            port: None,
+        };
+        Server {
+            zookeeper: Zookeeper::start(Product::Zookeeper, "3.9.4", dir.path(), &options).unwrap(),
+            _dir: dir,
+        }
+    }
+}
+
+/// The znodes of one case.
+pub(crate) struct Chroot {
+    /// `host:port/chroot`.
+    pub(crate) connect: String,
+    client: Client,
+    runtime: Runtime,
+    _server: Arc<Server>,
+}
+
+impl Chroot {
+    pub(crate) fn create(name: &str) -> Chroot {
+        let server = Server::shared();
+        let address = &server.zookeeper.address;
+        let runtime = Runtime::new().unwrap();
+        let client = runtime.block_on(Client::connect(address)).unwrap();
+        let path = format!("/{name}");
+        let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
+        runtime.block_on(client.mkdir(&path, &open)).unwrap();
+        Chroot {
+            connect: format!("{address}{path}"),
+            client: client.chroot(path.as_str()).unwrap(),
+            runtime,
+            _server: server,
+        }
+    }
+
+    /// Writes persistent znodes and creates their parents. `null` is no data, and a string is written without quotes.
+    pub(crate) fn set(&self, znodes: &BTreeMap<String, Value>) {
+        let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
+        for (path, payload) in znodes {
+            self.runtime.block_on(self.client.mkdir(path, &open)).unwrap();
+            let data = match payload {
+                Value::Null => continue,
+                Value::String(text) => text.clone(),
+                json => json.to_string(),
+            };
+            let written = self.client.set_data(path, data.as_bytes(), None);
+            self.runtime.block_on(written).unwrap();
+        }
+    }
+
+    /// Restricts a znode to the SASL user `kafka`.
+    pub(crate) fn protect(&self, path: &str) {
+        let acls = [Acl::new(Permission::ALL, AuthId::new("sasl", "kafka"))];
+        self.runtime
+            .block_on(self.client.set_acl(path, &acls, None))
+            .unwrap();
+    }
+
+    pub(crate) fn exists(&self, path: &str) -> bool {
+        self.runtime
+            .block_on(self.client.check_stat(path))
+            .unwrap()
+            .is_some()
+    }
+}
