@@ -124,10 +124,10 @@ impl Fixture {
         }
     }
 
-    /// Returns the records of the snapshots in a log directory, or none if the directory does not exist.
-    fn records(&self, log_dir: &str) -> Vec<Value> {
+    /// Returns the records of the snapshots below `output`, or none if that is not a directory.
+    fn records(&self, output: &str) -> Vec<Value> {
         let mut records = Vec::new();
-        for file in files_below(&self.dir.path().join(log_dir).join("__cluster_metadata-0")) {
+        for file in files_below(&self.dir.path().join(output)) {
             if file
                 .extension()
                 .is_some_and(|extension| extension == "checkpoint")
