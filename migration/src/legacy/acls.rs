@@ -14,8 +14,12 @@ use super::notes::Notes;
 /// The resource type that a path segment names; noted when there is none.
 ///
 /// Kafka skips directories it does not know. A DENY may be in them, so we do not.
+/// The case must match: the authorizer reads `Topic` and never `topic`.
 pub(super) fn resource_type(segment: &str, notes: &mut Notes<'_>) -> Option<ResourceType> {
-    let found = by_name(ResourceType::ALL, ResourceType::name, segment);
+    let found = ResourceType::ALL
+        .iter()
+        .copied()
+        .find(|kind| kind.name() == segment);
     if found.is_none() {
         notes.blocker(
             "unknown-acl-resource-type",

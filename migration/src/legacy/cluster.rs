@@ -47,6 +47,8 @@ pub struct LegacyCluster {
     pub quotas: BTreeMap<QuotaEntity, BTreeMap<String, f64>>,
     /// SCRAM credentials by user and mechanism.
     pub scram: BTreeMap<(String, ScramMechanism), ScramCredential>,
+    /// Paths of znodes that decode to a user, client or IP address but are not spelled as brokers expect, by entity.
+    pub aliases: BTreeMap<QuotaEntity, BTreeSet<String>>,
     /// ACLs by resource.
     pub acls: BTreeMap<ResourcePattern, BTreeSet<Acl>>,
     /// Delegation tokens by token id.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_protocol::{Offset, PartitionId};
 
-use super::json;
 use super::notes::Notes;
+use super::{json, topics};
 
 /// A position that only ZooKeeper holds; KRaft has no place for it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -53,7 +53,7 @@ pub(super) fn decode(
     data: &[u8],
     notes: &mut Notes<'_>,
 ) -> Option<ConsumerOffset> {
-    let decoded = partition.parse().ok().zip(json::number_text(data));
+    let decoded = topics::partition_id(partition).zip(json::number_text(data));
     let Some((partition, offset)) = decoded else {
         notes.warning(
             "odd-consumer-offset",
@@ -65,7 +65,7 @@ pub(super) fn decode(
     Some(ConsumerOffset {
         group: group.to_owned(),
         topic: topic.to_owned(),
-        partition: PartitionId(partition),
+        partition,
         offset: Offset(offset),
     })
 }

@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::cluster;
+use super::entity_znodes::EntityZnodes;
 use super::foreign::Foreign;
 use super::notes::Notes;
 use super::{
-    ConfigMap, LegacyCluster, Partition, PatternType, QuotaEntity, QuotaName, ResourcePattern,
-    ScramMechanism, Topic, acls, brokers, configs, consumers, producer_ids, quotas, scram, tokens, topics,
+    ConfigMap, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic, acls, brokers,
+    configs, consumers, producer_ids, quotas, tokens, topics,
 };
 use crate::capture::{SinkError, ZnodeSink};
 use crate::finding::Finding;
@@ -25,6 +26,7 @@ pub struct Decoder {
     cluster: LegacyCluster,
     findings: BTreeMap<String, Vec<Finding>>,
     foreign: Foreign,
+    entities: EntityZnodes,
     /// Whether findings came or went since [`Decoder::changed_findings`] was asked.
     findings_changed: bool,
     last_modified: i64,
@@ -84,6 +86,7 @@ impl Decoder {
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings: Vec<Finding> = self.findings.values().flatten().cloned().collect();
         findings.extend(self.foreign.findings());
+        findings.extend(self.entities.conflicts(&self.cluster));
         findings.sort_by(|a, b| (&a.path, a.severity, a.code).cmp(&(&b.path, b.severity, b.code)));
         findings
     }
@@ -156,7 +159,11 @@ impl Decoder {
             }
             ["topics", name] => topics::decode_topic(topic(&mut self.cluster, name), data, stat, notes),
             ["ids", id] => {
-                let Ok(id) = id.parse() else {
+                let Some(id) = id
+                    .parse()
+                    .ok()
+                    .filter(|parsed: &NodeId| parsed.to_string() == *id)
+                else {
                     notes.undecodable("the znode's name is no broker id");
                     return true;
                 };
@@ -193,7 +200,10 @@ impl Decoder {
             _ => return false,
         };
         if let Some(entity) = entity {
-            self.decode_client_entity(entity, data, notes);
+            // Conflicts between an entity's znodes are not stored with the findings of one path.
+            self.entities
+                .decode(&mut self.cluster, entity.clone(), data, notes);
+            self.findings_changed |= self.cluster.aliases.contains_key(&entity);
         }
         true
     }
@@ -205,37 +215,6 @@ impl Decoder {
             notes.extend(open_passwords(broker, &mut configs, encoder.as_ref(), unopened));
         }
         self.cluster.broker_configs.insert(broker, configs);
-    }
-
-    /// A user's znode holds quotas and SCRAM credentials side by side.
-    fn decode_client_entity(&mut self, entity: QuotaEntity, data: &[u8], notes: &mut Notes<'_>) {
-        let configs = configs::decode(data, notes);
-        if let QuotaEntity::User(name) = &entity {
-            let credentials = scram::decode(&configs, notes);
-            match name {
-                QuotaName::Named(user) => {
-                    for mechanism in ScramMechanism::ALL {
-                        self.cluster.scram.remove(&(user.clone(), *mechanism));
-                    }
-                    let keyed = credentials
-                        .into_iter()
-                        .map(|(mechanism, credential)| ((user.clone(), mechanism), credential));
-                    self.cluster.scram.extend(keyed);
-                }
-                QuotaName::Default if credentials.is_empty() => {}
-                QuotaName::Default => notes.warning(
-                    "scram-of-default-user",
-                    "a SCRAM credential of the default user, with which nobody can log in".to_owned(),
-                    "not carried",
-                ),
-            }
-        }
-        let quotas = quotas::decode(&entity, &configs, notes);
-        if quotas.is_empty() {
-            self.cluster.quotas.remove(&entity);
-        } else {
-            self.cluster.quotas.insert(entity, quotas);
-        }
     }
 
     fn decode_acls(
@@ -367,8 +346,10 @@ impl Decoder {
                 forget_states(cluster, topic, rest.first())
             }
             ["config", "topics", topic] => drop(cluster.topic_configs.remove(*topic)),
-            ["config", "brokers", _] | ["config", "users" | "clients" | "ips", ..] => {
-                self.forget_config(segments)
+            ["config", "brokers", broker] => forget_broker_configs(cluster, broker),
+            ["config", "users" | "clients" | "ips", ..] => {
+                self.findings_changed |= !cluster.aliases.is_empty();
+                self.entities.remove(cluster, path);
             }
             ["kafka-acl", kind, name] => forget_acls(cluster, PatternType::Literal, kind, name),
             ["kafka-acl-extended", "prefixed", kind, name] => {
@@ -390,26 +371,14 @@ impl Decoder {
             _ => {}
         }
     }
+}
 
-    /// An empty payload says of a config entity what its absence does.
-    fn forget_config(&mut self, segments: &Segments<'_>) {
-        let mut ignored = Vec::new();
-        let notes = &mut Notes::new("", &mut ignored);
-        if let ["config", "users", user] | ["config", "users", user, "clients"] = segments
-            && let Some(user) = quotas::name(user, notes)
-        {
-            forget_quotas_of_clients(&mut self.cluster, user);
-        }
-        if let ["config", "brokers", broker] = segments {
-            let broker = configs::broker(broker, notes);
-            self.cluster.broker_configs.retain(|of, _| broker != Some(*of));
-            self.cluster
-                .unopened_passwords
-                .retain(|(of, _), _| broker != Some(*of));
-        } else {
-            self.decode_config(&segments[1..], b"", notes);
-        }
-    }
+fn forget_broker_configs(cluster: &mut LegacyCluster, segment: &str) {
+    let broker = configs::broker(segment, &mut Notes::new("", &mut Vec::new()));
+    cluster.broker_configs.retain(|of, _| broker != Some(*of));
+    cluster
+        .unopened_passwords
+        .retain(|(of, _), _| broker != Some(*of));
 }
 
 /// Forgets the state of one partition, or of all, and what is left empty by it.
@@ -438,17 +407,6 @@ fn forget_acls(cluster: &mut LegacyCluster, pattern_type: PatternType, kind: &st
             pattern_type,
             name: name.to_owned(),
         });
-    }
-}
-
-fn forget_quotas_of_clients(cluster: &mut LegacyCluster, user: QuotaName) {
-    let first = QuotaEntity::UserClient(user.clone(), QuotaName::Default);
-    let following = cluster.quotas.range(first..).map(|(entity, _)| entity);
-    let of_user =
-        following.take_while(|entity| matches!(entity, QuotaEntity::UserClient(of, _) if *of == user));
-    let gone: Vec<_> = of_user.cloned().collect();
-    for entity in &gone {
-        cluster.quotas.remove(entity);
     }
 }
 

@@ -8,6 +8,7 @@ mod cluster;
 pub(crate) mod configs;
 mod consumers;
 mod decoder;
+mod entity_znodes;
 mod foreign;
 mod json;
 mod notes;

@@ -23,6 +23,11 @@ impl<'a> Notes<'a> {
         }
     }
 
+    /// Returns the path of the znode.
+    pub(super) fn path(&self) -> &'a str {
+        self.path
+    }
+
     /// Cannot be migrated as it is.
     pub(super) fn blocker(&mut self, code: &'static str, problem: impl Into<String>, action: &str) {
         self.note(Severity::Blocker, code, problem.into(), action);

@@ -77,6 +77,7 @@ proptest! {
         cluster.controller_epoch = None;
         cluster.brokers.clear();
         cluster.pending_deletions.clear();
+        cluster.aliases.clone_from(&decoded.aliases);
         prop_assert_eq!(decoded, cluster);
     }
 

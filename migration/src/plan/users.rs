@@ -34,7 +34,12 @@ impl Planner<'_> {
                 path if mutant!(WritesUnsanitizedNames) => path.replace("%20", " "),
                 path => path,
             };
-            units.push(self.configs(path, &new, known));
+            let mut unit = self.configs(path, &new, known);
+            // After a rollback, brokers would read the old values from an alias.
+            for alias in observed.aliases.get(entity).into_iter().flatten() {
+                unit.extend(self.configs(alias.clone(), &new, true));
+            }
+            units.push(unit);
         }
         units
     }

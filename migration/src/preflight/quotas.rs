@@ -1,12 +1,15 @@
 //! Client quotas: entities that a KRaft broker cannot apply them to.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::findings::Findings;
+use crate::diff::quota_path;
 use crate::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 use crate::sanitizer;
 
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
+    same_address(cluster, findings);
     for entity in cluster.quotas.keys() {
         if let QuotaEntity::Ip(QuotaName::Named(address)) = entity
             && address.parse::<IpAddr>().is_err()
@@ -19,6 +22,33 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
                 ),
                 "refused: give the quota to an address with kafka-configs while the old cluster runs, or have \
                  `migrate` accept it if every broker and controller knows the host",
+            );
+        }
+    }
+}
+
+/// Reports spellings of one IP address, such as `::1` and `0:0:0:0:0:0:0:1`, that have different quotas.
+fn same_address(cluster: &LegacyCluster, findings: &mut Findings) {
+    let mut first_by_address = BTreeMap::new();
+    for (entity, quotas) in &cluster.quotas {
+        let QuotaEntity::Ip(QuotaName::Named(name)) = entity else {
+            continue;
+        };
+        let Ok(address) = name.parse::<IpAddr>() else {
+            continue;
+        };
+        let (first, first_quotas) = *first_by_address
+            .entry(address.to_canonical())
+            .or_insert((entity, quotas));
+        if first_quotas != quotas {
+            findings.blocker(
+                "conflicting-znodes",
+                quota_path(entity),
+                format!(
+                    "this znode and {} name the same address, but hold different quotas",
+                    quota_path(first)
+                ),
+                "each broker enforces the quota that it reads last: remove the wrong one with kafka-configs",
             );
         }
     }

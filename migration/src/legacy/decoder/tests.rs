@@ -8,7 +8,7 @@ use proptest::sample::Index;
 
 use super::*;
 use crate::finding::Severity;
-use crate::legacy::{AclOperation, QuotaName};
+use crate::legacy::{AclOperation, QuotaName, ScramMechanism};
 use crate::testing::{Znodes, any_legacy_cluster};
 use crate::znode::Zxid;
 

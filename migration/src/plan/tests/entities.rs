@@ -387,3 +387,28 @@ fn t85_t89_t106_what_zookeeper_cannot_hold_is_left_out_and_hinders_nothing() {
     assert_eq!(plan.len(), 1);
     assert_eq!(written.last(), Some(&"/kafka-acl-changes/acl_changes_"));
 }
+
+#[test]
+fn quota_is_written_to_every_spelling_of_its_entity() {
+    let quota = |path: &str, rate: u8| {
+        format!("/config/clients/{path} {{\"version\":1,\"config\":{{\"producer_byte_rate\":\"{rate}\"}}}}\n")
+    };
+    let plan = planned(&(quota("a%20b", 1) + &quota("a+b", 1)), &quota("a%20b", 2));
+    for path in ["a%20b", "a+b"] {
+        let write = plan
+            .lines()
+            .find(|line| line.starts_with(&format!("set /config/clients/{path} ")));
+        assert!(
+            write.is_some_and(|line| line.contains(r#""producer_byte_rate":"2""#)),
+            "{plan}"
+        );
+    }
+    assert_eq!(planned(&quota("a+b", 1), &quota("a%20b", 1)), "");
+}
+
+#[test]
+fn ignored_quota_is_not_written_back() {
+    let effective = r#"/config/users/CN%3Da {"version":1,"config":{"producer_byte_rate":"9"}}"#;
+    let ignored = r#"/config/users/CN=a {"version":1,"config":{"producer_byte_rate":"1"}}"#;
+    assert_eq!(planned(&format!("{effective}\n{ignored}"), effective), "");
+}

@@ -162,3 +162,16 @@ fn t19_every_release_that_can_be_chosen_keeps_tokens_and_credentials() {
         assert!(release.metadata_version() >= MetadataVersion::DELEGATION_TOKENS.max(SCRAM));
     }
 }
+
+#[test]
+fn two_spellings_of_an_address_block_if_their_quotas_differ() {
+    let rate = |rate: u8| format!(r#"{{"config":{{"connection_creation_rate":"{rate}"}}}}"#);
+    let found = |other| {
+        codes(&[
+            ("/config/ips/::1", &rate(1)),
+            ("/config/ips/0:0:0:0:0:0:0:1", &rate(other)),
+        ])
+    };
+    assert_eq!(found(1), []);
+    assert_eq!(found(2), [(Blocker, "conflicting-znodes")]);
+}
