@@ -5,7 +5,8 @@ use std::str::FromStr;
 use kraft_bridge_migration::finding::{Finding, Severity};
 
 /// Kinds that no one can go on in spite of: no Kafka starts from a log without a cluster id, or with such topics or texts.
-const NEVER: [&str; 7] = [
+const NEVER: [&str; 8] = [
+    "reserved-topic-name",
     "no-cluster-id",
     "duplicate-topic-id",
     "duplicate-replica",

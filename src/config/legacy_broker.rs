@@ -23,6 +23,7 @@ use super::zookeeper::{Owner, acl_store, connect_options};
 use super::{ConfigError, Properties};
 
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+const DELETE_TOPIC_ENABLE: &str = "delete.topic.enable";
 
 /// The configuration of one broker in ZooKeeper mode.
 #[derive(Clone, Debug)]
@@ -41,6 +42,8 @@ pub(crate) struct LegacyBroker {
     pub(crate) super_users: Option<String>,
     /// `allow.everyone.if.no.acl.found`, if it is set.
     pub(crate) allow_everyone: Option<bool>,
+    /// `delete.topic.enable`, if it is set. The default depends on the release.
+    pub(crate) delete_topic_enable: Option<bool>,
     /// `password.encoder.secret` and `password.encoder.old.secret`.
     pub(crate) password_encoder: Option<PasswordEncoder>,
     /// Whether there is a `delegation.token.secret.key`, also under its old name.
@@ -92,6 +95,7 @@ impl LegacyBroker {
             Some(_) => acl_store(properties, &zookeeper)?,
             None => None,
         };
+        let flag = |key| properties.plain(key)?.map(|_| properties.flag(key)).transpose();
         Ok(LegacyBroker {
             broker_id: properties
                 .parsed("broker.id", "a number")?
@@ -102,10 +106,8 @@ impl LegacyBroker {
             acl_store,
             authorizer,
             super_users: properties.plain("super.users")?.map(str::to_owned),
-            allow_everyone: properties
-                .plain(ALLOW_EVERYONE)?
-                .map(|_| properties.flag(ALLOW_EVERYONE))
-                .transpose()?,
+            allow_everyone: flag(ALLOW_EVERYONE)?,
+            delete_topic_enable: flag(DELETE_TOPIC_ENABLE)?,
             password_encoder: password_encoder(properties)?,
             delegation_tokens: ["delegation.token.secret.key", "delegation.token.master.key"]
                 .iter()
@@ -130,6 +132,7 @@ impl LegacyBroker {
             file: self.path.display().to_string(),
             broker: self.broker_id,
             log_dirs: self.log_dirs.len(),
+            delete_topic_enable: self.delete_topic_enable,
             authorizer: self.authorizer.clone(),
             super_users: self.super_users.is_some(),
             acls_elsewhere: self.acls_elsewhere(read),

@@ -60,6 +60,8 @@ pub struct BrokerFacts {
     pub broker: Option<NodeId>,
     /// Number of log directories.
     pub log_dirs: usize,
+    /// `delete.topic.enable`, if the file sets it.
+    pub delete_topic_enable: Option<bool>,
     /// `authorizer.class.name`
     pub authorizer: Option<String>,
     /// Whether there are `super.users`.
@@ -146,6 +148,7 @@ pub fn blockers_in_content(cluster: &LegacyCluster, target: &Target) -> Vec<Find
 }
 
 fn check_content(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
+    topics::reserved_name(cluster, findings);
     partitions::check(cluster, findings);
     configs::check(cluster, target, findings);
     quotas::check(cluster, findings);

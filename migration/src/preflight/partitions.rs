@@ -43,10 +43,11 @@ const RULES: [Rule; 12] = [
         },
     },
     Rule {
-        severity: Severity::Warning,
+        severity: Severity::Blocker,
         code: "state-without-assignment",
         problem: "there is a state, but the topic's assignment does not list the partition",
-        action: "not carried; Kafka's own migration leaves it out too",
+        action: "brokers may hold messages of these partitions, which would become strays: restore the assignment in the \
+                 topic's znode, or delete the partitions' znodes if no broker has a directory for them",
         applies: |partition| partition.replicas.is_empty() && partition.state.is_some(),
     },
     Rule {
@@ -126,6 +127,10 @@ const RULES: [Rule; 12] = [
 
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
     for (name, topic) in remaining_topics(cluster) {
+        // The assignment of a topic whose znode could not be decoded is unknown, and that is a blocker already.
+        if !topic.has_replicas() && findings.is_unknown(&topic_path(name)) {
+            continue;
+        }
         for rule in &RULES {
             let mut found = topic
                 .partitions

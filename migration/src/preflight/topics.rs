@@ -7,10 +7,12 @@ use kraft_bridge_protocol::Uuid;
 use super::Preflight;
 use super::findings::{Findings, few, topic_path};
 use crate::diff::{broker_config_path, topic_config_path};
-use crate::legacy::ConfigMap;
+use crate::legacy::{ConfigMap, LegacyCluster};
 
 /// Longest name that Kafka gives a topic; before 0.10.1 it was 255.
 const NAME_LENGTH_MAX: usize = 249;
+/// The name of the KRaft metadata log.
+const METADATA_TOPIC: &str = "__cluster_metadata";
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     ids(preflight, findings);
@@ -141,15 +143,58 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
     }
 }
 
+/// Reports a topic that has the name of the metadata log. A deletion marker does not help: the directories are still there.
+pub(super) fn reserved_name(cluster: &LegacyCluster, findings: &mut Findings) {
+    if cluster.topics.contains_key(METADATA_TOPIC) {
+        findings.blocker(
+            "reserved-topic-name",
+            topic_path(METADATA_TOPIC),
+            format!("topic {METADATA_TOPIC} has the name of the KRaft metadata log, so its brokers would fail in KRaft mode"),
+            "while the cluster runs in ZooKeeper mode, copy the messages that you need to another topic, delete this topic, \
+             and wait until its directories are gone",
+        );
+    }
+}
+
+/// Returns why a topic with a deletion marker may still be in use, or `None` if nothing suggests that deletion is disabled.
+///
+/// With `delete.topic.enable=false`, the default before 1.0, releases before 0.10.2 keep both the marker and the topic
+/// permanently. Later controllers remove the marker at once.
+fn why_marker_is_ignored(preflight: &Preflight<'_>) -> Option<String> {
+    let cluster = preflight.cluster;
+    let has_run_0_11 =
+        cluster.producer_ids.is_some() || cluster.topics.values().any(|topic| topic.id.is_some());
+    match preflight.broker.and_then(|broker| Some((&broker.file, broker.delete_topic_enable?))) {
+        Some((file, false)) => Some(format!("{file} sets delete.topic.enable=false")),
+        None if !has_run_0_11 => Some(
+            "the cluster may be older than Kafka 0.11, where delete.topic.enable is false by default, and no --old-config \
+             sets it to true"
+                .to_owned(),
+        ),
+        _ => None,
+    }
+}
+
 fn deletions(preflight: &Preflight<'_>, findings: &mut Findings) {
+    let ignored = why_marker_is_ignored(preflight);
     for name in &preflight.cluster.pending_deletions {
         let path = format!("/admin/delete_topics/{name}");
-        if preflight.cluster.topics.contains_key(name) {
+        let exists = preflight.cluster.topics.contains_key(name);
+        if let Some(reason) = ignored.as_ref().filter(|_| exists) {
+            findings.blocker(
+                "deletion-marker-ignored",
+                path,
+                format!("topic {name} is marked for deletion but may still be in use: {reason}"),
+                "to migrate the topic, delete this marker with zookeeper-shell.sh; to leave the topic and its messages \
+                 behind, pass --accept deletion-marker-ignored",
+            );
+        } else if exists {
             findings.warning(
                 "topic-pending-deletion",
                 path,
                 "the topic is about to be deleted".to_owned(),
-                "not carried: brokers rename its directories to -stray, and they can be removed",
+                "not migrated: brokers rename its directories to -stray. If the brokers have delete.topic.enable=false, the \
+                 topic is still in use: delete this marker to migrate it",
             );
         } else {
             findings.info(

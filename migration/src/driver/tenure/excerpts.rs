@@ -31,7 +31,7 @@ pub(super) fn touched(scopes: &BTreeSet<Scope>, cluster: &LegacyCluster) -> Lega
     for scope in scopes {
         let Scope::Topic(name) = scope else { continue };
         if cluster.pending_deletions.contains(name) {
-            continue;
+            touched.pending_deletions.insert(name.clone());
         }
         let topic = cluster.topics.get(name);
         touched

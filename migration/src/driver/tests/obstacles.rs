@@ -158,3 +158,16 @@ fn a_topic_that_has_lost_its_id_is_in_the_way() {
         assert_eq!(world.text("/controller").is_none(), is_lost);
     }
 }
+
+#[test]
+fn topic_named_like_the_metadata_log_blocks_the_copy() {
+    let world = World::new(
+        &NEW_TOPIC.replace("orders", "__cluster_metadata"),
+        ready(),
+        usize::MAX,
+    );
+    let mut driver = Driver::new(Node(Rc::clone(&world)));
+    let mut blockers = (0..10).flat_map(|_| at_once(driver.advance(Some(Epoch(5)))).obstacles);
+    assert!(blockers.any(|blocker| blocker.contains("reserved-topic-name")));
+    assert_eq!(world.text("/migration"), None);
+}

@@ -40,7 +40,7 @@ fn assignments_and_states_that_do_not_fit_are_told_with_their_values() {
         (
             "[]",
             r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#,
-            (Warning, "state-without-assignment"),
+            (Blocker, "state-without-assignment"),
         ),
         (
             "[1,2]",

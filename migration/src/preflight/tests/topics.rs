@@ -2,6 +2,11 @@
 
 use super::*;
 
+const PRODUCER_IDS: (&str, &str) = (
+    "/latest_producer_id_block",
+    r#"{"broker":1,"block_start":"0","block_end":"999"}"#,
+);
+
 #[test]
 fn t11_a_topic_without_id_gets_a_derived_one_and_an_unreadable_one_is_not_reported_twice() {
     assert_eq!(
@@ -66,6 +71,7 @@ fn t10_a_topic_with_a_deletion_marker_is_not_looked_at_any_further() {
         ("/brokers/topics/doomed", r#"{"partitions":{"0":[1,1],"1":[]}}"#),
         ("/admin/delete_topics/doomed", ""),
         ("/admin/delete_topics/gone", ""),
+        PRODUCER_IDS,
         ("/config/topics/doomed", r#"{"config":{"retention.ms":"1"}}"#),
     ])
     .report();
@@ -219,4 +225,61 @@ fn unclean_elections_are_told_before_the_cluster_is_stopped() {
             "{told:?}"
         );
     }
+}
+
+#[test]
+fn deletion_marker_blocks_if_deletion_may_be_disabled() {
+    let (blocker, warning) = (
+        (Blocker, "deletion-marker-ignored"),
+        (Warning, "topic-pending-deletion"),
+    );
+    // The outer `None` is no broker file, the inner one a file without the key.
+    for (has_run_0_11, file, expected) in [
+        (true, Some(Some(false)), blocker),
+        (true, Some(None), warning),
+        (true, None, warning),
+        (false, Some(Some(true)), warning),
+        (false, Some(None), blocker),
+        (false, None, blocker),
+    ] {
+        let mut znodes = vec![
+            ("/brokers/topics/t", r#"{"partitions":{"0":[1]}}"#),
+            ("/admin/delete_topics/t", ""),
+        ];
+        znodes.extend(has_run_0_11.then_some(PRODUCER_IDS));
+        let mut given = given(&znodes);
+        given.broker = file.map(|delete_topic_enable| BrokerFacts {
+            delete_topic_enable,
+            ..BrokerFacts::default()
+        });
+        assert_eq!(given.codes(), [expected], "{has_run_0_11} {file:?}");
+    }
+}
+
+#[test]
+fn topic_znode_without_data_blocks_if_it_has_partitions() {
+    let state = (
+        "/brokers/topics/t/partitions/0/state",
+        r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#,
+    );
+    for data in ["", "{}", r#"{"version":1,"partitions":{}}"#] {
+        let found = codes(&[("/brokers/topics/t", data), state]);
+        assert_eq!(found[0], (Blocker, "state-without-assignment"), "{data:?}");
+    }
+    assert_eq!(
+        codes(&[("/brokers/topics/t", "{"), state]),
+        [(Blocker, "undecodable")]
+    );
+}
+
+#[test]
+fn metadata_topic_name_blocks_offline_and_online() {
+    let topic = r#"/brokers/topics/__cluster_metadata {"partitions":{"0":[1]}}"#;
+    for marker in ["", "/admin/delete_topics/__cluster_metadata"] {
+        let (cluster, _) = crate::testing::Znodes::parse(&format!("{topic}\n{marker}")).decode();
+        let online = blockers_in_content(&cluster, &given(&[]).target);
+        assert_eq!(online[0].code, "reserved-topic-name");
+    }
+    let offline = codes(&[topic.split_once(' ').unwrap()]);
+    assert_eq!(offline[0], (Blocker, "reserved-topic-name"));
 }
