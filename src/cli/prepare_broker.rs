@@ -10,6 +10,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::preflight::persistent_znodes;
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
@@ -195,12 +196,13 @@ fn findings_of(captured: Captured) -> Vec<Finding> {
     };
     let mut findings: Vec<Finding> = captured.findings.into_iter().filter(matters).collect();
     findings.extend(of_running(&captured.cluster));
+    findings.extend(persistent_znodes(&captured.cluster));
     findings
 }
 
 /// That brokers run while ZooKeeper alone has the cluster.
 fn of_running(cluster: &LegacyCluster) -> Option<Finding> {
-    let brokers: Vec<String> = cluster.brokers.keys().map(NodeId::to_string).collect();
+    let brokers: Vec<String> = cluster.running_brokers().iter().map(NodeId::to_string).collect();
     let is_copied = cluster
         .migration
         .is_some_and(|migration| migration.log_end().is_some());

@@ -27,6 +27,8 @@ pub struct LegacyCluster {
     pub migration: Option<MigrationZnode>,
     /// `/brokers/ids`: brokers that were alive.
     pub brokers: BTreeMap<NodeId, Broker>,
+    /// Paths of the znodes that brokers create as ephemeral (`/controller`, `/brokers/ids/*`) but that are persistent.
+    pub persistent_znodes: BTreeSet<String>,
     /// `/brokers/topics`, those pending deletion included.
     pub topics: BTreeMap<String, Topic>,
     /// `/admin/delete_topics`
@@ -73,6 +75,13 @@ impl LegacyCluster {
     /// The topic of that name, if it lives on.
     pub fn live_topic(&self, name: &str) -> Option<&Topic> {
         self.topics.get(name).filter(|topic| self.is_live(name, topic))
+    }
+
+    /// Returns the brokers whose registration belongs to a ZooKeeper session.
+    pub fn running_brokers(&self) -> Vec<NodeId> {
+        let ids = self.brokers.keys().copied();
+        ids.filter(|id| !self.persistent_znodes.contains(&format!("/brokers/ids/{id}")))
+            .collect()
     }
 
     /// The highest `min.insync.replicas` that is set for a broker, or for all of them.

@@ -128,6 +128,14 @@ impl Decoder {
             ["consumers", rest @ ..] => self.decode_consumers(rest, znode.data, notes),
             _ => self.decode_single(segments, znode.data, notes),
         };
+        if matches!(segments, ["controller"] | ["brokers", "ids", _]) {
+            let persistent = &mut self.cluster.persistent_znodes;
+            // Every stored znode has a czxid. Without one the stat is unknown, and so is the owner.
+            match znode.stat.ephemeral_owner == 0 && znode.stat.czxid.0 != 0 {
+                true => persistent.insert(znode.path.to_owned()),
+                false => persistent.remove(znode.path),
+            };
+        }
         if !known {
             self.findings_changed |= self.foreign.insert(znode.path);
         }
@@ -301,6 +309,10 @@ impl Decoder {
             ["kafka-acl-changes" | "kafka-acl-extended" | "kafka-acl-extended-changes"]
             | ["kafka-acl-changes" | "kafka-acl-extended-changes", _] => {}
             ["cluster", "id"] => cluster.cluster_id = cluster::decode_cluster_id(data, notes),
+            // zookeeper-security-migration creates the znodes that it protects, without data, if they are missing.
+            ["controller"] if data.is_empty() => cluster.controller = None,
+            ["controller_epoch"] if data.is_empty() => cluster.controller_epoch = None,
+            ["migration"] if data.is_empty() => cluster.migration = None,
             ["controller"] => cluster.controller = cluster::decode_controller(data, notes),
             ["controller_epoch"] => cluster.controller_epoch = cluster::decode_controller_epoch(data, notes),
             ["migration"] => cluster.migration = cluster::decode_migration(data, notes),
@@ -339,6 +351,7 @@ impl Decoder {
         let segments = split(path, &mut segments);
         let cluster = &mut self.cluster;
         cluster.notifications.remove(path);
+        cluster.persistent_znodes.remove(path);
         match segments {
             ["brokers", "ids", id] => cluster.brokers.retain(|broker, _| broker.to_string() != *id),
             ["brokers", "topics", topic] => drop(cluster.topics.remove(*topic)),

@@ -76,6 +76,7 @@ proptest! {
         cluster.cluster_id = None;
         cluster.controller_epoch = None;
         cluster.brokers.clear();
+        cluster.persistent_znodes.clear();
         cluster.pending_deletions.clear();
         cluster.aliases.clone_from(&decoded.aliases);
         prop_assert_eq!(decoded, cluster);

@@ -10,7 +10,7 @@ use super::findings::{Findings, few};
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let held = held(preflight);
-    if !preflight.cluster.brokers.is_empty() {
+    if !preflight.cluster.running_brokers().is_empty() {
         absent(preflight, &held, findings);
     }
     configured(preflight, &held, findings);

@@ -2,10 +2,12 @@
 
 use super::Preflight;
 use super::findings::{Findings, few};
+use crate::legacy::LegacyCluster;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     cluster_id(preflight, findings);
     running(preflight, findings);
+    persistent(preflight.cluster, findings);
     consistent(preflight, findings);
     kafkas_own_migration(preflight, findings);
 }
@@ -24,7 +26,7 @@ fn cluster_id(preflight: &Preflight<'_>, findings: &mut Findings) {
 }
 
 fn running(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let brokers: Vec<_> = preflight.cluster.brokers.keys().collect();
+    let brokers = preflight.cluster.running_brokers();
     if !brokers.is_empty() {
         findings.blocker(
             "brokers-running",
@@ -35,6 +37,7 @@ fn running(preflight: &Preflight<'_>, findings: &mut Findings) {
         );
     } else if let Some(controller) = preflight.cluster.controller
         && controller.kraft_epoch.is_none()
+        && !preflight.cluster.persistent_znodes.contains("/controller")
     {
         findings.warning(
             "controller-elected",
@@ -45,6 +48,31 @@ fn running(preflight: &Preflight<'_>, findings: &mut Findings) {
             ),
             "carried as it is: make sure that every broker has ended; a killed one's znodes go when its session does",
         );
+    }
+}
+
+/// Reports znodes that should be ephemeral. Backup tools restore them as persistent, so they never expire.
+pub(super) fn persistent(cluster: &LegacyCluster, findings: &mut Findings) {
+    for path in &cluster.persistent_znodes {
+        if path != "/controller" {
+            findings.blocker(
+                "persistent-registration",
+                path,
+                "this broker registration is a persistent znode, not an ephemeral one: no session owns it, so it never expires".to_owned(),
+                "it was probably restored from a backup. Check that the broker is stopped and that the brokers last used this \
+                 ensemble, then delete the znode with zookeeper-shell.sh or pass --accept persistent-registration",
+            );
+        } else if cluster
+            .controller
+            .is_none_or(|controller| controller.kraft_epoch.is_none())
+        {
+            findings.warning(
+                "persistent-controller",
+                path,
+                "this is a persistent znode, not an ephemeral one: while it exists, ZooKeeper-mode brokers cannot elect a controller".to_owned(),
+                "not migrated: delete it with zookeeper-shell.sh before you start a broker in ZooKeeper mode",
+            );
+        }
     }
 }
 
@@ -60,7 +88,7 @@ fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
         "znodes changed between {} and {}, while they were read: they are not the state of one moment",
         summary.first_zxid, summary.last_zxid
     );
-    if preflight.cluster.brokers.is_empty() {
+    if preflight.cluster.running_brokers().is_empty() {
         let action = "refused: no broker is running, so something else writes to Kafka's znodes; stop it and read again";
         findings.blocker(code, path, problem, action);
     } else {

@@ -147,6 +147,13 @@ pub fn blockers_in_content(cluster: &LegacyCluster, target: &Target) -> Vec<Find
     findings
 }
 
+/// Returns the findings about broker and controller znodes that are persistent instead of ephemeral.
+pub fn persistent_znodes(cluster: &LegacyCluster) -> Vec<Finding> {
+    let mut findings = Findings::new(&[]);
+    cluster::persistent(cluster, &mut findings);
+    findings.sorted()
+}
+
 fn check_content(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     topics::reserved_name(cluster, findings);
     partitions::check(cluster, findings);

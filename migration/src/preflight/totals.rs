@@ -44,7 +44,7 @@ pub struct NotCarried {
 pub(super) fn totals(preflight: &Preflight<'_>) -> Totals {
     let cluster = preflight.cluster;
     Totals {
-        running_brokers: cluster.brokers.len(),
+        running_brokers: cluster.running_brokers().len(),
         topics: cluster.topics.len(),
         partitions: cluster.topics.values().map(|topic| topic.partitions.len()).sum(),
         topic_configs: cluster.topic_configs.values().map(|configs| configs.len()).sum(),

@@ -160,6 +160,22 @@ fn a_topic_that_has_lost_its_id_is_in_the_way() {
 }
 
 #[test]
+fn empty_migration_and_controller_znodes_are_overwritten() {
+    let world = World::new(
+        &format!("{NEW_TOPIC}/migration\n/controller\n"),
+        ready(),
+        usize::MAX,
+    );
+    world.is_led_in(5);
+    let migration = world.text("/migration").unwrap();
+    assert!(
+        migration.contains(r#""kraft_metadata_offset":719"#),
+        "{migration}"
+    );
+    assert!(world.text("/controller").unwrap().contains("3001"));
+}
+
+#[test]
 fn topic_named_like_the_metadata_log_blocks_the_copy() {
     let world = World::new(
         &NEW_TOPIC.replace("orders", "__cluster_metadata"),

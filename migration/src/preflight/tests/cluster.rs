@@ -199,3 +199,46 @@ fn brokers_that_run_and_write_are_not_in_the_way_of_an_online_migration_and_a_ba
     let codes: Vec<_> = findings.iter().map(|finding| finding.code).collect();
     assert_eq!(codes, ["undecodable"]);
 }
+
+#[test]
+fn persistent_registration_is_not_a_running_broker() {
+    let mut restored = given(&[
+        ("/brokers/ids/9", BROKER),
+        ("/controller", r#"{"version":1,"brokerid":9}"#),
+    ]);
+    restored.ephemeral_owner = 0;
+    assert_eq!(
+        restored.codes(),
+        [
+            (Blocker, "persistent-registration"),
+            (Warning, "persistent-controller")
+        ]
+    );
+    assert_eq!(restored.report().totals.running_brokers, 0);
+}
+
+#[test]
+fn empty_znodes_of_the_security_migration_tool_do_not_block() {
+    let paths = [
+        "/admin",
+        "/brokers",
+        "/cluster",
+        "/config",
+        "/controller",
+        "/controller_epoch",
+        "/delegation_token",
+        "/feature",
+        "/isr_change_notification",
+        "/kafka-acl",
+        "/kafka-acl-changes",
+        "/kafka-acl-extended",
+        "/kafka-acl-extended/prefixed",
+        "/kafka-acl-extended-changes",
+        "/latest_producer_id_block",
+        "/log_dir_event_notification",
+        "/migration",
+    ];
+    let mut secured = given(&paths.map(|path| (path, "")));
+    secured.ephemeral_owner = 0;
+    assert_eq!(secured.codes(), [(Warning, "persistent-controller")]);
+}

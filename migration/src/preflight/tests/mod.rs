@@ -20,6 +20,8 @@ const BROKER: &str = r#"{"version":1,"host":"h","port":9092,"jmx_port":-1,"times
 /// What preflight looks at, but for what each test is about: nothing odd.
 struct Given {
     znodes: Vec<(&'static str, String)>,
+    /// The session that owns the znodes, 0 if they are persistent.
+    ephemeral_owner: i64,
     consistent_cut: bool,
     target: Target,
     broker: Option<BrokerFacts>,
@@ -30,6 +32,7 @@ fn given(znodes: &[(&'static str, &str)]) -> Given {
     let znodes = std::iter::once(&CLUSTER_ID).chain(znodes);
     Given {
         znodes: znodes.map(|(path, data)| (*path, (*data).to_owned())).collect(),
+        ephemeral_owner: 1,
         consistent_cut: true,
         target: Target {
             release: Release::V3_9,
@@ -57,7 +60,13 @@ impl Given {
     fn report(&self) -> Report {
         let mut decoder = Decoder::new();
         for (path, data) in &self.znodes {
-            let (data, stat) = (data.as_bytes(), Stat::default());
+            let (data, stat) = (
+                data.as_bytes(),
+                Stat {
+                    ephemeral_owner: self.ephemeral_owner,
+                    ..crate::testing::Znodes::stat(0)
+                },
+            );
             decoder.znode(&Znode { path, data, stat }).unwrap();
         }
         let (cluster, findings) = decoder.finish();

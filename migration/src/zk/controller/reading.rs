@@ -51,12 +51,14 @@ impl<E: Ensemble> ControllerSession<E> {
     }
 }
 
-fn decode(epoch: Payload, controller: Payload, migration: Payload) -> Result<Standing, WriteError> {
+fn decode(epoch: Payload, mut controller: Payload, mut migration: Payload) -> Result<Standing, WriteError> {
     let (epoch, version) = epoch.ok_or(WriteError::NoControllerEpoch)?;
     let value = std::str::from_utf8(&epoch)
         .unwrap_or_default()
         .trim()
         .parse::<i32>();
+    let has_empty_controller = controller.take_if(|(data, _)| data.is_empty()).is_some();
+    let has_empty_migration = migration.take_if(|(data, _)| data.is_empty()).is_some();
     let migration = migration
         .map(|(data, version)| MigrationZnode::decode(&data).map(|value| Read { value, version }))
         .transpose();
@@ -70,6 +72,8 @@ fn decode(epoch: Payload, controller: Payload, migration: Payload) -> Result<Sta
             .transpose()
             .map_err(odd)?,
         migration: migration.map_err(odd)?,
+        has_empty_controller,
+        has_empty_migration,
     })
 }
 

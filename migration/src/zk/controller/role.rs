@@ -41,6 +41,10 @@ pub(super) struct Standing {
     pub(super) controller_epoch: Read<i32>,
     pub(super) controller: Option<ControllerZnode>,
     pub(super) migration: Option<Read<MigrationZnode>>,
+    /// Whether `/controller` exists without data. It then counts as absent, but must be deleted before it is created.
+    pub(super) has_empty_controller: bool,
+    /// Whether `/migration` exists without data, with the same meaning.
+    pub(super) has_empty_migration: bool,
 }
 
 /// What a multi says of `/controller_epoch` before it writes anything else.
@@ -114,10 +118,11 @@ impl Standing {
         // any proof of its role, and this write is what makes its version stale (KAFKA-16667).
         let unit = match self.migration {
             Some(_) => Vec::new(),
-            None => vec![create(
-                MIGRATION,
-                signed(MigrationZnode::INITIAL, leader).encode(),
-            )],
+            None => {
+                let empty = self.has_empty_migration.then(|| delete(MIGRATION));
+                let created = create(MIGRATION, signed(MigrationZnode::INITIAL, leader).encode());
+                empty.into_iter().chain([created]).collect()
+            }
         };
         Ok(Some(Step {
             guard: Guard::Holds(self.controller_epoch.version),
@@ -144,7 +149,7 @@ impl Standing {
     fn take(&self, leader: Leader, now: Timestamp) -> Result<Step, WriteError> {
         self.check_rank(leader)?;
         // Deleted, not overwritten: a broker's znode would go with the broker's session.
-        let before = self.controller.map(|_| delete(CONTROLLER));
+        let before = (self.controller.is_some() || self.has_empty_controller).then(|| delete(CONTROLLER));
         let created = create(CONTROLLER, znode(leader).encode(now));
         Ok(Step {
             guard: Guard::Writes(Read {
@@ -295,6 +300,8 @@ mod tests {
                 kraft_epoch,
             }),
             migration: migration.map(|value| Read { value, version: 70 }),
+            has_empty_controller: false,
+            has_empty_migration: false,
         }
     }
 
