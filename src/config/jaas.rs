@@ -22,7 +22,12 @@ use kraft_bridge_migration::zk::DigestCredentials;
 
 /// The section that ZooKeeper's client reads unless told otherwise.
 const SECTION: &str = "Client";
-const DIGEST_MODULE: &str = "org.apache.zookeeper.server.auth.DigestLoginModule";
+/// Login modules that only hold a `username` and a `password`. ZooKeeper's client uses DIGEST-MD5 with each of them.
+const PASSWORD_MODULES: [&str; 3] = [
+    "org.apache.zookeeper.server.auth.DigestLoginModule",
+    "org.apache.kafka.common.security.plain.PlainLoginModule",
+    "org.apache.kafka.common.security.scram.ScramLoginModule",
+];
 
 /// Why a JAAS file gives no login. Holds none of its values.
 #[derive(Debug, thiserror::Error)]
@@ -65,10 +70,14 @@ pub(crate) fn zookeeper_login(path: &Path) -> Result<DigestCredentials, JaasErro
 fn decode(text: &str) -> Result<DigestCredentials, String> {
     let modules = section(&tokens(text)?)?;
     let names: Vec<&str> = modules.iter().map(|module| module.class.as_str()).collect();
-    let Some(module) = modules.iter().find(|module| module.class == DIGEST_MODULE) else {
+    let Some(module) = modules
+        .iter()
+        .find(|module| PASSWORD_MODULES.contains(&module.class.as_str()))
+    else {
         return Err(format!(
-            "{SECTION} logs in with {}: only {DIGEST_MODULE} is understood here; read a ZooKeeper data directory instead",
-            names.join(" and ")
+            "{SECTION} logs in with {}: only {} are supported; read a ZooKeeper data directory instead",
+            names.join(" and "),
+            PASSWORD_MODULES.join(", ")
         ));
     };
     let option = |key: &str| match module.options.get(key) {
@@ -293,7 +302,7 @@ mod tests {
         fn any_user_and_password_are_read_back(user: String, password: String) {
             let quote = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
             prop_assume!(!user.contains("${") && !password.contains("${"));
-            let text = format!("Client {{ {DIGEST_MODULE} required username={} password={}; }};",
+            let text = format!("Client {{ {} required username={} password={}; }};", PASSWORD_MODULES[0],
                 quote(&user), quote(&password));
             prop_assert_eq!(login(&text), (user, password));
         }
@@ -301,6 +310,17 @@ mod tests {
         #[test]
         fn any_text_is_read_or_refused(text in "[C{};=/*\"'a\\\\ \n]{0,40}|Client.{0,40}") {
             drop(decode(&text));
+        }
+    }
+
+    #[test]
+    fn kafka_login_modules_provide_the_zookeeper_password() {
+        for class in ["plain.PlainLoginModule", "scram.ScramLoginModule"] {
+            let text = format!(
+                "Client {{ org.apache.kafka.common.security.{class} required username=a password=b; }};"
+            );
+            let login = decode(&text).unwrap();
+            assert_eq!((login.user.as_str(), login.password.0.as_str()), ("a", "b"));
         }
     }
 }
