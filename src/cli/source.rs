@@ -174,23 +174,21 @@ impl SourceArgs {
     fn place(&self, legacy_broker: Option<&LegacyBroker>) -> anyhow::Result<Place> {
         let path = Path::new(&self.from);
         Ok(match self.form()? {
-            Form::Ensemble(uri) => {
-                let options = match legacy_broker {
-                    Some(broker) => ConnectOptions {
-                        servers: uri.servers,
-                        chroot: uri.chroot,
-                        ..broker.zookeeper.clone()
-                    },
-                    None => ConnectOptions::plain(uri),
-                };
-                self.live(options, legacy_broker)?
-            }
+            Form::Ensemble(uri) => match legacy_broker {
+                Some(broker) => {
+                    let (mut cluster, acls) = broker.connections()?;
+                    (cluster.servers, cluster.chroot) = (uri.servers, uri.chroot);
+                    self.live(cluster, acls)?
+                }
+                None => self.live(ConnectOptions::plain(uri), None)?,
+            },
             Form::BrokerConfig => {
                 let broker = legacy_broker.context("a broker's file is both source and configuration")?;
-                self.live(broker.zookeeper.clone(), legacy_broker)?
+                let (cluster, acls) = broker.connections()?;
+                self.live(cluster, acls)?
             }
             Form::DataDirectory => {
-                let configured = legacy_broker.map(|broker| broker.zookeeper.chroot.as_str());
+                let configured = legacy_broker.map(LegacyBroker::chroot);
                 let chroot = self.chroot.as_deref().or(configured);
                 let log_dir = self.zookeeper_log_dir.as_deref();
                 Place::Still(Box::new(DataDir::open(path, log_dir, chroot)?))
@@ -236,8 +234,7 @@ impl SourceArgs {
     }
 
     /// A live ensemble, with the authorizer's own one beside it if it has one.
-    fn live(&self, options: ConnectOptions, legacy_broker: Option<&LegacyBroker>) -> anyhow::Result<Place> {
-        let acls = legacy_broker.and_then(|broker| broker.acl_store.clone());
+    fn live(&self, options: ConnectOptions, acls: Option<ConnectOptions>) -> anyhow::Result<Place> {
         Ok(Place::Live {
             cluster: Box::new(self.complete(options)?),
             acls: acls.map(|acls| self.complete(acls).map(Box::new)).transpose()?,

@@ -1,7 +1,7 @@
 //! Location, type and password of a key store or trust store, in a properties file.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_migration::key_material::{KeyMaterial, KeyMaterialKind};
@@ -86,11 +86,12 @@ fn kind(
         (None, KindByDefault::ByEnding) => (keys.location, ending.unwrap_or("")),
         (None, KindByDefault::Jks) => (keys.location, "JKS"),
     };
+    let unreadable = |error| properties.invalid(keys.location, format!("cannot read the store: {error}"));
     match name.to_ascii_uppercase().as_str() {
         "PEM" => Ok(KeyMaterialKind::Pem),
         "PKCS12" | "P12" | "PFX" => Ok(KeyMaterialKind::Pkcs12),
         // Java reads both forms under this name, and has written the newer one since Java 9.
-        "JKS" if !is_jks(path)? => Ok(KeyMaterialKind::Pkcs12),
+        "JKS" if !is_jks(path).map_err(unreadable)? => Ok(KeyMaterialKind::Pkcs12),
         "JKS" => Err(properties.invalid(keys.location, {
             let path = path.display();
             format!(
@@ -110,13 +111,8 @@ fn kind(
 }
 
 /// Whether the file is a Java key store of the old kind.
-fn is_jks(path: &Path) -> Result<bool, ConfigError> {
+fn is_jks(path: &Path) -> io::Result<bool> {
     let mut magic = [0; 4];
-    File::open(path)
-        .and_then(|mut file| file.read_exact(&mut magic))
-        .map_err(|source| ConfigError::Io {
-            path: path.to_owned(),
-            source,
-        })?;
+    File::open(path)?.read_exact(&mut magic)?;
     Ok(magic == JKS_MAGIC)
 }

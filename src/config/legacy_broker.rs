@@ -19,7 +19,7 @@ use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_protocol::NodeId;
 
 use super::kafka::log_dirs;
-use super::zookeeper::{Owner, acl_store, connect_options};
+use super::zookeeper::{Owner, acl_store, connect_options, without_tls};
 use super::{ConfigError, Properties};
 
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
@@ -32,10 +32,10 @@ pub(crate) struct LegacyBroker {
     pub(crate) broker_id: Option<NodeId>,
     /// `log.dirs`, else `log.dir`, else `/tmp/kafka-logs`, as written.
     pub(crate) log_dirs: Vec<PathBuf>,
-    /// `zookeeper.*`: the ensemble. A SASL login stands in another file.
-    pub(crate) zookeeper: ConnectOptions,
+    /// `zookeeper.*`: the ensemble, without TLS settings. Use [`LegacyBroker::connections`] to connect.
+    zookeeper: ConnectOptions,
     /// Where the ACLs are if not with everything else (`authorizer.zookeeper.url`).
-    pub(crate) acl_store: Option<ConnectOptions>,
+    acl_store: Option<ConnectOptions>,
     /// `authorizer.class.name`, if any.
     pub(crate) authorizer: Option<String>,
     /// `super.users`, as written.
@@ -90,7 +90,7 @@ impl LegacyBroker {
     pub(crate) fn decode(properties: &Properties) -> Result<LegacyBroker, ConfigError> {
         refuse_kraft_node(properties)?;
         let authorizer = properties.plain("authorizer.class.name")?.map(str::to_owned);
-        let zookeeper = connect_options(properties, Owner::Broker)?;
+        let zookeeper = without_tls(properties, Owner::Broker)?;
         let acl_store = match &authorizer {
             Some(_) => acl_store(properties, &zookeeper)?,
             None => None,
@@ -118,6 +118,23 @@ impl LegacyBroker {
                 .map(str::to_owned),
             path: properties.path().to_owned(),
         })
+    }
+
+    /// Returns the chroot in `zookeeper.connect`, `/` for none.
+    pub(crate) fn chroot(&self) -> &str {
+        &self.zookeeper.chroot
+    }
+
+    /// Reads the options for connecting to the broker's ensemble and, if it has its own, the authorizer's.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if a `zookeeper.ssl.*` setting or a store is unusable.
+    pub(crate) fn connections(&self) -> Result<(ConnectOptions, Option<ConnectOptions>), ConfigError> {
+        let properties = Properties::load(&self.path)?;
+        let options = |owner| connect_options(&properties, owner);
+        let acls = self.acl_store.as_ref().map(|_| options(Owner::Authorizer));
+        Ok((options(Owner::Broker)?, acls.transpose()?))
     }
 
     /// Where the authorizer keeps its ACLs, if whoever has read the cluster has not read them there.
@@ -299,12 +316,44 @@ mod tests {
         for more in [
             "min.insync.replicas=0",
             "broker.id=four",
-            "zookeeper.ssl.client.enable=yes",
+            "delete.topic.enable=yes",
             "log.dirs=/a,/a",
         ] {
             let error = decode(&format!("zookeeper.connect=z1\n{more}")).unwrap_err();
             assert!(
                 error.to_string().contains(more.split('=').next().unwrap()),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn tls_settings_are_checked_only_for_a_connection() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("server.properties");
+        for (more, key) in [
+            ("", "zookeeper.ssl.truststore.location=/missing.jks"),
+            (
+                "zookeeper.ssl.truststore.type=BCFKS",
+                "zookeeper.ssl.truststore.type",
+            ),
+            (
+                "config.providers=vault\nzookeeper.ssl.truststore.password=${vault:a:b}",
+                "zookeeper.ssl.truststore.password",
+            ),
+        ] {
+            let text = format!(
+                "zookeeper.connect=z1\nauthorizer.class.name=x.Authorizer\nzookeeper.ssl.client.enable=true\n\
+                 zookeeper.ssl.truststore.location=/missing.jks\n{more}"
+            );
+            std::fs::write(&file, text).unwrap();
+            let error = LegacyBroker::load(&file)
+                .unwrap()
+                .connections()
+                .unwrap_err()
+                .to_string();
+            assert!(
+                error.contains("server.properties") && error.contains(key),
                 "{error}"
             );
         }

@@ -84,6 +84,17 @@ const DEFAULT_SESSION_TIMEOUT_MS: u64 = 18_000;
 ///
 /// [`ConfigError`] if the ensemble is not named, a value is malformed, or a key store is of a kind that Java alone reads.
 pub(super) fn connect_options(properties: &Properties, owner: Owner) -> Result<ConnectOptions, ConfigError> {
+    let options = without_tls(properties, owner)?;
+    let tls = Settings { properties, owner }.tls()?;
+    Ok(ConnectOptions { tls, ..options })
+}
+
+/// Returns [`connect_options`] without reading `zookeeper.ssl.*`, whose stores need not exist on this host.
+///
+/// # Errors
+///
+/// [`ConfigError`] if the ensemble is not named or a value is malformed.
+pub(super) fn without_tls(properties: &Properties, owner: Owner) -> Result<ConnectOptions, ConfigError> {
     let settings = Settings { properties, owner };
     let connect = settings.key(CONNECT);
     let Some(text) = properties.plain(connect)? else {
@@ -99,7 +110,7 @@ pub(super) fn connect_options(properties: &Properties, owner: Owner) -> Result<C
     Ok(ConnectOptions {
         servers,
         chroot,
-        tls: settings.tls()?,
+        tls: None,
         digest: None,
         session_timeout: Duration::from_millis(session_timeout),
         connection_timeout: Duration::from_millis(connection_timeout),
@@ -108,16 +119,16 @@ pub(super) fn connect_options(properties: &Properties, owner: Owner) -> Result<C
     })
 }
 
-/// Where the authorizer keeps its ACLs, if not with everything else.
+/// Where the authorizer keeps its ACLs, if not with everything else. The result has no TLS settings.
 ///
 /// # Errors
 ///
-/// As [`connect_options`].
+/// As [`without_tls`].
 pub(super) fn acl_store(
     properties: &Properties,
     zookeeper: &ConnectOptions,
 ) -> Result<Option<ConnectOptions>, ConfigError> {
-    let acls = connect_options(properties, Owner::Authorizer)?;
+    let acls = without_tls(properties, Owner::Authorizer)?;
     Ok(Some(acls).filter(|acls| !is_same_place(acls, zookeeper)))
 }
 
