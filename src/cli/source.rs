@@ -1,9 +1,10 @@
-//! `--from`: the four forms of a source, and the reading of one into the legacy model.
+//! `--from`: the five forms of a source, and the reading of one into the legacy model.
 //!
 //! ```text
 //! zk://host:2181/chroot          a live ensemble
 //! server.properties              the same, as a ZooKeeper-mode broker is configured
 //! a directory                    ZooKeeper's data directory
+//! a ZooKeeper snapshot file      that snapshot, without transaction logs
 //! a file made by `capture`       a capture
 //! ```
 //!
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use clap::Args;
-use kraft_bridge_migration::capture::{Capture, CaptureFile, DataDir, Summary, WithAclStore};
+use kraft_bridge_migration::capture::{Capture, CaptureFile, DataDir, SnapshotFile, Summary, WithAclStore};
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::Observed;
@@ -22,6 +23,7 @@ use kraft_bridge_migration::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};
 use kraft_bridge_protocol::Timestamp;
 
+use crate::clock;
 use crate::config::{LegacyBroker, zookeeper_login};
 use crate::progress::Progress;
 
@@ -29,7 +31,7 @@ use crate::progress::Progress;
 #[derive(Debug, Args)]
 pub(crate) struct SourceArgs {
     /// The ZooKeeper-mode cluster: zk://host1:2181,host2:2181/chroot, a broker's server.properties, a ZooKeeper
-    /// data directory, or a file made by `capture`.
+    /// data directory, a ZooKeeper snapshot file, or a file made by `capture`.
     #[arg(long, value_name = "SOURCE")]
     from: String,
     /// A ZooKeeper-mode broker's server.properties, for what the source itself can't know: the password encoder's
@@ -97,7 +99,8 @@ impl SourceArgs {
         let mut decoder = Decoder::new().opening_passwords(encoder);
         let summary = Progress::reading(&mut decoder).follow(capture.as_mut())?;
         let youngest = Timestamp(decoder.last_modified());
-        let (cluster, findings) = decoder.finish();
+        let (cluster, mut findings) = decoder.finish();
+        findings.extend(summary.staleness(youngest, clock::report_time()?));
         Ok(Captured {
             cluster,
             findings,
@@ -111,7 +114,7 @@ impl SourceArgs {
     ///
     /// # Errors
     ///
-    /// When it is none of the four, or cannot be opened.
+    /// When it is none of the five, or cannot be opened.
     pub(crate) fn open(&self) -> anyhow::Result<Box<dyn Capture>> {
         self.open_with(self.legacy_broker()?.as_ref())
     }
@@ -173,6 +176,7 @@ impl SourceArgs {
 
     fn place(&self, legacy_broker: Option<&LegacyBroker>) -> anyhow::Result<Place> {
         let path = Path::new(&self.from);
+        let chroot = self.chroot.as_deref().or(legacy_broker.map(LegacyBroker::chroot));
         Ok(match self.form()? {
             Form::Ensemble(uri) => match legacy_broker {
                 Some(broker) => {
@@ -188,11 +192,16 @@ impl SourceArgs {
                 self.live(cluster, acls)?
             }
             Form::DataDirectory => {
-                let configured = legacy_broker.map(LegacyBroker::chroot);
-                let chroot = self.chroot.as_deref().or(configured);
                 let log_dir = self.zookeeper_log_dir.as_deref();
                 Place::Still(Box::new(DataDir::open(path, log_dir, chroot)?))
             }
+            Form::SnapshotFile if self.zookeeper_log_dir.is_some() => {
+                bail!(
+                    "--from {} is a single snapshot, which is read without logs: to apply --zookeeper-log-dir, pass the snapshot's directory",
+                    self.from
+                )
+            }
+            Form::SnapshotFile => Place::Still(Box::new(SnapshotFile::new(path, chroot))),
             Form::CaptureFile => {
                 let passphrase = self.passphrase_file.as_deref().map(passphrase).transpose()?;
                 Place::Still(Box::new(CaptureFile::open(path, passphrase.as_deref())?))
@@ -220,6 +229,9 @@ impl SourceArgs {
         if CaptureFile::is_one(path)? {
             return Ok(Form::CaptureFile);
         }
+        if SnapshotFile::is_one(path) {
+            return Ok(Form::SnapshotFile);
+        }
         if path
             .extension()
             .is_some_and(|extension| extension == "properties")
@@ -227,7 +239,7 @@ impl SourceArgs {
             return Ok(Form::BrokerConfig);
         }
         bail!(
-            "--from {}: is neither a ZooKeeper data directory, a file made by `kraft-bridge capture`, \
+            "--from {}: is neither a ZooKeeper data directory, a ZooKeeper snapshot, a file made by `kraft-bridge capture`, \
              a broker's server.properties nor of the form zk://host1:2181,host2:2181/chroot",
             self.from
         )
@@ -280,7 +292,7 @@ pub(crate) enum Place {
     Still(Box<dyn Capture>),
 }
 
-/// Which of the four a source is.
+/// The form of a source.
 enum Form {
     /// `zk://…`
     Ensemble(EnsembleUri),
@@ -288,6 +300,8 @@ enum Form {
     BrokerConfig,
     /// ZooKeeper's `dataDir`.
     DataDirectory,
+    /// One ZooKeeper snapshot, without transaction logs.
+    SnapshotFile,
     /// A file made by `capture`.
     CaptureFile,
 }

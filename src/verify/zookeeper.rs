@@ -39,8 +39,15 @@ impl Zookeeper {
         read: impl FnOnce(&mut dyn ZnodeSink) -> Result<Summary, CaptureError>,
     ) -> Result<Zookeeper, CaptureError> {
         let summary = read(&mut decoder)?;
+        let mut findings = decoder.findings();
+        // The comparison is with the state that was read, so a possibly stale source does not make it inconclusive.
+        let staleness = summary.staleness(Timestamp(decoder.last_modified()), crate::clock::wall());
+        findings.extend(staleness.map(|finding| Finding {
+            severity: Severity::Warning,
+            ..finding
+        }));
         Ok(Zookeeper {
-            findings: decoder.findings(),
+            findings,
             decoder,
             summary,
             live: None,

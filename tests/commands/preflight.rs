@@ -140,3 +140,30 @@ fn the_old_configuration_opens_passwords_that_are_never_shown() {
     assert!(text.contains("[password-in-clear]"), "{text}");
     assert!(!text.contains(clear) && !text.contains(secret), "{text}");
 }
+
+#[test]
+fn snapshot_file_is_reported_also_through_a_capture() {
+    let dir = tempfile::tempdir().unwrap();
+    let (download, capture) = (dir.path().join("backup"), dir.path().join("cluster.capture"));
+    std::fs::copy(data_directory().join("version-2/snapshot.52"), &download).unwrap();
+    let mut command = kraft_bridge();
+    command
+        .args(["capture", "--from"])
+        .arg(&download)
+        .arg("--output")
+        .arg(&capture);
+    command.assert().success();
+    for source in [download, capture] {
+        let output = kraft_bridge()
+            .args(["preflight", "--from"])
+            .arg(source)
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        let finding = text.lines().find(|line| line.contains("[snapshot-without-logs]"));
+        assert!(
+            finding.is_some_and(|line| line.contains("zxid 0x5") && line.contains("age: ")),
+            "{text}"
+        );
+    }
+}

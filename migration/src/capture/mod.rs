@@ -14,9 +14,10 @@ pub mod chroot;
 pub mod data_dir;
 pub mod file;
 pub mod redact;
+mod staleness;
 
 pub use acl_store::{Part, WithAclStore};
-pub use data_dir::DataDir;
+pub use data_dir::{DataDir, SnapshotFile};
 pub use file::{CaptureFile, CaptureFileWriter};
 
 use crate::plan::Unit;
@@ -149,6 +150,14 @@ pub enum CaptureError {
         /// Byte position of the damage.
         offset: u64,
         /// What is wrong and what to do.
+        problem: String,
+    },
+    /// The snapshots and transaction logs of a data directory do not add up to the server's last state.
+    #[error("{path}: {problem}")]
+    Incomplete {
+        /// The directory in which transaction logs were expected.
+        path: std::path::PathBuf,
+        /// What is missing and what to do.
         problem: String,
     },
     /// The source holds several Kafka clusters, or none, and the chroot was not given.

@@ -279,7 +279,7 @@ fn of_capture(path: &Path, error: &CaptureError) -> String {
     names(&path.display().to_string());
     match error {
         CaptureError::Damaged { .. } => names(", offset "),
-        CaptureError::Secrets(_) | CaptureError::Chroot { .. } => {}
+        CaptureError::Secrets(_) | CaptureError::Chroot { .. } | CaptureError::Incomplete { .. } => {}
         CaptureError::Io { .. } | CaptureError::Ensemble { .. } | CaptureError::Sink(_) => {
             panic!("bytes alone are no reason for {error:?}")
         }

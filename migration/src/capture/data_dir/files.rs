@@ -8,6 +8,7 @@
 //! Source: ZooKeeper's `FileTxnSnapLog`, `FileTxnLog` and `Util`.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -47,6 +48,17 @@ pub(crate) fn version_dir(path: &Path) -> PathBuf {
     if inner.is_dir() { inner } else { path.to_owned() }
 }
 
+/// Returns the zxid in a file name of the form `<prefix><hex>[.extension]`.
+pub(super) fn zxid_in_name(path: &Path, prefix: &str) -> Option<Zxid> {
+    let digits = path
+        .file_name()?
+        .to_str()?
+        .strip_prefix(prefix)?
+        .split('.')
+        .next()?;
+    i64::from_str_radix(digits, 16).ok().map(Zxid)
+}
+
 fn list(dir: &Path, prefix: &str) -> Result<Vec<NamedFile>, CaptureError> {
     let io = |source| CaptureError::Io {
         path: dir.to_owned(),
@@ -55,20 +67,22 @@ fn list(dir: &Path, prefix: &str) -> Result<Vec<NamedFile>, CaptureError> {
     let mut files = Vec::new();
     for entry in fs::read_dir(dir).map_err(io)? {
         let entry = entry.map_err(io)?;
-        let name = entry.file_name();
-        let Some(rest) = name.to_str().and_then(|name| name.strip_prefix(prefix)) else {
+        let Some(zxid) = zxid_in_name(&entry.path(), prefix) else {
             continue;
         };
-        let digits = rest.split('.').next().unwrap_or_default();
-        let Ok(zxid) = i64::from_str_radix(digits, 16) else {
-            continue;
+        // Follows symbolic links, unlike the entry's own metadata.
+        let metadata = match fs::metadata(entry.path()) {
+            // A live server may just have purged it.
+            Err(error) if error.kind() == ErrorKind::NotFound && !entry.path().is_symlink() => continue,
+            metadata => metadata.map_err(|source| CaptureError::Io {
+                path: entry.path(),
+                source,
+            })?,
         };
-        // A live server may just have purged it.
-        let Ok(metadata) = entry.metadata() else { continue };
         if metadata.is_file() {
             let (length, modified) = (metadata.len(), metadata.modified().ok());
             files.push(NamedFile {
-                zxid: Zxid(zxid),
+                zxid,
                 path: entry.path(),
                 length,
                 modified,
@@ -87,6 +101,10 @@ pub(crate) struct Logs {
     after: Zxid,
     files: Vec<(NamedFile, u64)>,
     walked: bool,
+    /// The zxid and time of a write that the snapshot contains. A walk fails if the logs have another time for it.
+    pub(super) snapshot_write: Option<(Zxid, i64)>,
+    /// The highest zxid in these files, even if it precedes the snapshot. Known after a walk.
+    pub(super) last_logged: Zxid,
 }
 
 impl Logs {
@@ -98,6 +116,8 @@ impl Logs {
             after,
             files,
             walked: false,
+            snapshot_write: None,
+            last_logged: Zxid(0),
         }
     }
 
@@ -116,6 +136,13 @@ impl Logs {
             let mut reader = TxnLogReader::open(&file.path, *end_offset)?;
             let mut start = reader.position();
             while let Some((header, txn)) = reader.next_txn()? {
+                self.last_logged = self.last_logged.max(header.zxid);
+                if let Some((zxid, time)) = self.snapshot_write
+                    && zxid == header.zxid
+                    && time != header.time
+                {
+                    return Err(unrelated(&file.path, start, zxid));
+                }
                 if header.zxid > self.after {
                     if !follows(last, header.zxid) {
                         return Err(missing(&file.path, start, last, header.zxid));
@@ -141,7 +168,7 @@ impl Logs {
 }
 
 /// Whether no transaction can be missing between the two: an epoch counts by one, and the next begins at 1.
-fn follows(last: Zxid, next: Zxid) -> bool {
+pub(super) fn follows(last: Zxid, next: Zxid) -> bool {
     let (epoch, counter) = (next.0 >> 32, next.0 & 0xffff_ffff);
     next <= last || next.0 == last.0 + 1 || (epoch > last.0 >> 32 && counter == 1)
 }
@@ -153,6 +180,17 @@ fn missing(path: &Path, offset: u64, last: Zxid, next: Zxid) -> CaptureError {
         problem: format!(
             "transaction {next} follows {last}: those between are missing. A log file was removed or is cut off; \
              take the data directory of another server of the ensemble"
+        ),
+    }
+}
+
+fn unrelated(path: &Path, offset: u64, zxid: Zxid) -> CaptureError {
+    CaptureError::Damaged {
+        path: path.to_owned(),
+        offset,
+        problem: format!(
+            "transaction {zxid} has a different time in this log than in the snapshot, so the files are from different \
+             ensembles. Use the dataDir and the dataLogDir of one server"
         ),
     }
 }

@@ -12,11 +12,14 @@
 //! consistent cut, even if the server still runs and writes meanwhile.
 //!
 //! A damaged newest snapshot is passed over for an older one only if the logs lead from that one past it.
+//! A snapshot that the logs do not continue is rejected; [`SnapshotFile`] reads one on request.
 
+mod coverage;
 mod files;
 mod overlay;
 mod scan;
 mod snapshot;
+mod snapshot_file;
 mod stream;
 mod synthetic;
 mod txn;
@@ -28,13 +31,16 @@ mod tests;
 use std::path::{Path, PathBuf};
 
 pub use snapshot::{SnapshotReader, StoredZnode};
+pub use snapshot_file::SnapshotFile;
 pub use synthetic::write_synthetic;
 pub use txn::{Multi, Paths, Txn, TxnHeader};
 pub use txn_log::TxnLogReader;
 
 use super::chroot;
+use super::staleness::Staleness;
 use super::{Capture, CaptureError, Summary, ZnodeSink};
 use crate::znode::Zxid;
+use coverage::{Coverage, coverage};
 use files::{Files, Logs, NamedFile};
 use overlay::Overlay;
 use scan::{Delivery, Scan};
@@ -44,7 +50,6 @@ use scan::{Delivery, Scan};
 pub struct DataDir {
     data_dir: PathBuf,
     log_dir: PathBuf,
-    log_dir_given: bool,
     chroot: Option<String>,
 }
 
@@ -64,12 +69,12 @@ impl DataDir {
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Io`] if `path` is no directory, [`CaptureError::Damaged`] if it is no data directory.
+    /// [`CaptureError::Io`] if `path` is no directory, [`CaptureError::Damaged`] if it is no data directory,
+    /// [`CaptureError::Incomplete`] if its transaction logs are missing.
     pub fn open(path: &Path, log_dir: Option<&Path>, chroot: Option<&str>) -> Result<DataDir, CaptureError> {
         let dir = DataDir {
             data_dir: files::version_dir(path),
             log_dir: files::version_dir(log_dir.unwrap_or(path)),
-            log_dir_given: log_dir.is_some(),
             chroot: chroot.map(chroot::normalize),
         };
         dir.list()?;
@@ -78,19 +83,50 @@ impl DataDir {
 
     fn list(&self) -> Result<Files, CaptureError> {
         let files = Files::list(&self.data_dir, &self.log_dir)?;
-        let problem = match (files.snapshots.is_empty(), files.logs.is_empty()) {
-            (true, true) => "neither snapshot.* nor log.* is here: this is no ZooKeeper data directory",
-            (false, true) if !self.log_dir_given => {
-                "snapshots are here, but not the transaction logs that belong to them: \
-                 name the server's dataLogDir as well"
-            }
-            _ => return Ok(files),
+        if files.snapshots.is_empty() && files.logs.is_empty() {
+            return Err(CaptureError::Damaged {
+                path: self.data_dir.clone(),
+                offset: 0,
+                problem: "neither snapshot.* nor log.* is here: this is no ZooKeeper data directory"
+                    .to_owned(),
+            });
+        }
+        let Some(newest) = files.logs.last() else {
+            return Err(self.logs_missing("no transaction logs (log.*) are here"));
         };
-        Err(CaptureError::Damaged {
-            path: self.data_dir.clone(),
-            offset: 0,
-            problem: problem.to_owned(),
-        })
+        let beside_snapshots = Files::list(&self.data_dir, &self.data_dir)?.logs.pop();
+        match beside_snapshots.filter(|log| self.log_dir != self.data_dir && log.zxid > newest.zxid) {
+            Some(newer) => {
+                Err(self.logs_missing(&format!("{} is newer than every log here", newer.path.display())))
+            }
+            None => Ok(files),
+        }
+    }
+
+    fn logs_missing(&self, cause: &str) -> CaptureError {
+        CaptureError::Incomplete {
+            path: self.log_dir.clone(),
+            problem: format!(
+                "{cause}, so the latest changes would be missing. Set --zookeeper-log-dir to the server's dataLogDir. If the \
+                 logs are lost, pass a snapshot file to --from to use its older state"
+            ),
+        }
+    }
+
+    /// Checks that the logs continue the newest snapshot, and returns the doubt that remains, if any.
+    fn check_coverage(&self, files: &Files, tree: &Tree<'_>) -> Result<Option<Staleness>, CaptureError> {
+        let Some(snapshot) = files.snapshots.last() else {
+            return Ok(None);
+        };
+        let last_logged = tree.logs.last_logged;
+        match coverage(snapshot.zxid, &files.logs, last_logged) {
+            Coverage::Continued => Ok(None),
+            Coverage::Uncertain => Ok(Some(Staleness::LogMayBeMissing)),
+            Coverage::EndsEarly => Err(self.logs_missing(&format!(
+                "the transaction logs here end at zxid {last_logged}, before {}",
+                snapshot.path.display()
+            ))),
+        }
     }
 
     /// The newest whole tree.
@@ -158,39 +194,59 @@ impl Capture for DataDir {
     fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
         let files = self.list()?;
         let tree = self.load(&files)?;
-        let source = self.describe(&tree);
-        let chroot = match &self.chroot {
-            Some(chroot) => chroot.clone(),
-            None => tree.scan.chroots.find(&self.data_dir.display().to_string())?,
-        };
-        sink.expect(tree.scan.children.len() as u64);
-        let delivery = Delivery::new(&chroot, &tree.overlay, sink);
-        let delivered = match tree.snapshot {
-            Some(snapshot) => delivery.deliver(&snapshot.path, &tree.scan.children)?,
-            None => delivery.deliver_logs_alone()?,
-        };
-        if delivered.znodes == 0 {
-            return Err(CaptureError::Chroot {
-                problem: format!("{source}: {chroot} does not exist in it"),
-            });
-        }
+        let staleness = self.check_coverage(&files, &tree)?;
+        let name = self.data_dir.display().to_string();
+        let snapshot = tree.snapshot.map(|file| file.path.as_path());
+        let summary = deliver(
+            &name,
+            self.chroot.as_deref(),
+            snapshot,
+            &tree.scan,
+            &tree.overlay,
+            sink,
+        )?;
         self.warn_if_alive(&files, tree.last_zxid)?;
-        // The snapshot may show transactions that the logs lack: then it is no state there ever was.
-        let consistent_cut = tree.scan.last_zxid.is_none_or(|last| last <= tree.last_zxid);
         Ok(Summary {
-            source,
-            chroot,
+            source: self.describe(&tree) + staleness.map_or("", Staleness::suffix),
             first_zxid: tree.last_zxid,
-            last_zxid: tree
-                .scan
-                .last_zxid
-                .map_or(tree.last_zxid, |last| last.max(tree.last_zxid)),
-            consistent_cut,
-            znodes: delivered.znodes,
-            reread: 0,
-            data_bytes: delivered.data_bytes,
+            last_zxid: tree.scan.last_zxid.max(tree.last_zxid),
+            // The snapshot may show transactions that the logs lack: then it is no state there ever was.
+            consistent_cut: tree.scan.last_zxid <= tree.last_zxid,
+            ..summary
         })
     }
+}
+
+/// Delivers the znodes below the chroot, and returns a summary with only the chroot and the counts.
+fn deliver(
+    source: &str,
+    chroot: Option<&str>,
+    snapshot: Option<&Path>,
+    scan: &Scan,
+    overlay: &Overlay,
+    sink: &mut dyn ZnodeSink,
+) -> Result<Summary, CaptureError> {
+    let chroot = match chroot {
+        Some(chroot) => chroot.to_owned(),
+        None => scan.chroots.find(source)?,
+    };
+    sink.expect(scan.children.len() as u64);
+    let delivery = Delivery::new(&chroot, overlay, sink);
+    let delivered = match snapshot {
+        Some(snapshot) => delivery.deliver(snapshot, &scan.children)?,
+        None => delivery.deliver_logs_alone()?,
+    };
+    if delivered.znodes == 0 {
+        return Err(CaptureError::Chroot {
+            problem: format!("{source}: {chroot} does not exist in it"),
+        });
+    }
+    Ok(Summary {
+        chroot,
+        znodes: delivered.znodes,
+        data_bytes: delivered.data_bytes,
+        ..Summary::default()
+    })
 }
 
 fn load_from<'a>(snapshot: &'a NamedFile, logs: &[NamedFile]) -> Result<Tree<'a>, CaptureError> {
@@ -198,6 +254,7 @@ fn load_from<'a>(snapshot: &'a NamedFile, logs: &[NamedFile]) -> Result<Tree<'a>
     let mut overlay = Overlay::default();
     let last_zxid = logs.walk(|header, txn| overlay.touch(header, &txn))?;
     let scan = scan::scan(&snapshot.path, &mut overlay)?;
+    logs.snapshot_write = scan.last_write;
     apply(scan, Some(snapshot), logs, overlay, last_zxid)
 }
 

@@ -15,8 +15,10 @@ use crate::znode::{Stat, Znode, Zxid};
 pub(crate) struct Scan {
     /// How many children each znode has, in the snapshot's order.
     pub(crate) children: Vec<u32>,
-    /// Last transaction that may show in the snapshot, if it says so.
-    pub(crate) last_zxid: Option<Zxid>,
+    /// Last transaction that may show in the snapshot, according to its trailer and its znodes.
+    pub(crate) last_zxid: Zxid,
+    /// The zxid and time of the last write to a znode's data, outside ZooKeeper's own subtree.
+    pub(crate) last_write: Option<(Zxid, i64)>,
     pub(crate) chroots: ChrootFinder,
 }
 
@@ -43,6 +45,10 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
             }
         }
         scan.chroots.see(&znode.path, true);
+        if !znode.path.is_empty() && visible("/", &znode.path).is_some() {
+            scan.last_zxid = scan.last_zxid.max(znode.stat.newest());
+            scan.last_write = scan.last_write.max(Some((znode.stat.mzxid, znode.stat.mtime)));
+        }
         if fills && overlay.fill(index, &znode) {
             ancestors.fill_parent(overlay);
         }
@@ -55,7 +61,7 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
     for (path, touched) in overlay.iter() {
         scan.chroots.see(path, touched.node.is_some());
     }
-    scan.last_zxid = reader.last_zxid();
+    scan.last_zxid = scan.last_zxid.max(reader.last_zxid().unwrap_or_default());
     Ok(scan)
 }
 

@@ -2,10 +2,12 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use base64::Engine;
+use kraft_bridge_protocol::Timestamp;
 use proptest::prelude::*;
 
 use super::*;
 use crate::capture::SinkError;
+use crate::finding::{Finding, Severity};
 use crate::znode::{Stat, Znode};
 
 const FIXTURES: [&str; 6] = ["3.4.14", "3.5.9", "3.8.4", "3.9.4", "3.9.4-gz", "3.9.4-snappy"];
@@ -246,6 +248,157 @@ fn snapshots_without_logs_ask_for_the_log_directory() {
         .read(&mut got)
         .unwrap();
     assert_live(&got, "3.8.4");
+}
+
+fn staleness(summary: &Summary) -> Option<Finding> {
+    summary.staleness(Timestamp(0), Timestamp(7_200_000))
+}
+
+fn error_of(data_dir: &Path, log_dir: &Path) -> String {
+    let read = DataDir::open(data_dir, Some(log_dir), None).and_then(|mut dir| dir.read(&mut Got::default()));
+    read.unwrap_err().to_string()
+}
+
+#[test]
+fn log_dir_without_logs_is_rejected_and_named() {
+    let empty = tempfile::tempdir().unwrap();
+    let error = error_of(&fixture("3.8.4"), empty.path());
+    assert!(
+        error.starts_with(&format!("{}: no transaction logs", empty.path().display())),
+        "{error}"
+    );
+}
+
+#[test]
+fn missing_newest_logs_are_never_silent() {
+    for name in FIXTURES {
+        let dir = copy(name);
+        assert_eq!(staleness(&read(dir.path()).unwrap().1), None, "{name}");
+        fs::remove_file(logs(dir.path()).pop().unwrap()).unwrap();
+        let finding = staleness(&read(dir.path()).unwrap().1).unwrap();
+        assert_eq!(
+            (finding.severity, finding.code),
+            (Severity::Blocker, "transaction-log-may-be-missing")
+        );
+        fs::remove_file(logs(dir.path()).pop().unwrap()).unwrap();
+        let error = error_of(dir.path(), dir.path());
+        assert!(
+            error.contains("the transaction logs here end at zxid"),
+            "{name}: {error}"
+        );
+    }
+}
+
+#[test]
+fn log_dir_older_than_the_logs_in_the_data_dir_is_rejected() {
+    let old = copy("3.8.4");
+    fs::remove_file(logs(old.path()).pop().unwrap()).unwrap();
+    let error = error_of(&fixture("3.8.4"), old.path());
+    assert!(error.contains("log.6e is newer than every log here"), "{error}");
+}
+
+#[test]
+fn logs_of_another_ensemble_are_rejected() {
+    let error = error_of(&fixture("3.9.4"), &fixture("3.8.4"));
+    assert!(error.contains("from different ensembles"), "{error}");
+}
+
+#[test]
+fn symbolic_link_to_a_log_is_followed() {
+    let dir = copy("3.8.4");
+    let (newest, moved) = (logs(dir.path()).pop().unwrap(), dir.path().join("moved"));
+    fs::rename(&newest, &moved).unwrap();
+    std::os::unix::fs::symlink(&moved, &newest).unwrap();
+    assert_live(&read(dir.path()).unwrap().0, "3.8.4");
+    fs::remove_file(moved).unwrap();
+    assert!(error_of(dir.path(), dir.path()).contains("log.6e"));
+}
+
+#[test]
+fn coverage_handles_epoch_changes() {
+    let log = Files::list(&fixture("3.8.4"), &fixture("3.8.4").join("version-2"))
+        .unwrap()
+        .logs
+        .remove(0);
+    for (snapshot, names, last_logged, expected) in [
+        (0, &[0x1_0000_0001][..], 0x1_0000_0009, Coverage::Continued),
+        (
+            0x2_0000_0000,
+            &[0x1_0000_0001],
+            0x2_0000_0004,
+            Coverage::Continued,
+        ),
+        (
+            0x2_0000_0000,
+            &[0x1_0000_0001],
+            0x1_0000_0009,
+            Coverage::EndsEarly,
+        ),
+        (
+            0x1_0000_0009,
+            &[0x1_0000_0001, 0x2_0000_0001],
+            0x2_0000_0004,
+            Coverage::Continued,
+        ),
+        (
+            0x1_0000_0009,
+            &[0x1_0000_0001],
+            0x2_0000_0004,
+            Coverage::Continued,
+        ),
+        (
+            0x1_0000_0009,
+            &[0x1_0000_000a],
+            0x1_0000_000b,
+            Coverage::Continued,
+        ),
+        (
+            0x1_0000_0009,
+            &[0x2_0000_0001],
+            0x2_0000_0004,
+            Coverage::Uncertain,
+        ),
+    ] {
+        let named = |zxid: &i64| {
+            let mut file = log.clone();
+            file.zxid = Zxid(*zxid);
+            file
+        };
+        let logs: Vec<NamedFile> = names.iter().map(named).collect();
+        assert_eq!(
+            coverage(Zxid(snapshot), &logs, Zxid(last_logged)),
+            expected,
+            "{snapshot:x} {names:x?}"
+        );
+    }
+}
+
+#[test]
+fn snapshot_file_is_read_with_its_zxid_and_age() {
+    for name in FIXTURES {
+        let dir = copy(name);
+        assert!(!SnapshotFile::is_one(&logs(dir.path())[0]));
+        let newest = Files::list(dir.path(), dir.path())
+            .unwrap()
+            .snapshots
+            .pop()
+            .unwrap();
+        assert!(SnapshotFile::is_one(&newest.path));
+        let mut got = Got::default();
+        let summary = SnapshotFile::new(&newest.path, None).read(&mut got).unwrap();
+        assert!(got.znodes.contains_key("/brokers/topics"));
+        assert_eq!(summary.first_zxid, newest.zxid);
+        let finding = staleness(&summary).unwrap();
+        assert_eq!(
+            (finding.severity, finding.code),
+            (Severity::Warning, "snapshot-without-logs")
+        );
+        assert!(
+            finding.problem.contains(&format!("zxid {}", summary.last_zxid)),
+            "{finding}"
+        );
+        assert!(finding.problem.contains("age: 2 h"), "{finding}");
+    }
 }
 
 #[test]

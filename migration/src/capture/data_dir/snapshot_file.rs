@@ -1,0 +1,57 @@
+//! A single ZooKeeper snapshot as a source, such as a download from ZooKeeper's AdminServer.
+
+use std::path::{Path, PathBuf};
+
+use super::overlay::Overlay;
+use super::stream::Stream;
+use super::{deliver, files, scan, snapshot};
+use crate::capture::staleness::Staleness;
+use crate::capture::{Capture, CaptureError, Summary, ZnodeSink, chroot};
+
+/// A snapshot file that is read without transaction logs.
+#[derive(Clone, Debug)]
+pub struct SnapshotFile {
+    path: PathBuf,
+    chroot: Option<String>,
+}
+
+impl SnapshotFile {
+    /// Creates a source for the snapshot at `path`. Without `chroot`, the snapshot must hold exactly one Kafka cluster.
+    pub fn new(path: &Path, chroot: Option<&str>) -> SnapshotFile {
+        SnapshotFile {
+            path: path.to_owned(),
+            chroot: chroot.map(chroot::normalize),
+        }
+    }
+
+    /// Returns whether `path` is a readable file that starts like a snapshot, compressed or not.
+    pub fn is_one(path: &Path) -> bool {
+        let magic = Stream::open(path).and_then(|mut stream| stream.read_i32());
+        magic.is_ok_and(|magic| magic.to_be_bytes() == snapshot::MAGIC)
+    }
+}
+
+impl Capture for SnapshotFile {
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+        let mut overlay = Overlay::default();
+        let scan = scan::scan(&self.path, &mut overlay)?;
+        let name = self.path.display().to_string();
+        let summary = deliver(
+            &name,
+            self.chroot.as_deref(),
+            Some(&self.path),
+            &scan,
+            &overlay,
+            sink,
+        )?;
+        // The file name has the zxid at which the server started the snapshot. A download has no such name.
+        let first_zxid = files::zxid_in_name(&self.path, "snapshot.").unwrap_or(scan.last_zxid);
+        Ok(Summary {
+            source: name + Staleness::SnapshotOnly.suffix(),
+            first_zxid,
+            last_zxid: scan.last_zxid.max(first_zxid),
+            consistent_cut: scan.last_zxid <= first_zxid,
+            ..summary
+        })
+    }
+}

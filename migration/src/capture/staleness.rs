@@ -1,0 +1,70 @@
+//! Sources that may be older than the ensemble's last state.
+//!
+//! The reason is recorded in [`Summary::source`], so that a capture file made from such a source keeps it.
+
+use kraft_bridge_protocol::Timestamp;
+
+use super::Summary;
+use crate::finding::{Finding, Severity};
+use crate::parity::rfc3339;
+
+const HOUR_MILLIS: i64 = 3_600_000;
+
+/// The reason why a source may lack transactions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Staleness {
+    /// The operator named a snapshot file.
+    SnapshotOnly,
+    /// The files of a data directory are valid, but look the same as they would after the loss of a log file.
+    LogMayBeMissing,
+}
+
+impl Staleness {
+    /// Returns the text that follows the name of the source.
+    pub(super) fn suffix(self) -> &'static str {
+        match self {
+            Staleness::SnapshotOnly => ", a ZooKeeper snapshot without its transaction logs",
+            Staleness::LogMayBeMissing => ", where a transaction log may be missing",
+        }
+    }
+}
+
+impl Summary {
+    /// Returns a finding with the source's zxid and age if the source may lack transactions.
+    ///
+    /// `last_modified` is the time of the last write to one of Kafka's znodes.
+    pub fn staleness(&self, last_modified: Timestamp, now: Timestamp) -> Option<Finding> {
+        let is = |staleness: Staleness| self.source.contains(staleness.suffix());
+        let (severity, code, cause, action) = if is(Staleness::SnapshotOnly) {
+            (
+                Severity::Warning,
+                "snapshot-without-logs",
+                "the source is a ZooKeeper snapshot without its transaction logs",
+                "later changes are not included: use this source only if the snapshot was taken after the last broker stopped",
+            )
+        } else if is(Staleness::LogMayBeMissing) {
+            (
+                Severity::Blocker,
+                "transaction-log-may-be-missing",
+                "no transaction log starts directly after the newest ZooKeeper snapshot, so either a log file is missing or the \
+                 server logged nothing at that point",
+                "read the live ensemble or another server's directory; if no log file was lost, pass --accept \
+                 transaction-log-may-be-missing",
+            )
+        } else {
+            return None;
+        };
+        Some(Finding {
+            severity,
+            path: self.chroot.clone(),
+            code,
+            problem: format!(
+                "{cause}; it ends at zxid {}, and Kafka's znodes last changed at {} (age: {} h)",
+                self.last_zxid,
+                rfc3339(last_modified),
+                now.0.saturating_sub(last_modified.0).max(0) / HOUR_MILLIS
+            ),
+            action: action.to_owned(),
+        })
+    }
+}
