@@ -22,7 +22,8 @@ use crate::verify::{Kraft, Source};
 
 /// Show what a migrated cluster has left in ZooKeeper, and delete it for good.
 ///
-/// Only znodes that Kafka makes are deleted: what other programs keep beside them stays, and is listed. Refused while the quorum has
+/// Only znodes that Kafka makes are deleted: what other programs keep beside them stays, and is listed. So does what was never
+/// migrated, such as the offsets under /consumers. Refused while the quorum has
 /// not got the cluster for good, before any broker has run in KRaft mode, and while one runs in ZooKeeper mode. ACLs that the
 /// authorizer keeps in an ensemble of its own stay.
 ///
@@ -37,6 +38,10 @@ pub(crate) struct Cleanup {
     /// Do it; otherwise nothing is changed.
     #[arg(long, requires = "confirm")]
     apply: bool,
+    /// Also delete Kafka's znodes that were never migrated: offsets under /consumers, znodes that the migration skipped, and
+    /// znodes that a tool wrote afterwards.
+    #[arg(long)]
+    delete_unmigrated: bool,
     /// The cluster's id.
     #[arg(
         long,
@@ -57,8 +62,10 @@ struct Answer {
     /// Number of Kafka's znodes that were found.
     znodes: usize,
     deleted: bool,
-    /// Those that stay: of other programs, or that could not be read.
+    /// Those that stay: of other programs, never migrated, or that could not be read.
     others: Vec<String>,
+    /// The subset of `others` that `--delete-unmigrated` would delete.
+    unmigrated: Vec<String>,
     /// What has to be done first.
     obstacles: Vec<String>,
     /// What to do then, in this order.
@@ -80,20 +87,29 @@ impl Cleanup {
         };
         let mut inventory = Inventory::default();
         Progress::reading(&mut inventory).follow(&mut LiveEnsemble::new((*ensemble).clone()))?;
-        let units = inventory.removal();
         let mut answer = Answer {
             cluster_id: inventory.cluster().cluster_id.clone(),
-            znodes: units.iter().map(Unit::len).sum(),
-            others: inventory.others().map(str::to_owned).collect(),
             ..Answer::default()
         };
+        let kraft = answer
+            .cluster_id
+            .as_deref()
+            .map(|id| self.open_quorum(id))
+            .transpose()?;
+        let image = kraft.as_ref().map(|kraft| kraft.wanted().replay.image());
+        if !self.delete_unmigrated {
+            answer.unmigrated = inventory.keep_unmigrated(image.unwrap_or(&MetadataImage::default()));
+        }
+        let units = inventory.removal();
+        answer.znodes = units.iter().map(Unit::len).sum();
+        answer.others = inventory.others().map(str::to_owned).collect();
         if !units.is_empty() {
-            answer.obstacles = self.obstacles(inventory.cluster())?;
+            answer.obstacles = self.obstacles(inventory.cluster(), image);
         }
         if !units.is_empty() && answer.obstacles.is_empty() {
             match self.apply {
                 true => remove(*ensemble, &units)?,
-                false => answer.next = next(inventory.cluster()),
+                false => answer.next = next(inventory.cluster(), !answer.unmigrated.is_empty()),
             }
             answer.deleted = self.apply;
         }
@@ -101,23 +117,30 @@ impl Cleanup {
         Ok(Outcome::of(&answer.obstacles))
     }
 
-    /// What has to be done before the cluster's znodes can go.
-    fn obstacles(&self, cluster: &LegacyCluster) -> anyhow::Result<Vec<String>> {
-        let Some(cluster_id) = cluster.cluster_id.as_deref() else {
-            let unknown =
-                "/cluster/id is missing, so that nobody can tell whose znodes these are: delete them by hand";
-            return Ok(vec![unknown.to_owned()]);
-        };
+    fn open_quorum(&self, cluster_id: &str) -> anyhow::Result<Kraft> {
         let config = self.quorum.config()?;
         let log = Source::quorum(&self.quorum.quorum, &config, Some(cluster_id))?;
-        let kraft = Kraft::open(log, Some(cluster_id))?;
-        let unfinished = unfinished(kraft.wanted().replay.image(), cluster);
-        let brokers: Vec<String> = cluster.brokers.keys().map(ToString::to_string).collect();
+        Ok(Kraft::open(log, Some(cluster_id))?)
+    }
+
+    /// What has to be done before the cluster's znodes can go.
+    fn obstacles(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<String> {
+        let Some((cluster_id, image)) = cluster.cluster_id.as_deref().zip(image) else {
+            let unknown =
+                "/cluster/id is missing, so that nobody can tell whose znodes these are: delete them by hand";
+            return vec![unknown.to_owned()];
+        };
+        let unfinished = unfinished(image, cluster);
+        let brokers: Vec<String> = cluster
+            .running_brokers()
+            .iter()
+            .map(ToString::to_string)
+            .collect();
         let running = (!brokers.is_empty())
             .then(|| format!("brokers {} run in ZooKeeper mode: stop them", brokers.join(", ")));
         let wrong = self.confirm.as_deref().filter(|word| *word != cluster_id);
         let wrong = wrong.map(|word| format!("--confirm {word}: the cluster's id is {cluster_id}"));
-        Ok(unfinished.into_iter().chain(running).chain(wrong).collect())
+        unfinished.into_iter().chain(running).chain(wrong).collect()
     }
 }
 
@@ -154,12 +177,17 @@ fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
     })
 }
 
-fn next(cluster: &LegacyCluster) -> Vec<String> {
+fn next(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
     let cluster_id = cluster.cluster_id.as_deref().unwrap_or_default();
     let mut next = vec![
         "keep a copy, if you may ever want to look something up: `kraft-bridge capture`".to_owned(),
         format!("delete them with --apply --confirm {cluster_id}"),
     ];
+    if has_unmigrated {
+        let unmigrated =
+            "review the znodes that were never migrated; if no program uses them, add --delete-unmigrated";
+        next.insert(0, unmigrated.to_owned());
+    }
     if !cluster.acls.is_empty() {
         let others =
             "make sure that no other cluster keeps its ACLs here (authorizer.zookeeper.url): they go as well";
@@ -192,7 +220,11 @@ impl fmt::Display for Answer {
         )?;
         writeln!(f, "{:<27}{}{deleted}", "znodes of Kafka", self.znodes)?;
         for other in &self.others {
-            writeln!(f, "{:<27}{}", "stays", Visible(other))?;
+            let label = match self.unmigrated.binary_search(other) {
+                Ok(_) => "stays (never migrated)",
+                Err(_) => "stays",
+            };
+            writeln!(f, "{label:<27}{}", Visible(other))?;
         }
         write_way(f, &self.obstacles, &self.next)
     }

@@ -26,6 +26,7 @@ macro_rules! cases {
 
 cases! {
     broker_file_authorizer,
+    cleanup_delete_unmigrated,
     cleanup_offsets_in_use,
     confluent_observers,
     confluent_tiered_topic,

@@ -25,6 +25,7 @@ mod stale;
 mod tokens;
 mod topics;
 mod tree;
+mod unmigrated;
 mod users;
 mod written;
 
