@@ -84,6 +84,23 @@ impl LegacyCluster {
             .collect()
     }
 
+    /// Returns the live topics that have had leaders but have no id, if any topic of `whole` has one.
+    ///
+    /// With an inter-broker protocol of 2.8 or newer every topic gets an id before it has leaders, and with an older one
+    /// none does. `whole` is this cluster, or the one that this is a part of.
+    pub fn topics_with_lost_id(&self, whole: &LegacyCluster) -> impl Iterator<Item = &str> + use<'_> {
+        let has_ids = whole.topics.values().any(|topic| topic.id.is_some());
+        let is_led = |topic: &Topic| {
+            topic
+                .partitions
+                .values()
+                .any(|partition| partition.state.is_some())
+        };
+        self.live_topics()
+            .filter(move |(_, topic)| has_ids && topic.id.is_none() && is_led(topic))
+            .map(|(name, _)| name)
+    }
+
     /// The highest `min.insync.replicas` that is set for a broker, or for all of them.
     pub(crate) fn highest_min_insync_replicas(&self) -> Option<u32> {
         let configs = self.broker_configs.values();

@@ -1,6 +1,6 @@
 //! Topics: their ids, names and pending deletions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_protocol::Uuid;
 
@@ -59,10 +59,20 @@ fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// be fatal to every controller.
 fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
     let mut by_id: BTreeMap<Uuid, Vec<&str>> = BTreeMap::new();
+    let lost: BTreeSet<&str> = preflight.cluster.topics_with_lost_id(preflight.cluster).collect();
     for (name, topic) in preflight.topics() {
         match topic.id {
             Some(id) => by_id.entry(id).or_default().push(name),
             None if findings.is_unknown(&topic_path(name)) => {}
+            None if lost.contains(name) => findings.warning(
+                "topic-without-id",
+                topic_path(name),
+                "the topic has no id although other topics have one: a tool older than Kafka 2.8 may have dropped it, and \
+                 the next controller would assign an id that the replicas do not have"
+                    .to_owned(),
+                "if its replicas have a partition.metadata file, write the id in it back into this znode as \"topic_id\" before \
+                 any broker is stopped; otherwise prepare-broker reports a blocker. If they have none, nothing is needed",
+            ),
             None => findings.info(
                 "topic-without-id",
                 topic_path(name),
@@ -77,7 +87,8 @@ fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
                 "duplicate-topic-id",
                 topic_path(first),
                 format!("{} topics have the id {id}: {}", names.len(), few(&names)),
-                "refused: no controller could read it; delete all of them but one",
+                "refused: no controller could read it. With the brokers stopped, remove \"topic_id\" from the znodes of all but \
+                 one of these topics, and partition.metadata from their replicas: they get new ids and keep their messages",
             );
         }
     }

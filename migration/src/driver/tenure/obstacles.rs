@@ -12,7 +12,7 @@ use crate::diff::topic_path;
 use crate::driver::error::MigratingError;
 use crate::driver::host::{Host, Terms};
 use crate::driver::view::Awaited;
-use crate::legacy::{LegacyCluster, Topic};
+use crate::legacy::LegacyCluster;
 use crate::preflight::blockers_in_content;
 use crate::target::Target;
 
@@ -87,19 +87,11 @@ impl<H: Host> Tenure<H> {
     }
 }
 
-/// Topics that have lost their id. With an inter.broker.protocol.version of 2.8 or newer each gets one before it has leaders, and with
-/// an older one none does.
+/// Topics that have lost their id.
 fn lost_ids(looked_at: &LegacyCluster, cluster: &LegacyCluster) -> Option<MigratingError> {
-    let has_ids = cluster.topics.values().any(|topic| topic.id.is_some());
-    let is_led = |topic: &Topic| {
-        let mut partitions = topic.partitions.values();
-        partitions.any(|partition| partition.state.is_some())
-    };
-    let mut lost = looked_at
-        .live_topics()
-        .filter(|(_, topic)| has_ids && topic.id.is_none() && is_led(topic));
+    let mut lost = looked_at.topics_with_lost_id(cluster);
     Some(MigratingError::LostIds {
-        first: topic_path(lost.next()?.0),
+        first: topic_path(lost.next()?),
         count: 1 + lost.count(),
     })
 }

@@ -283,3 +283,18 @@ fn metadata_topic_name_blocks_offline_and_online() {
     let offline = codes(&[topic.split_once(' ').unwrap()]);
     assert_eq!(offline[0], (Blocker, "reserved-topic-name"));
 }
+
+#[test]
+fn missing_id_is_a_warning_if_another_topic_has_one() {
+    let state = r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#;
+    let with_id = r#"{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1]}}"#;
+    assert_eq!(
+        codes(&[
+            ("/brokers/topics/a", r#"{"partitions":{"0":[1]}}"#),
+            ("/brokers/topics/a/partitions/0/state", state),
+            ("/brokers/topics/b", with_id),
+            ("/brokers/topics/b/partitions/0/state", state),
+        ]),
+        [(Warning, "topic-without-id")]
+    );
+}
