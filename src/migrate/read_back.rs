@@ -10,11 +10,15 @@ use kraft_bridge_raft::reader::{BatchFile, Entry, ReadError};
 
 use super::Tally;
 
+/// How to discard what `migrate` wrote. The directory of a combined node also contains the broker's replicas.
+pub(super) const REMOVE_OUTPUT: &str = "empty the directory (on a node that is also a broker, remove only \
+                                        __cluster_metadata-0 and bootstrap.checkpoint)";
+
 /// Why what lies on the disk is not what was to be written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadBackError {
     /// The checkpoint cannot be read.
-    #[error("what was just written cannot be read back: {0}; remove the directory and check the disk")]
+    #[error("what was just written cannot be read back: {0}; {REMOVE_OUTPUT}, and check the disk")]
     Read(#[from] ReadError),
     /// A record is not one.
     #[error("{}, offset {offset}: what was just written is no metadata record: {error}", path.display())]
@@ -39,7 +43,7 @@ pub(crate) enum ReadBackError {
     /// The records differ from those that were to be written.
     #[error(
         "{}: {found} records with digest {found_digest} were read back, {expected} with digest {expected_digest} \
-         were written; remove the directory and check the disk",
+         were written; {REMOVE_OUTPUT}, and check the disk",
         path.display()
     )]
     Different {

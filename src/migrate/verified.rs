@@ -8,9 +8,10 @@ const NAMED_MAX: usize = 5;
 /// The directory does not hold the cluster.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{target}: what was just written is not the cluster that was read ({verdict}): {}; remove the directory, and report \
+    "{target}: what was just written is not the cluster that was read ({verdict}): {}; {}, and report \
      this: it is a fault of this program",
-    problems.join("; ")
+    problems.join("; "),
+    super::read_back::REMOVE_OUTPUT
 )]
 pub(crate) struct NotTheCluster {
     target: String,

@@ -48,7 +48,8 @@ impl<'a> Notes<'a> {
         self.blocker(
             "undecodable",
             format!("the payload is not what Kafka writes: {problem}"),
-            "refused: mend or remove the znode, then run preflight again",
+            "refused: repair the znode, then run preflight again. Remove it only if what it describes is not needed: without \
+             it a topic's messages are not served, configs such as retention revert to defaults, and DENY ACLs do not apply",
         );
     }
 

@@ -133,7 +133,9 @@ fn rolled_back(wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {
     } else if (features.migration_state, relation) == (Some(MigrationState::Migration), Relation::Copied) {
         (
             "the log says that Kafka's own migration still runs, and ZooKeeper has no word of it: it was rolled back",
-            "the log is out of date, and Kafka 4 would start from it without a word: remove it",
+            "if ZooKeeper has lost its data, or the source is older than the migration, the log is the only current copy: keep \
+             it. If one of the brokers is the controller again, the log is out of date, and Kafka 4 would start from it \
+             without a word: remove it",
         )
     } else {
         return None;

@@ -22,7 +22,8 @@ const RULES: [Rule; 12] = [
         severity: Severity::Blocker,
         code: "partition-without-replicas",
         problem: "no broker is assigned",
-        action: "refused: delete the topic, or give the partition replicas",
+        action: "refused: assign the brokers that have the partition's directory, or any if none has. Deleting the topic \
+                 instead deletes the messages of all its partitions",
         applies: |partition| partition.replicas.is_empty() && partition.state.is_none(),
     },
     Rule {

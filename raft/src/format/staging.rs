@@ -151,13 +151,15 @@ fn refuse_what_is_there(
         return match foreign {
             None => Ok(()),
             Some(name) => Err(occupied(format!(
-                "is not empty (it holds {name}); move it away or choose another"
+                "is not empty (it holds {name}); move it away or choose another. If brokers have run with a metadata log in it, \
+                 keep it: it is the cluster's metadata"
             ))),
         };
     }
     if is_metadata && let Some(name) = entries.iter().find(|name| *name == METADATA_PARTITION) {
         return Err(occupied(format!(
-            "holds {name} of an earlier attempt; move it away"
+            "holds {name} of an earlier attempt; move it away, unless brokers have run with it: then it is the cluster's \
+             metadata, and the cluster must not be migrated again"
         )));
     }
     let Some(identity) = read_identity(target)? else {
