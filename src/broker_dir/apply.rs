@@ -1,6 +1,8 @@
 //! Making a plan come true, step by step, with the journal first.
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::mem::discriminant;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_raft::durable::{self, FileError};
@@ -16,6 +18,10 @@ pub(crate) trait Files {
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError>;
     /// Renames a file within a log directory.
     fn rename(&mut self, from: &Path, to: &Path) -> Result<(), FileError>;
+    /// Renames files within a log directory. After a crash, any of the renames may have happened.
+    fn rename_all(&mut self, renames: &[(PathBuf, PathBuf)]) -> Result<(), FileError> {
+        renames.iter().try_for_each(|(from, to)| self.rename(from, to))
+    }
     /// Removes files.
     fn remove(&mut self, paths: &[PathBuf]) -> Result<(), FileError>;
     /// Makes a directory.
@@ -36,6 +42,16 @@ impl Files for Disk {
     fn rename(&mut self, from: &Path, to: &Path) -> Result<(), FileError> {
         durable::rename(from, to)?;
         durable::sync_parent(from)
+    }
+
+    /// Syncs after the last rename, so that thousands of renames share one commit of the file system's journal.
+    fn rename_all(&mut self, renames: &[(PathBuf, PathBuf)]) -> Result<(), FileError> {
+        for (from, to) in renames {
+            fs::rename(from, to).map_err(FileError::at(from, "rename"))?;
+        }
+        let paths = renames.iter().flat_map(|(from, to)| [from, to]);
+        let parents: BTreeSet<&Path> = paths.filter_map(|path| path.parent()).collect();
+        parents.into_iter().try_for_each(durable::sync_directory)
     }
 
     fn remove(&mut self, paths: &[PathBuf]) -> Result<(), FileError> {
@@ -68,42 +84,43 @@ pub(crate) fn apply(plan: &Plan, directories: &[LogDir], files: &mut dyn Files) 
         let mut journal = before.cloned().unwrap_or_default();
         journal.note(&planned.steps);
         journal.ran_in_kraft_mode |= plan.ran_in_kraft_mode;
+        if plan.restores_strays {
+            journal.restored_after_epoch = Some(directory.broker_epoch());
+        }
         if before != Some(&journal) {
             files.replace(&[(directory.path.join(JOURNAL), journal.encode())])?;
         }
     }
-    for planned in &plan.directories {
-        let together = |a: &Step, b: &Step| written(a).is_some() && written(b).is_some();
-        for steps in planned.steps.chunk_by(together) {
-            make(&planned.path, steps, files)?;
+    // A stray and the empty replica that it replaces can be in different log directories.
+    for restoring in [false, true] {
+        for planned in &plan.directories {
+            let steps = planned.steps.iter();
+            let steps: Vec<&Step> = steps
+                .filter(|step| matches!(step.change, Change::Restore { .. }) == restoring)
+                .collect();
+            for steps in steps.chunk_by(|a, b| discriminant(&a.change) == discriminant(&b.change)) {
+                make(&planned.path, steps, files)?;
+            }
         }
     }
     Ok(())
 }
 
-/// Makes one step, or several that write files.
-fn make(log_dir: &Path, steps: &[Step], files: &mut dyn Files) -> Result<(), FileError> {
-    let Some(first) = steps.first() else {
-        return Ok(());
-    };
-    let path = log_dir.join(&first.file);
-    match &first.change {
-        Change::Write { .. } => {
-            let contents = steps
-                .iter()
-                .filter_map(|step| Some((log_dir.join(&step.file), bytes(written(step)?))));
-            files.replace(&contents.collect::<Vec<_>>())
+/// Makes steps of one kind.
+fn make(log_dir: &Path, steps: &[&Step], files: &mut dyn Files) -> Result<(), FileError> {
+    let (mut contents, mut renames) = (Vec::new(), Vec::new());
+    for step in steps {
+        let path = log_dir.join(&step.file);
+        match &step.change {
+            Change::Write { after, .. } => contents.push((path, bytes(after))),
+            Change::SetAside { to } | Change::Discard { to } | Change::Restore { to, .. } => {
+                renames.push((path, log_dir.join(to)));
+            }
+            Change::RemoveDirectory => files.remove_directory(&path)?,
         }
-        Change::SetAside { to } => files.rename(&path, &log_dir.join(to)),
-        Change::RemoveDirectory => files.remove_directory(&path),
     }
-}
-
-fn written(step: &Step) -> Option<&Content> {
-    match &step.change {
-        Change::Write { after, .. } => Some(after),
-        _ => None,
-    }
+    files.replace(&contents)?;
+    files.rename_all(&renames)
 }
 
 /// Content that a plan made, or that was checked when its journal was read.

@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
+use super::replica_name::NAME_BYTES_MAX;
 use super::step::{Change, Step};
 
 /// The journal's name in a log directory.
@@ -24,6 +26,9 @@ pub(crate) struct Journal {
     version: u32,
     /// Whether a KRaft broker has run on what was prepared, so that there is no way back.
     pub(crate) ran_in_kraft_mode: bool,
+    /// Broker epoch of the shutdown after which strays were restored (-1 if unknown); `None` if none were.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) restored_after_epoch: Option<i64>,
     /// By path inside the log directory.
     pub(crate) changes: BTreeMap<String, Change>,
 }
@@ -47,6 +52,7 @@ impl Default for Journal {
         Journal {
             version: VERSION,
             ran_in_kraft_mode: false,
+            restored_after_epoch: None,
             changes: BTreeMap::new(),
         }
     }
@@ -96,7 +102,13 @@ impl Journal {
 
 /// A name for a file that is set aside, which none of the `taken` has.
 pub(crate) fn name_aside(file: &str, taken: impl Fn(&str) -> bool) -> String {
-    let name = format!("{ASIDE_PREFIX}{}", file.replace('/', "."));
+    let mut name = format!("{ASIDE_PREFIX}{}", file.replace('/', "."));
+    // Leaves room for the number of the attempt.
+    if name.len() > NAME_BYTES_MAX - 10 {
+        let digest = Sha256::digest(file);
+        name = ASIDE_PREFIX.to_owned();
+        name.extend(digest.iter().map(|byte| format!("{byte:02x}")));
+    }
     if !taken(&name) {
         return name;
     }
@@ -112,7 +124,7 @@ fn is_sound(file: &str, change: &Change) -> bool {
             Change::Write { before, after } => {
                 after.bytes().is_some() && before.as_ref().is_none_or(|before| before.bytes().is_some())
             }
-            Change::SetAside { to } => is_inside(to),
+            Change::SetAside { to } | Change::Discard { to } | Change::Restore { to, .. } => is_inside(to),
             Change::RemoveDirectory => true,
         }
 }

@@ -12,6 +12,8 @@
 //! | `meta.properties` | version 0, `broker.id` | version 1, `node.id`, `directory.id` |
 //! | `<topic>-<n>/partition.metadata` | nothing before an inter-broker protocol of 2.8 | the topic's id; without it the replica is a stray (KAFKA-16814) |
 //! | `.kafka_cleanshutdown` | empty, or broker epoch −1 | the same: another epoch costs the broker its eligibility (KIP-966) |
+//! | `<topic>-<n>/leader-epoch-checkpoint` | with old message formats, epochs that differ between replicas | no such file there |
+//! | `<topic>-<n>.<id>-stray` | nothing | nothing: restored if the broker started without being prepared |
 //! | `__cluster_metadata-0` | nothing | nothing: what is there is left from an earlier attempt |
 //!
 //! Only `scan` and `apply` touch files; `plan` and `undo` decide from what was scanned. Each step is atomic, and the
@@ -22,11 +24,14 @@
 //! Source: KIP-631, KIP-516, KIP-858, KIP-966.
 
 mod apply;
+mod commits;
 mod expected;
 mod journal;
+pub(crate) mod old_formats;
 mod plan;
 mod replica_name;
 mod scan;
+mod segments;
 mod step;
 #[cfg(test)]
 mod testing;
@@ -38,7 +43,7 @@ pub(crate) use apply::{Disk, apply};
 pub(crate) use expected::Expected;
 pub(crate) use journal::ASIDE_PREFIX;
 pub(crate) use plan::{DirectoryPlan, Plan};
-pub(crate) use scan::{LogDir, log_dirs};
+pub(crate) use scan::{HIGH_WATERMARKS, LogDir, log_dirs};
 pub(crate) use step::{Change, Step};
 pub(crate) use undo::Undo;
 

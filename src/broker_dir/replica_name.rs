@@ -12,6 +12,9 @@
 
 use kraft_bridge_protocol::PartitionId;
 
+/// Longest file name. Kafka shortens the topic in a deleted or stray name to fit.
+pub(crate) const NAME_BYTES_MAX: usize = 255;
+
 /// What a replica directory is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Form {

@@ -5,18 +5,23 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::LeaderEpoch;
+use kraft_bridge_protocol::{LeaderEpoch, Timestamp};
 use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
 use kraft_bridge_raft::names::{LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA};
+use serde::Deserialize;
 
+use super::commits::{OFFSETS_TOPIC, expiring_groups};
 use super::journal::{FILE_NAME as JOURNAL, Journal, JournalError};
-use super::replica_name::ReplicaName;
+use super::replica_name::{Form, ReplicaName};
+use super::segments::{SegmentFile, Segments};
 use super::step::Change;
 use crate::config::KafkaConfig;
 use crate::migrate::log_dir_paths;
 
 /// The mark of an orderly stop.
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
+/// The high watermarks of a log directory's replicas.
+pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 /// Where releases with tiered storage cache indexes; the one directory that is no replica and that Kafka accepts.
 const REMOTE_INDEX_CACHE: &str = "remote-log-index-cache";
 
@@ -32,6 +37,8 @@ pub(crate) struct LogDir {
     pub(crate) identity: Option<Vec<u8>>,
     /// Content of `.kafka_cleanshutdown`.
     pub(crate) clean_shutdown: Option<Vec<u8>>,
+    /// Content of `replication-offset-checkpoint`.
+    pub(crate) high_watermarks: Option<Vec<u8>>,
     /// Replica directories, by name.
     pub(crate) replicas: Vec<Replica>,
     /// `__cluster_metadata-0`
@@ -53,8 +60,21 @@ pub(crate) struct Replica {
     pub(crate) name: ReplicaName,
     /// Content of its `partition.metadata`.
     pub(crate) metadata: Option<Vec<u8>>,
-    /// The last leader epoch in its `leader-epoch-checkpoint`, if it knows of any.
+    /// True if it has a `leader-epoch-checkpoint`.
+    pub(crate) has_leader_epochs: bool,
+    /// Last leader epoch in that file, or in the one that an earlier `--apply` set aside; `None` if there is no entry.
     pub(crate) last_leader_epoch: Option<LeaderEpoch>,
+    /// Summary of its segments; the default for a deleted replica.
+    pub(crate) segments: Segments,
+    /// Groups whose committed offsets expire at a fixed time, with the earliest one. Empty except in `__consumer_offsets`.
+    pub(crate) expiring_groups: BTreeMap<String, Timestamp>,
+}
+
+/// Content of `.kafka_cleanshutdown` from 3.7 on; it was empty before.
+#[derive(Deserialize)]
+struct CleanShutdown {
+    #[serde(rename = "brokerEpoch")]
+    broker_epoch: i64,
 }
 
 /// A metadata log.
@@ -135,6 +155,8 @@ impl LogDir {
     pub(crate) fn scan(&mut self) -> Result<(), ScanError> {
         self.identity = read(&self.path.join(META_PROPERTIES))?;
         self.clean_shutdown = read(&self.path.join(CLEAN_SHUTDOWN))?;
+        self.high_watermarks = read(&self.path.join(HIGH_WATERMARKS))?;
+        self.journal = self.read_journal()?;
         for (name, is_directory) in entries(&self.path)? {
             if is_directory {
                 self.add_directory(name)?;
@@ -142,8 +164,27 @@ impl LogDir {
                 self.files.insert(name);
             }
         }
-        self.journal = self.read_journal()?;
         Ok(())
+    }
+
+    /// Returns the replica with this directory name.
+    pub(crate) fn replica(&self, directory: &str) -> Option<&Replica> {
+        let found = self
+            .replicas
+            .binary_search_by(|replica| replica.directory.as_str().cmp(directory));
+        found.ok().map(|index| &self.replicas[index])
+    }
+
+    /// Returns the broker epoch of the last clean shutdown. Like Kafka, returns -1 if there is none or it is unreadable.
+    pub(crate) fn broker_epoch(&self) -> i64 {
+        let content = self.clean_shutdown.as_deref().unwrap_or_default();
+        serde_json::from_slice::<CleanShutdown>(content).map_or(-1, |mark| mark.broker_epoch)
+    }
+
+    /// Returns true if an `--apply` has begun to restore strays since the broker last stopped.
+    pub(crate) fn is_restoring(&self) -> bool {
+        let journaled = self.journal.as_ref();
+        journaled.is_some_and(|journaled| journaled.journal.restored_after_epoch == Some(self.broker_epoch()))
     }
 
     fn add_directory(&mut self, directory: String) -> Result<(), ScanError> {
@@ -151,18 +192,47 @@ impl LogDir {
         if directory == METADATA_PARTITION {
             self.metadata_partition = Some(MetadataPartition::scan(&path)?);
         } else if let Some(name) = ReplicaName::parse(&directory) {
-            let metadata = read(&path.join(PARTITION_METADATA))?;
-            let leader_epochs = read(&path.join(LEADER_EPOCHS))?;
-            self.replicas.push(Replica {
-                directory,
-                name,
-                metadata,
-                last_leader_epoch: leader_epochs.as_deref().and_then(last_leader_epoch),
-            });
+            let replica = self.read_replica(directory, name)?;
+            self.replicas.push(replica);
         } else if directory != REMOTE_INDEX_CACHE {
             self.other_directories.push(directory);
         }
         Ok(())
+    }
+
+    fn read_replica(&self, directory: String, name: ReplicaName) -> Result<Replica, FileError> {
+        let path = self.path.join(&directory);
+        let files = match name.form {
+            Form::Deleted => Vec::new(),
+            _ => SegmentFile::list(&path, &file_names(&path)?),
+        };
+        let leader_epochs = read(&path.join(LEADER_EPOCHS))?;
+        let has_leader_epochs = leader_epochs.is_some();
+        let leader_epochs = match leader_epochs {
+            None => self.read_set_aside(&format!("{directory}/{LEADER_EPOCHS}"))?,
+            present => present,
+        };
+        Ok(Replica {
+            metadata: read(&path.join(PARTITION_METADATA))?,
+            has_leader_epochs,
+            last_leader_epoch: leader_epochs.as_deref().and_then(last_leader_epoch),
+            segments: Segments::scan(&files)?,
+            expiring_groups: match name.topic.as_str() {
+                OFFSETS_TOPIC => expiring_groups(&files)?,
+                _ => BTreeMap::new(),
+            },
+            directory,
+            name,
+        })
+    }
+
+    /// Reads a file that an earlier `--apply` set aside; `None` if there is none.
+    fn read_set_aside(&self, file: &str) -> Result<Option<Vec<u8>>, FileError> {
+        let journaled = self.journal.as_ref();
+        match journaled.and_then(|journaled| journaled.journal.changes.get(file)) {
+            Some(Change::SetAside { to }) => read(&self.path.join(to)),
+            _ => Ok(None),
+        }
     }
 
     fn read_journal(&self) -> Result<Option<Journaled>, ScanError> {
@@ -223,6 +293,14 @@ fn last_leader_epoch(content: &[u8]) -> Option<LeaderEpoch> {
     let entries = std::str::from_utf8(content).ok()?.lines().skip(2);
     let epochs = entries.filter_map(|entry| entry.split_whitespace().next()?.parse().ok());
     epochs.max().map(LeaderEpoch)
+}
+
+/// Returns the sorted names in a replica directory; none if a running broker has just removed it.
+fn file_names(path: &Path) -> Result<Vec<String>, FileError> {
+    match entries(path) {
+        Err(error) if error.source.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        entries => Ok(entries?.into_iter().map(|(name, _)| name).collect()),
+    }
 }
 
 /// Names in a directory, sorted, and whether each is a directory. Names that are no UTF-8 are none of Kafka's; they

@@ -78,6 +78,19 @@ pub(crate) enum Change {
     },
     /// The directory, whose files have been set aside, is removed.
     RemoveDirectory,
+    /// The directory, an empty replica, is renamed so that Kafka deletes it.
+    Discard {
+        /// The new name, which ends in `-delete`.
+        to: String,
+    },
+    /// The directory, a stray, becomes the replica again.
+    Restore {
+        /// The replica's name.
+        to: String,
+        /// Its log end offset, which the operator compares between brokers.
+        #[serde(rename = "endOffset")]
+        end_offset: i64,
+    },
 }
 
 impl Step {

@@ -1,7 +1,8 @@
 //! Directories and expectations for the tests: what a sentence does not mention is filled in.
 
 use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionId};
+use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
+use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
 use super::expected::{ExpectedReplica, ExpectedTopic, Sync};
 use super::plan::Plan;
@@ -68,9 +69,35 @@ pub(super) fn with_replica(mut directory: LogDir, replica: &str, metadata: Optio
         directory: replica.to_owned(),
         name: ReplicaName::parse(replica).unwrap(),
         metadata: metadata.map(Into::into),
+        has_leader_epochs: false,
         last_leader_epoch: None,
+        segments: Default::default(),
+        expiring_groups: Default::default(),
     });
     directory
+}
+
+/// Returns a batch of one record in the message format `magic`.
+pub(super) fn batch(magic: u8, offset: i64) -> Vec<u8> {
+    batch_with(magic, offset, b"key", b"value")
+}
+
+/// Like [`batch`], with this key and value. The checksum of v0 and v1 is zero.
+pub(super) fn batch_with(magic: u8, offset: i64, key: &[u8], value: &[u8]) -> Vec<u8> {
+    if magic == 2 {
+        let mut builder = BatchBuilder::default();
+        builder.push(Some(key), value);
+        return builder.finish(BatchHeader {
+            base_offset: Offset(offset),
+            epoch: Epoch(0),
+            timestamp: Timestamp(1),
+            control: false,
+        });
+    }
+    let sized = |bytes: &[u8]| [&i32::try_from(bytes.len()).unwrap().to_be_bytes(), bytes].concat();
+    let timestamp = vec![1; usize::from(magic) * 8];
+    let message = [vec![0, 0, 0, 0, magic, 0], timestamp, sized(key), sized(value)].concat();
+    [offset.to_be_bytes().to_vec(), sized(&message)].concat()
 }
 
 /// The plan for a broker of which [`expected`] holds.

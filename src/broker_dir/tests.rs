@@ -1,10 +1,14 @@
 //! Laws of preparing: twice is once, undoing restores every byte, a kill at any step hurts neither.
 
+mod epochs;
+mod strays;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::PartitionId;
 use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX, sibling};
 use proptest::prelude::*;
@@ -12,7 +16,7 @@ use tempfile::TempDir;
 
 use super::apply::Files;
 use super::expected::Sync;
-use super::testing::{AUDIT_ID, BROKER, expected, replica};
+use super::testing::{AUDIT_ID, BROKER, batch, codes, expected, replica};
 use super::undo::UndoError;
 use super::{Disk, Expected, LogDir, Node, Plan, Undo, apply};
 
@@ -99,6 +103,9 @@ impl Broker {
             );
             broker.write(&format!("{directory}/__cluster_metadata-0/quorum-state"), "{}");
         }
+        for directory in ["a/audit-2.0123-future", "b/audit-2"] {
+            broker.write_log(directory, 1, 4);
+        }
         broker.write("a/bootstrap.checkpoint", "levels");
         broker.write(
             "b/audit-1/partition.metadata",
@@ -122,6 +129,20 @@ impl Broker {
         let path = self.root.path().join(file);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
+    }
+
+    /// Writes a replica with two batches in the message format `magic`, whose last leader had this epoch.
+    fn write_log(&self, directory: &str, magic: u8, epoch: i32) {
+        let log = [batch(magic, 0), batch(magic, 1)].concat();
+        self.write(&format!("{directory}/00000000000000000000.log"), log);
+        self.write(
+            &format!("{directory}/leader-epoch-checkpoint"),
+            format!("0\n1\n{epoch} 0\n"),
+        );
+    }
+
+    fn has(&self, file: &str) -> bool {
+        self.root.path().join(file).exists()
     }
 
     fn scan(&self) -> Vec<LogDir> {
@@ -197,6 +218,8 @@ fn applying_does_what_the_plan_says() {
         "a/doomed-0/partition.metadata",
         "a/__cluster_metadata-0",
         "a/bootstrap.checkpoint",
+        "a/audit-2.0123-future/leader-epoch-checkpoint",
+        "b/audit-2/leader-epoch-checkpoint",
     ] {
         assert!(!tree.contains_key(Path::new(gone)), "{gone}");
     }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
-use kraft_bridge_raft::names::METADATA_PARTITION;
+use kraft_bridge_raft::names::{LEADER_EPOCHS, METADATA_PARTITION};
 use serde::Serialize;
 
 use super::Node;
@@ -196,6 +196,9 @@ fn restore(
             (true, false) => Ok(None),
             (true, true) | (false, false) => Err(changed()),
         },
+        Change::Discard { .. } | Change::Restore { .. } => Err(UndoError::RanInKraftMode {
+            path: directory.path.clone(),
+        }),
         Change::Write { before, after } => {
             let now = journaled.now.get(file).map(|now| Content::from(now.as_slice()));
             if now == *before {
@@ -215,14 +218,14 @@ fn restore(
 
 /// Whether a file that can be set aside is where it belongs.
 fn exists(directory: &LogDir, file: &str) -> bool {
-    let inside = file
-        .strip_prefix(METADATA_PARTITION)
-        .and_then(|rest| rest.strip_prefix('/'));
-    match inside {
-        Some(name) => directory
+    match file.split_once('/') {
+        Some((METADATA_PARTITION, name)) => directory
             .metadata_partition
             .as_ref()
             .is_some_and(|partition| partition.files.iter().any(|file| file == name)),
-        None => directory.files.contains(file),
+        Some((name, LEADER_EPOCHS)) => directory
+            .replica(name)
+            .is_some_and(|replica| replica.has_leader_epochs),
+        _ => directory.files.contains(file),
     }
 }

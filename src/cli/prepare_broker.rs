@@ -1,6 +1,7 @@
 //! `kraft-bridge prepare-broker`
 
 mod listeners;
+mod preview;
 mod text;
 mod threads;
 
@@ -14,18 +15,22 @@ use kraft_bridge_migration::preflight::persistent_znodes;
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
+use self::preview::Preview;
 use super::accept::{Acceptance, accept};
 use super::source::{Captured, SourceArgs};
 use super::{Outcome, Output};
+use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, Disk, Expected, LogDir, Node, Plan, Undo};
 use crate::config::KafkaConfig;
 use crate::lock::Lock;
 
 /// Show, and with --apply make, what a broker's log directories need before it starts in KRaft mode.
 ///
-/// Run it where the directories are, with the broker stopped. Everything that is changed is kept in
-/// `.kraft-bridge-undo` in each log directory, from which --undo restores it as long as the broker has not been
-/// started in KRaft mode.
+/// Run it where the directories are. Without --apply it only reads, also while the old cluster runs, and reports old
+/// message formats. --apply needs the broker stopped. Everything that is changed is kept in `.kraft-bridge-undo` in each
+/// log directory, from which --undo restores it as long as the broker has not been started in KRaft mode.
+///
+/// If the broker was started in KRaft mode without this step, --apply restores its -stray directories.
 #[derive(Debug, Args)]
 pub(crate) struct PrepareBroker {
     #[command(flatten)]
@@ -51,6 +56,8 @@ struct PlanAnswer {
     node_id: NodeId,
     cluster_id: String,
     applied: bool,
+    /// True for a preview while the broker runs.
+    cluster_is_running: bool,
     #[serde(flatten)]
     plan: Plan,
 }
@@ -106,13 +113,20 @@ impl PrepareBroker {
         };
         scan(&mut directories)?;
         let refused = [threads::finding, listeners::finding].map(|of| of(config, &captured.cluster));
+        let preview = Preview::new(node.id, &captured.cluster, &directories).filter(|_| !self.apply);
+        let policy = config.properties.get(LOG_CLEANUP_POLICY);
+        let old_formats = old_formats::findings(&captured.cluster, node.id, policy, &directories);
         let mut findings = findings_of(captured);
+        findings.extend(old_formats);
         findings.extend(refused.into_iter().flatten());
         accept(&mut findings, &self.accept);
         let accepts = |code: &str| self.accept.iter().any(|acceptance| acceptance.covers_kind(code));
-        let plan = Plan::of(&expected, node, &directories)
+        let mut plan = Plan::of(&expected, node, &directories)
             .accepting(accepts)
             .with_findings(findings);
+        if let Some(preview) = preview {
+            plan = preview.downgrade(plan);
+        }
         let blocked = plan.is_blocked();
         let applied = self.apply && !blocked;
         if applied {
@@ -123,6 +137,7 @@ impl PrepareBroker {
             node_id: node.id,
             cluster_id,
             applied,
+            cluster_is_running: preview.is_some(),
             plan,
         })?;
         Ok(if blocked { Outcome::Found } else { Outcome::Done })

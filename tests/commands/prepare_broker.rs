@@ -34,6 +34,10 @@ const ZNODES: [(&str, &str); 6] = [
     ),
     ("/admin/delete_topics/doomed", ""),
 ];
+const RUNNING: (&str, &str) = (
+    "/brokers/ids/2",
+    r#"{"version":5,"host":"localhost","port":9092,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://localhost:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"features":{}}"#,
+);
 
 /// A broker's machine: two log directories, its new configuration, and a capture of its cluster.
 struct Machine {
@@ -264,8 +268,8 @@ fn directories_of_a_running_broker_are_left_alone() {
         .unwrap();
     fcntl_lock(&lock, FlockOperation::NonBlockingLockExclusive).unwrap();
 
-    for arguments in [[].as_slice(), &["--apply"]] {
-        let (answer, _) = printed(machine.prepare(arguments), 1);
+    for (arguments, code) in [([].as_slice(), 0), (&["--apply"], 1)] {
+        let (answer, _) = printed(machine.prepare(arguments), code);
         assert!(answer.contains("[broker-running]"), "{answer}");
     }
     let (_, error) = printed(machine.command(&["--undo"]), 2);
@@ -277,13 +281,47 @@ fn directories_of_a_running_broker_are_left_alone() {
     assert!(!machine.path("a/.lock").exists());
 }
 
+#[test]
+fn preview_of_a_running_cluster_reports_old_formats_without_a_blocker() {
+    let machine = Machine::new();
+    let compacted = r#"{"version":1,"config":{"cleanup.policy":"compact"}}"#;
+    let running = [
+        ("/brokers/ids/1", RUNNING.1),
+        ("/config/topics/orders", compacted),
+    ];
+    fs::remove_file(machine.path("cluster.capture")).unwrap();
+    machine.capture(&running, None);
+    // Offset 0, 14 bytes, a checksum, magic 0, no attributes, no key, no value.
+    let v0 = [&[0; 11][..], &[14], &[0; 6], &[0xff; 8]].concat();
+    for replica in ["b/orders-1", "b/old-topic-0"] {
+        fs::write(machine.path(&format!("{replica}/00000000000000000000.log")), &v0).unwrap();
+    }
+    // The broker has stopped, so the source is out of date.
+    printed(machine.prepare(&[]), 1);
+    for directory in ["a", "b"] {
+        fs::remove_file(machine.path(&format!("{directory}/.kafka_cleanshutdown"))).unwrap();
+    }
+
+    let (preview, _) = printed(machine.prepare(&[]), 0);
+
+    for line in [
+        "warning: orders-1 [old-format-compacted]",
+        "warning: old-topic-0 [old-format-retention]",
+        "warning: orders-1 [old-format-time-search]",
+        "--apply needs the broker stopped\n",
+    ] {
+        assert!(preview.contains(line), "{line} is missing in {preview}");
+    }
+    printed(machine.prepare(&["--apply"]), 1);
+
+    // A broker in migration mode has a metadata log, and must not restart in KRaft mode yet.
+    machine.write("a/__cluster_metadata-0/quorum-state", "{}");
+    printed(machine.prepare(&[]), 1);
+}
+
 /// It would take all that it hosts for strays.
 #[test]
 fn no_broker_is_to_start_in_kraft_mode_while_the_cluster_is_in_zookeeper_alone() {
-    const RUNNING: (&str, &str) = (
-        "/brokers/ids/2",
-        r#"{"version":5,"host":"localhost","port":9092,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://localhost:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"features":{}}"#,
-    );
     let migration = |offset: i32| {
         format!(
             r#"{{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":{offset},"kraft_metadata_epoch":4}}"#

@@ -42,7 +42,8 @@ pub(super) fn steps(
                         &path,
                         "directory-id-twice",
                         format!("directory.id {id} is that of {} too", other.path.display()),
-                        "one is a copy of the other: take one of them out of log.dirs, or that line out of its file",
+                        "if the two contain different replicas, only the file was copied: delete its directory.id line in one of \
+                         them. If they contain the same replicas, take the outdated copy out of log.dirs",
                     );
                 }
             }

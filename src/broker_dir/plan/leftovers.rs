@@ -1,7 +1,6 @@
 //! What earlier lives of the directory left: the mark of the last stop, and metadata logs of earlier attempts.
 
 use kraft_bridge_raft::names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
-use serde::Deserialize;
 
 use super::Findings;
 use crate::broker_dir::Node;
@@ -12,15 +11,15 @@ use crate::broker_dir::step::{Change, Step};
 /// What a broker writes at its stop when it had no broker epoch of KRaft mode.
 const NO_BROKER_EPOCH: &str = r#"{"version":0,"brokerEpoch":-1}"#;
 
-/// Content of `.kafka_cleanshutdown` from 3.7 on; it was empty before.
-#[derive(Deserialize)]
-struct CleanShutdown {
-    #[serde(rename = "brokerEpoch")]
-    broker_epoch: i64,
-}
-
 /// Resets and removes what would mislead Kafka.
-pub(super) fn steps(node: Node, directory: &LogDir, findings: &mut Findings) -> Vec<Step> {
+///
+/// A broker that `restores_strays` returns to the controllers that it had, and needs its broker epoch to stay eligible.
+pub(super) fn steps(
+    node: Node,
+    directory: &LogDir,
+    restores_strays: bool,
+    findings: &mut Findings,
+) -> Vec<Step> {
     for name in &directory.other_directories {
         findings.blocker(
             &directory.path.join(name),
@@ -29,8 +28,9 @@ pub(super) fn steps(node: Node, directory: &LogDir, findings: &mut Findings) -> 
             "move it away; if its name begins with .kraft-bridge, run the `migrate` again that was killed",
         );
     }
-    let mut steps: Vec<Step> = reset_broker_epoch(directory, findings).into_iter().collect();
-    if ran_in_kraft_mode(directory, node) {
+    let reset = reset_broker_epoch(directory, findings);
+    let mut steps: Vec<Step> = reset.filter(|_| !restores_strays).into_iter().collect();
+    if ran_in_kraft_mode(directory, node) && !restores_strays {
         findings.warning(
             &directory.path,
             "ran-in-kraft-mode",
@@ -45,7 +45,7 @@ pub(super) fn steps(node: Node, directory: &LogDir, findings: &mut Findings) -> 
 fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<Step> {
     let path = directory.path.join(CLEAN_SHUTDOWN);
     let Some(content) = directory.clean_shutdown.as_deref() else {
-        if !directory.replicas.is_empty() {
+        if !directory.replicas.is_empty() && !directory.in_use {
             findings.warning(
                 &path,
                 "unclean-stop",
@@ -56,11 +56,7 @@ fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<Ste
         }
         return None;
     };
-    // Kafka takes what it can't read for "no epoch".
-    let epoch = serde_json::from_slice::<CleanShutdown>(content)
-        .ok()?
-        .broker_epoch;
-    (epoch != -1).then(|| Step::write(CLEAN_SHUTDOWN, Some(content), NO_BROKER_EPOCH))
+    (directory.broker_epoch() != -1).then(|| Step::write(CLEAN_SHUTDOWN, Some(content), NO_BROKER_EPOCH))
 }
 
 fn metadata_log(node: Node, directory: &LogDir, findings: &mut Findings) -> Vec<Step> {
@@ -73,7 +69,8 @@ fn metadata_log(node: Node, directory: &LogDir, findings: &mut Findings) -> Vec<
             &path,
             "metadata-log-in-use",
             "this controller has run already: its log holds more than what `migrate` writes",
-            "kept; if it is left from an earlier attempt, move it away on every controller and migrate again",
+            "kept. If brokers have run with this log, it is the cluster's metadata: leave it. Only if none has, or the old \
+             cluster has run since, move it away on every controller and migrate again",
         ),
         Some(_) if may_have_been_migrated => {}
         Some(partition) if partition.nested => findings.blocker(
@@ -111,7 +108,8 @@ fn set_aside(directory: &LogDir, partition: &MetadataPartition) -> Vec<Step> {
     files.chain([removal]).collect()
 }
 
-fn aside(directory: &LogDir, file: String) -> Step {
+/// Returns the step that sets a file aside, given its path inside the log directory.
+pub(super) fn aside(directory: &LogDir, file: String) -> Step {
     let to = name_aside(&file, |name| directory.files.contains(name));
     Step {
         file,

@@ -1,8 +1,10 @@
 //! The decision: what is done in each directory, and what stands in the way. No file is touched here.
 
+mod epochs;
 mod identity;
 mod leftovers;
 mod replicas;
+mod strays;
 
 use std::path::{Path, PathBuf};
 
@@ -10,9 +12,10 @@ use kraft_bridge_migration::finding::{Finding, Severity};
 use serde::Serialize;
 
 use super::scan::LogDir;
-use super::step::Step;
+use super::step::{Change, Step};
 use super::{Expected, Node};
 pub(crate) use leftovers::ran_in_kraft_mode;
+use strays::Restorations;
 
 /// What one broker's directories need.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -24,6 +27,8 @@ pub(crate) struct Plan {
     pub(crate) findings: Vec<Finding>,
     /// Whether the broker has run in KRaft mode since an earlier `--apply`, so that `--undo` is no longer possible.
     pub(crate) ran_in_kraft_mode: bool,
+    /// True if the broker started in KRaft mode without being prepared, and its strays are being or have been restored.
+    pub(crate) restores_strays: bool,
 }
 
 /// What one log directory needs.
@@ -49,25 +54,36 @@ impl Plan {
                 ..DirectoryPlan::default()
             })
             .collect();
+        let restorations = Restorations::new(expected, directories, &mut findings);
+        let restores_strays = !restorations.is_empty() || directories.iter().any(LogDir::is_restoring);
+        if !restores_strays {
+            replicas::check_source(expected, directories, &mut findings);
+        }
         for (plan, directory) in plans.iter_mut().zip(directories) {
             refuse_running_broker(directory, &mut findings);
             plan.steps
-                .extend(replicas::steps(expected, directory, &mut findings));
+                .extend(replicas::steps(expected, directory, &restorations, &mut findings));
+            plan.steps.extend(restorations.steps(directory));
+            // Steps of one kind are made together.
             plan.steps
-                .extend(leftovers::steps(node, directory, &mut findings));
+                .sort_by_key(|step| !matches!(step.change, Change::Write { .. }));
+            plan.steps
+                .extend(leftovers::steps(node, directory, restores_strays, &mut findings));
         }
         let identities = identity::steps(&expected.cluster_id, node, directories, &mut findings);
         for (plan, step) in plans.iter_mut().zip(identities) {
             plan.steps.extend(step);
         }
-        replicas::compare(expected, directories, &mut findings);
-        let ran_in_kraft_mode = directories
-            .iter()
-            .any(|directory| ran_in_kraft_mode(directory, node));
+        replicas::compare(expected, directories, &restorations, &mut findings);
+        let ran_in_kraft_mode = restores_strays
+            || directories
+                .iter()
+                .any(|directory| ran_in_kraft_mode(directory, node));
         Plan {
             directories: plans,
             findings: findings.sorted(),
             ran_in_kraft_mode,
+            restores_strays,
         }
     }
 

@@ -13,9 +13,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_bridge_protocol::{PartitionId, Uuid};
-use kraft_bridge_raft::names::{LEADER_EPOCHS, PARTITION_METADATA};
+use kraft_bridge_raft::names::PARTITION_METADATA;
 
 use super::Findings;
+use super::epochs::{self, OUT_OF_DATE};
+use super::strays::Restorations;
 use crate::broker_dir::Expected;
 use crate::broker_dir::expected::{ExpectedTopic, Sync};
 use crate::broker_dir::replica_name::Form;
@@ -25,40 +27,46 @@ use crate::broker_dir::step::Step;
 /// A replica is missing although the cluster relies on it.
 const REPLICA_MISSING: &str = "replica-in-sync-missing";
 const ONLY_REPLICA_MISSING: &str = "only-replica-missing";
-/// A replica knows of a later leader than the source.
-const OUT_OF_DATE: &str = "source-out-of-date";
 /// The kinds of blockers that an operator may accept.
 pub(super) const ACCEPTABLE: [&str; 3] = [REPLICA_MISSING, ONLY_REPLICA_MISSING, OUT_OF_DATE];
 
-/// Writes the missing ids of one directory's replicas.
-pub(super) fn steps(expected: &Expected, directory: &LogDir, findings: &mut Findings) -> Vec<Step> {
+/// Fix for a `partition.metadata` with another id than the topic has in the source.
+const OTHER_ID_ACTION: &str = "first make sure that the source was read after the last stop. If the topic served these \
+    messages until then, and its other replicas have the same id in this file, ZooKeeper lost or replaced the id (tools older \
+    than Kafka 2.8 cause that): remove this partition.metadata file on every broker and run this again, which keeps the \
+    messages. Only if the topic was deleted and created again, and these messages are older than that, move the replica's \
+    directory out of the log directory";
+
+/// Writes the missing ids of one directory's replicas, and sets misleading leader epochs aside.
+pub(super) fn steps(
+    expected: &Expected,
+    directory: &LogDir,
+    restorations: &Restorations<'_>,
+    findings: &mut Findings,
+) -> Vec<Step> {
     let mut steps = Vec::new();
-    for replica in &directory.replicas {
-        let path = directory.path.join(&replica.directory);
-        match replica.name.form {
-            Form::Deleted => {}
-            Form::Stray => findings.info(
-                &path,
-                "stray-left-over",
-                "an earlier start in KRaft mode did not know this replica and moved it aside",
-                "stays as it is; Kafka does not serve it",
-            ),
-            Form::Current | Form::Future => {
-                let Some(topic) = topic_of(expected, replica, &path, findings) else {
-                    continue;
-                };
-                // While the broker runs, leaders may have changed since the source was read.
-                if !directory.in_use {
-                    refuse_later_leader(topic, replica, &path, findings);
-                }
-                if needs_id(topic, replica, &path, findings) {
-                    let file = format!("{}/{PARTITION_METADATA}", replica.directory);
-                    steps.push(Step::write(file, None, partition_metadata(topic.id)));
-                }
-            }
+    for replica in served(directory) {
+        let name = &replica.name;
+        if name.form == Form::Current && restorations.contains(&name.topic, name.partition) {
+            continue;
         }
+        let path = directory.path.join(&replica.directory);
+        let Some(topic) = topic_of(expected, replica, &path, findings) else {
+            continue;
+        };
+        if needs_id(topic, replica, &path, findings) {
+            let file = format!("{}/{PARTITION_METADATA}", replica.directory);
+            steps.push(Step::write(file, None, partition_metadata(topic.id)));
+        }
+        steps.extend(epochs::step(directory, replica));
     }
     steps
+}
+
+/// Returns the replicas that are neither deleted nor stray.
+fn served(directory: &LogDir) -> impl Iterator<Item = &Replica> {
+    let replicas = directory.replicas.iter();
+    replicas.filter(|replica| matches!(replica.name.form, Form::Current | Form::Future))
 }
 
 /// The topic that the replica is of, if Kafka will see it so; else the replica becomes a stray.
@@ -70,7 +78,9 @@ fn topic_of<'a>(
 ) -> Option<&'a ExpectedTopic> {
     let name = &replica.name;
     let mut stray = |code, problem: String| {
-        let action = "Kafka will rename the directory to …-stray and not serve it; remove it when sure";
+        let action = "Kafka will rename the directory to …-stray and not serve it. If this broker served the partition until \
+                      it stopped, the source is wrong or out of date: do not start the broker. Otherwise the directory is \
+                      a leftover; remove it after the migration is verified";
         findings.warning(path, code, problem, action);
         None
     };
@@ -96,29 +106,23 @@ fn topic_of<'a>(
     Some(topic)
 }
 
-/// A broker learns of a leader after ZooKeeper, never before. So if a replica knows of a later one, the source is older
-/// than its messages: who was in sync then may lack them now, and the next leader would take an epoch that is used up.
-fn refuse_later_leader(topic: &ExpectedTopic, replica: &Replica, path: &Path, findings: &mut Findings) {
-    let is_of_topic = match &replica.metadata {
-        Some(content) => topic_id(content) == Ok(topic.id),
-        None => true,
-    };
-    let expected = topic.replicas.get(&replica.name.partition);
-    if is_of_topic
-        && let (Some(found), Some(expected)) = (replica.last_leader_epoch, expected)
-        && found > expected.leader_epoch
-    {
-        findings.blocker(
-            &path.join(LEADER_EPOCHS),
-            OUT_OF_DATE,
-            format!(
-                "the replica had a leader in epoch {found}, the source knows of none after epoch {}: it was read before \
-                 the last stop of the brokers",
-                expected.leader_epoch
-            ),
-            "read the cluster again now, and use that for `migrate`, into empty directories, and here: messages \
-             written since then could be lost",
-        );
+/// Compares each replica's leader epoch with the source.
+pub(super) fn check_source(expected: &Expected, directories: &[LogDir], findings: &mut Findings) {
+    let has_metadata_log = directories
+        .iter()
+        .filter_map(|directory| directory.metadata_partition.as_ref())
+        .any(|partition| partition.has_records);
+    // While the broker runs, leaders may have changed since the source was read.
+    for directory in directories.iter().filter(|directory| !directory.in_use) {
+        for replica in served(directory) {
+            let metadata = replica.metadata.as_ref();
+            if let Some(topic) = expected.topics.get(&replica.name.topic)
+                && metadata.is_none_or(|content| topic_id(content) == Ok(topic.id))
+            {
+                let path = directory.path.join(&replica.directory);
+                epochs::check_source(topic, replica, &path, has_metadata_log, findings);
+            }
+        }
     }
 }
 
@@ -139,27 +143,29 @@ fn needs_id(topic: &ExpectedTopic, replica: &Replica, path: &Path, findings: &mu
         Ok(id) if topic.derived => findings.blocker(
             &path,
             "topic-id-without-source",
-            format!("the file says {id}, the source has no id for the topic, so it gets {}", topic.id),
-            "the cluster had ids once and lost them: if the messages are this topic's, remove the file on every broker",
+            format!(
+                "the file says {id}, the source has no id for the topic, so it gets {}",
+                topic.id
+            ),
+            OTHER_ID_ACTION,
         ),
         Ok(id) => findings.blocker(
             &path,
             "topic-id-differs",
             format!("the file says {id}, the topic is {}", topic.id),
-            "if the source was read after the last stop of the brokers, the messages are of a deleted topic of the same \
-             name: move the replica's directory out of the log directory",
+            OTHER_ID_ACTION,
         ),
     }
     false
 }
 
 /// The file's content for a topic.
-fn partition_metadata(topic_id: Uuid) -> String {
+pub(super) fn partition_metadata(topic_id: Uuid) -> String {
     format!("version: 0\ntopic_id: {topic_id}")
 }
 
 /// The id in a file's content, or what is wrong with it.
-fn topic_id(content: &[u8]) -> Result<Uuid, String> {
+pub(super) fn topic_id(content: &[u8]) -> Result<Uuid, String> {
     let text = std::str::from_utf8(content).map_err(|error| error.to_string())?;
     let mut lines = text.lines();
     let mut value = |key: &str| {
@@ -185,7 +191,12 @@ fn topic_id(content: &[u8]) -> Result<Uuid, String> {
 }
 
 /// Compares all directories together with what the broker should hold.
-pub(super) fn compare(expected: &Expected, directories: &[LogDir], findings: &mut Findings) {
+pub(super) fn compare(
+    expected: &Expected,
+    directories: &[LogDir],
+    restorations: &Restorations<'_>,
+    findings: &mut Findings,
+) {
     let mut found: BTreeMap<(&str, PartitionId), &LogDir> = BTreeMap::new();
     for directory in directories {
         for replica in &directory.replicas {
@@ -197,14 +208,15 @@ pub(super) fn compare(expected: &Expected, directories: &[LogDir], findings: &mu
                     &directory.path.join(&replica.directory),
                     "replica-twice",
                     format!("the replica is in {} too", other.path.display()),
-                    "Kafka does not start with both: move the one with fewer messages out of its log directory",
+                    "Kafka does not start with both. Keep the one that the broker served last, which has the newest segment \
+                     files and need not be the larger one; move the other out of its log directory",
                 );
             }
         }
     }
     for (name, topic) in &expected.topics {
         for (partition, replica) in &topic.replicas {
-            if !found.contains_key(&(name.as_str(), *partition)) {
+            if !found.contains_key(&(name.as_str(), *partition)) && !restorations.contains(name, *partition) {
                 missing(&format!("{name}-{partition}"), replica.sync, findings);
             }
         }
@@ -225,15 +237,16 @@ fn missing(replica: &str, sync: Sync, findings: &mut Findings) {
             path,
             ONLY_REPLICA_MISSING,
             "the replica is in none of the log directories, and no other broker has one: the partition would be empty",
-            "mount the disk that it is on; if it is lost, so are the messages: say --accept only-replica-missing, and the \
-             partition begins anew",
+            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica was not moved \
+             away or renamed. Only if it is lost, use --accept only-replica-missing: the partition then starts empty",
         ),
         Sync::Whole => findings.blocker(
             path,
             REPLICA_MISSING,
             "the replica is in none of the log directories although it was in sync: elected leader, it would be \
              empty, and the others would throw their messages away to match it",
-            "mount the disk that it is on; if it is lost, say --accept replica-in-sync-missing, and do not start this broker \
+            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica was not moved \
+             away or renamed. Only if it is lost, use --accept replica-in-sync-missing, and do not start this broker \
              before the partition has another leader, and neither Isr nor Elr names this one (the runbook says how)",
         ),
     }

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use kraft_bridge_raft::names::PARTITION_METADATA;
+use kraft_bridge_raft::names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
 
 use super::{PlanAnswer, UndoAnswer};
-use crate::broker_dir::{ASIDE_PREFIX, Change, DirectoryPlan, Step};
+use crate::broker_dir::{ASIDE_PREFIX, Change, DirectoryPlan, HIGH_WATERMARKS, Step};
 use crate::cli::findings::{FindingsText, blockers};
 
 impl fmt::Display for PlanAnswer {
@@ -19,7 +19,15 @@ impl fmt::Display for PlanAnswer {
         let blockers = blockers(&self.plan.findings);
         match () {
             () if blockers > 0 => writeln!(f, "{blockers} blockers: nothing was changed"),
+            () if self.cluster_is_running => writeln!(
+                f,
+                "preview of a running cluster: nothing was changed; --apply needs the broker stopped"
+            ),
             () if self.plan.is_empty() => writeln!(f, "nothing to do"),
+            () if self.applied && self.plan.restores_strays => writeln!(
+                f,
+                "done; run this on every other broker before any broker starts, and keep the controllers as they are"
+            ),
             () if self.applied => writeln!(f, "done; --undo restores what was there"),
             () => writeln!(f, "nothing was changed yet: --apply does it"),
         }
@@ -48,18 +56,30 @@ impl fmt::Display for UndoAnswer {
     }
 }
 
+fn is_epoch_checkpoint(file: &str) -> bool {
+    matches!(file.split_once('/'), Some((directory, LEADER_EPOCHS)) if directory != METADATA_PARTITION)
+}
+
 fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt::Result {
     writeln!(f)?;
     writeln!(f, "{}: {} replicas", directory.path.display(), directory.replicas)?;
     if directory.steps.is_empty() {
         return writeln!(f, "  nothing to do");
     }
-    let (mut ids, mut set_aside) = (0, 0);
+    let (mut ids, mut set_aside, mut epochs, mut discarded) = (0, 0, 0, 0);
     for Step { file, change } in &directory.steps {
         match change {
             Change::Write { .. } if file.ends_with(PARTITION_METADATA) => ids += 1,
+            Change::Write { .. } if file == HIGH_WATERMARKS => {
+                writeln!(f, "  write {file}: high watermarks of restored replicas")?;
+            }
             Change::Write { after, .. } => writeln!(f, "  write {file}: {after}")?,
+            Change::SetAside { .. } if is_epoch_checkpoint(file) => epochs += 1,
             Change::SetAside { .. } => set_aside += 1,
+            Change::Discard { .. } => discarded += 1,
+            Change::Restore { to, end_offset } => {
+                writeln!(f, "  restore {to} with log end offset {end_offset} from {file}")?;
+            }
             Change::RemoveDirectory => writeln!(f, "  remove {file} when its files are set aside")?,
         }
     }
@@ -67,6 +87,18 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
         writeln!(
             f,
             "  set aside {set_aside} files of an earlier attempt: {ASIDE_PREFIX}…"
+        )?;
+    }
+    if discarded > 0 {
+        writeln!(
+            f,
+            "  discard the empty replicas that strays replace (replicas: {discarded})"
+        )?;
+    }
+    if epochs > 0 {
+        writeln!(
+            f,
+            "  set aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 (replicas: {epochs})"
         )?;
     }
     if ids > 0 {

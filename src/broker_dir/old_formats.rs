@@ -1,0 +1,193 @@
+//! Warnings about records in old formats that a newer Kafka handles differently. One finding per topic and problem.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::legacy::{ConfigMap, LegacyCluster};
+use kraft_bridge_protocol::{NodeId, Timestamp};
+
+use super::commits::OFFSETS_TOPIC;
+use super::replica_name::Form;
+use super::scan::{LogDir, Replica};
+
+/// The broker config that is the default for `cleanup.policy`.
+pub(crate) const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
+
+/// A problem that the replicas of a topic can have.
+struct Rule {
+    code: &'static str,
+    /// Tests a replica, given its topic's `cleanup.policy`.
+    applies: fn(&Replica, &str) -> bool,
+    problem: &'static str,
+    action: &'static str,
+}
+
+const RULES: [Rule; 3] = [
+    Rule {
+        code: "old-format-compacted",
+        applies: |replica, policy| policy.contains("compact") && replica.segments.has_old_format,
+        problem: "the topic is compacted and contains batches in message format v0 or v1. Kafka 4 cannot replicate them once \
+                  its log cleaner has rewritten them: a new or replaced replica stays empty. Kafka 3.9 is not affected",
+        action: "before Kafka 4 starts, set message.format.version to 0.11.0 or later (or migrate to 3.9 first), write the \
+                 current value of every key again (for __consumer_offsets, commit or delete every group), and wait until \
+                 compaction has removed the old batches and this warning is gone. Until then, \
+                 min.compaction.lag.ms=9223372036854775807 on the topic keeps it replicable under Kafka 4, but the topic grows",
+    },
+    Rule {
+        code: "old-format-retention",
+        applies: |replica, policy| policy.contains("delete") && replica.segments.is_active_untimed,
+        problem: "the active segment has no indexed timestamps (message format v0, or Kafka 0.10.0). The first new record sets \
+                  the age of the whole segment, so one record with an old timestamp lets retention delete recent messages",
+        action: "if producers set their own timestamps, set message.timestamp.type=LogAppendTime or retention.ms=-1 on the \
+                 topic until the new cluster has rolled that segment",
+    },
+    Rule {
+        code: "old-format-time-search",
+        applies: |replica, _| replica.segments.has_untimed,
+        problem: "segments have no indexed timestamps (message format v0, or Kafka 0.10.0). A search by time that reaches such \
+                  a segment finds no offset even if later records match, and retention uses the file's modification time",
+        action: "until these segments are gone, reset consumer groups by offset, not with --to-datetime or --by-duration, and \
+                 preserve modification times when copying log directories",
+    },
+];
+
+/// Returns the warnings for the replicas of migrated topics.
+///
+/// `static_policy` is `log.cleanup.policy` in the configuration file of broker `node`.
+pub(crate) fn findings(
+    cluster: &LegacyCluster,
+    node: NodeId,
+    static_policy: Option<&str>,
+    directories: &[LogDir],
+) -> Vec<Finding> {
+    let mut topics: BTreeMap<&str, Vec<&Replica>> = BTreeMap::new();
+    for replica in directories.iter().flat_map(|directory| &directory.replicas) {
+        if replica.name.form == Form::Current && cluster.live_topic(&replica.name.topic).is_some() {
+            topics.entry(&replica.name.topic).or_default().push(replica);
+        }
+    }
+    let mut findings = Vec::new();
+    for (topic, replicas) in &topics {
+        let policy = cleanup_policy(cluster, node, topic).or(static_policy);
+        for rule in &RULES {
+            let affected = replicas
+                .iter()
+                .filter(|replica| (rule.applies)(replica, policy.unwrap_or("delete")));
+            findings.extend(warning(topic, affected, rule.code, rule.problem, rule.action));
+        }
+        findings.extend(expiring_offsets(topic, replicas));
+    }
+    findings
+}
+
+/// Returns the topic's effective `cleanup.policy`, if ZooKeeper determines it.
+fn cleanup_policy<'a>(cluster: &'a LegacyCluster, node: NodeId, topic: &str) -> Option<&'a str> {
+    let get = |configs: Option<&'a ConfigMap>, key: &str| Some(configs?.get(key)?.as_str());
+    get(cluster.topic_configs.get(topic), "cleanup.policy")
+        .or((topic == OFFSETS_TOPIC).then_some("compact"))
+        .or_else(|| get(cluster.broker_configs.get(&Some(node)), LOG_CLEANUP_POLICY))
+        .or_else(|| get(cluster.broker_configs.get(&None), LOG_CLEANUP_POLICY))
+}
+
+fn expiring_offsets(topic: &str, replicas: &[&Replica]) -> Option<Finding> {
+    const GROUPS_SHOWN: usize = 20;
+    let expiries = || replicas.iter().flat_map(|replica| &replica.expiring_groups);
+    let Timestamp(earliest) = expiries().map(|(_, time)| *time).min()?;
+    let earliest = jiff::Timestamp::from_millisecond(earliest).unwrap_or(jiff::Timestamp::MAX);
+    let groups: BTreeSet<&String> = expiries().map(|(group, _)| group).collect();
+    let mut shown: Vec<String> = groups
+        .iter()
+        .take(GROUPS_SHOWN)
+        .map(|group| format!("{group:?}"))
+        .collect();
+    if groups.len() > GROUPS_SHOWN {
+        shown.push(format!("and {} more", groups.len() - GROUPS_SHOWN));
+    }
+    warning(
+        topic,
+        replicas
+            .iter()
+            .filter(|replica| !replica.expiring_groups.is_empty()),
+        "offsets-with-own-expiry",
+        &format!(
+            "offsets committed in the format of Kafka 2.0 or older expire at a fixed time, the earliest at {earliest}, \
+             regardless of the new offsets.retention.minutes (groups: {})",
+            shown.join(", ")
+        ),
+        "for each group that will not commit in the new cluster before then, commit its offsets again as soon as the brokers \
+         are up: kafka-consumer-groups.sh --reset-offsets --to-current --all-topics --group GROUP --execute",
+    )
+}
+
+/// Returns a warning that names the `affected` partitions; `None` if there are none.
+fn warning<'a>(
+    topic: &str,
+    affected: impl Iterator<Item = &'a &'a Replica>,
+    code: &'static str,
+    problem: &str,
+    action: &str,
+) -> Option<Finding> {
+    let partitions: BTreeSet<_> = affected.map(|replica| replica.name.partition).collect();
+    let names: Vec<String> = partitions.iter().map(|id| format!("{topic}-{id}")).collect();
+    (!names.is_empty()).then(|| Finding {
+        severity: Severity::Warning,
+        path: names.join(", "),
+        code,
+        problem: problem.to_owned(),
+        action: action.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_migration::legacy::{Partition, Topic};
+    use kraft_bridge_protocol::PartitionId;
+
+    use super::*;
+    use crate::broker_dir::testing::{BROKER, log_dir, with_replica};
+
+    /// Returns the codes for a v0 replica, with these policies of the topic, the cluster and the configuration file.
+    fn codes(topic: &str, policies: [Option<&str>; 3]) -> Vec<&'static str> {
+        let configs = |key: &str, policy: Option<&str>| -> ConfigMap {
+            policy
+                .map(|policy| (key.to_owned(), policy.to_owned()))
+                .into_iter()
+                .collect()
+        };
+        let partition = Partition {
+            replicas: [BROKER.id].into_iter().collect(),
+            ..Partition::default()
+        };
+        let assigned = Topic {
+            partitions: [(PartitionId(0), partition)].into(),
+            ..Topic::default()
+        };
+        let cluster = LegacyCluster {
+            topics: [(topic.to_owned(), assigned)].into(),
+            topic_configs: [(topic.to_owned(), configs("cleanup.policy", policies[0]))].into(),
+            broker_configs: [(None, configs(LOG_CLEANUP_POLICY, policies[1]))].into(),
+            ..LegacyCluster::default()
+        };
+        let mut directory = with_replica(log_dir("/d"), &format!("{topic}-0"), None);
+        directory.replicas[0].segments.has_old_format = true;
+        directory.replicas[0].segments.is_active_untimed = true;
+        let findings = findings(&cluster, BROKER.id, policies[2], &[directory]);
+        findings.iter().map(|finding| finding.code).collect()
+    }
+
+    #[test]
+    fn effective_cleanup_policy_selects_the_warnings() {
+        let (compact, delete) = (Some("compact"), Some("delete"));
+        let (compacted, retention) = ("old-format-compacted", "old-format-retention");
+
+        assert_eq!(codes("t", [None, None, None]), [retention]);
+        assert_eq!(codes("t", [None, None, compact]), [compacted]);
+        assert_eq!(codes("t", [None, compact, delete]), [compacted]);
+        assert_eq!(codes("t", [delete, compact, compact]), [retention]);
+        assert_eq!(
+            codes("t", [Some("compact,delete"), None, None]),
+            [compacted, retention]
+        );
+        assert_eq!(codes(OFFSETS_TOPIC, [None, None, None]), [compacted]);
+    }
+}

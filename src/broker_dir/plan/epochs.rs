@@ -1,0 +1,66 @@
+//! `leader-epoch-checkpoint`: set aside where it would mislead Kafka, and used to detect an outdated source.
+
+use std::path::Path;
+
+use kraft_bridge_raft::names::LEADER_EPOCHS;
+
+use super::Findings;
+use super::leftovers::aside;
+use crate::broker_dir::expected::ExpectedTopic;
+use crate::broker_dir::scan::{LogDir, Replica};
+use crate::broker_dir::step::Step;
+
+/// A replica has a later leader epoch than the source.
+pub(super) const OUT_OF_DATE: &str = "source-out-of-date";
+
+/// Sets the checkpoint aside if the replica's last batch is older than v2.
+///
+/// Such batches carry no leader epoch, but Kafka 2.1.0 records one on each new leader, so the checkpoints of identical
+/// replicas disagree. Later releases delete the file while the format is old (KAFKA-7897). Kafka 3.9 and 4 trust it, and
+/// a follower truncates far below the high watermark. Without the file it truncates to its high watermark.
+pub(super) fn step(directory: &LogDir, replica: &Replica) -> Option<Step> {
+    (replica.has_leader_epochs && replica.segments.ends_in_old_format())
+        .then(|| aside(directory, format!("{}/{LEADER_EPOCHS}", replica.directory)))
+}
+
+/// Adds a blocker if the replica has a later leader epoch than the source.
+///
+/// A broker learns of a leader after ZooKeeper, never before. So the source does not describe these messages: a replica
+/// that it lists as in sync may lack them, and the next leader would reuse an epoch.
+pub(super) fn check_source(
+    topic: &ExpectedTopic,
+    replica: &Replica,
+    path: &Path,
+    has_metadata_log: bool,
+    findings: &mut Findings,
+) {
+    let expected = topic.replicas.get(&replica.name.partition);
+    let (Some(found), Some(expected)) = (replica.last_leader_epoch, expected) else {
+        return;
+    };
+    if found <= expected.leader_epoch {
+        return;
+    }
+    let in_kraft_mode = if has_metadata_log {
+        "if this broker last ran in KRaft mode, that is the cause: keep its controllers, do not migrate again, and start it \
+         as it is. Otherwise "
+    } else {
+        ""
+    };
+    findings.blocker(
+        &path.join(LEADER_EPOCHS),
+        OUT_OF_DATE,
+        format!(
+            "the replica had a leader in epoch {found}, but the last epoch in the source is {}",
+            expected.leader_epoch
+        ),
+        format!(
+            "{in_kraft_mode}read the cluster again, and repeat `migrate` and this command with that source: with one that \
+             was read before the last stop, later messages could be lost. If a fresh source has the same epoch, ZooKeeper \
+             lost its data or was restored, and the topic was created again over its messages: set leader_epoch in \
+             /brokers/topics/{}/partitions/{}/state to the highest epoch that any broker reports, then read and migrate \
+             again. --accept {OUT_OF_DATE} deletes nothing, but followers may then truncate or stop replicating",
+            replica.name.topic, replica.name.partition
+        ),
+    );
+}

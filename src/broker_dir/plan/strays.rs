@@ -1,0 +1,301 @@
+//! Restores replicas that Kafka renamed to `-stray` because the broker started in KRaft mode without being prepared.
+//!
+//! ```text
+//! orders-3               empty, created by Kafka   ─▶  orders-3.<id>-delete   Kafka deletes it
+//! orders-3.<id>-stray    all messages, no topic id ─▶  orders-3               with the topic id
+//! ```
+//!
+//! The second rename is the last step, so an interrupted run finds the same stray again. The new cluster's leader epochs
+//! are higher than the stray's, so its log is a valid prefix. Kafka has overwritten its high watermark with 0; that
+//! matters only without leader epochs, where a follower truncates to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use kraft_bridge_protocol::{Offset, PartitionId};
+use kraft_bridge_raft::names::{METADATA_PARTITION, PARTITION_METADATA};
+
+use super::replicas::{partition_metadata, topic_id};
+use super::{Findings, epochs};
+use crate::broker_dir::expected::{ExpectedTopic, Sync};
+use crate::broker_dir::replica_name::{Form, NAME_BYTES_MAX};
+use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir, Replica};
+use crate::broker_dir::step::{Change, Step};
+use crate::broker_dir::{ASIDE_PREFIX, Expected};
+
+/// A topic's name and a partition.
+type TopicPartition<'a> = (&'a str, PartitionId);
+
+/// A replica directory and the log directory that contains it.
+#[derive(Clone, Copy)]
+struct Located<'a> {
+    log_dir: &'a LogDir,
+    replica: &'a Replica,
+}
+
+/// A stray that becomes the replica again.
+struct Restoration<'a> {
+    topic: &'a ExpectedTopic,
+    stray: Located<'a>,
+    /// The empty replica that it replaces; `None` if there is none.
+    empty: Option<Located<'a>>,
+}
+
+/// The strays of one broker that are restored.
+pub(super) struct Restorations<'a>(BTreeMap<TopicPartition<'a>, Restoration<'a>>);
+
+impl<'a> Restorations<'a> {
+    /// Decides which strays are restored, and reports them and the others.
+    pub(super) fn new(
+        expected: &'a Expected,
+        directories: &'a [LogDir],
+        findings: &mut Findings,
+    ) -> Restorations<'a> {
+        let current: BTreeMap<TopicPartition<'_>, Located<'_>> = located(directories, Form::Current)
+            .map(|at| ((at.replica.name.topic.as_str(), at.replica.name.partition), at))
+            .collect();
+        let ran = directories.iter().any(has_run_in_kraft_mode);
+        let mut candidates: BTreeMap<TopicPartition<'_>, Vec<Located<'_>>> = BTreeMap::new();
+        for stray in located(directories, Form::Stray) {
+            let partition = partition_of(expected, stray.replica)
+                .filter(|key| is_same_topic(&expected.topics[key.0], stray, current.get(key), ran));
+            match partition {
+                Some(partition) => candidates.entry(partition).or_default().push(stray),
+                None => findings.info(
+                    &stray.path(),
+                    "stray-left-over",
+                    "an earlier start in KRaft mode did not know this replica and moved it aside",
+                    "stays as it is; Kafka does not serve it",
+                ),
+            }
+        }
+        let mut restorations = BTreeMap::new();
+        for (key, strays) in candidates {
+            let empty = current.get(&key).copied();
+            if let Some(stray) = choose(&strays, empty, findings) {
+                let topic = &expected.topics[key.0];
+                let restoration = Restoration { topic, stray, empty };
+                restoration.report(key, findings);
+                restorations.insert(key, restoration);
+            }
+        }
+        Restorations(restorations)
+    }
+
+    /// Returns true if no stray is restored.
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns true if a stray becomes the replica of this partition.
+    pub(super) fn contains(&self, topic: &str, partition: PartitionId) -> bool {
+        self.0.contains_key(&(topic, partition))
+    }
+
+    /// Returns the steps in one log directory.
+    pub(super) fn steps(&self, directory: &LogDir) -> Vec<Step> {
+        let is_here = |at: &Located<'_>| at.log_dir.path == directory.path;
+        let mut steps = Vec::new();
+        let mut high_watermarks = BTreeMap::new();
+        for (&(name, partition), restoration) in &self.0 {
+            let stray = restoration.stray.replica;
+            if let Some(empty) = restoration.empty.filter(is_here) {
+                steps.push(Step {
+                    file: empty.replica.directory.clone(),
+                    change: Change::Discard {
+                        to: deleted_name(&stray.directory),
+                    },
+                });
+            }
+            if !is_here(&restoration.stray) {
+                continue;
+            }
+            if stray.metadata.is_none() {
+                let file = format!("{}/{PARTITION_METADATA}", stray.directory);
+                steps.push(Step::write(file, None, partition_metadata(restoration.topic.id)));
+            }
+            steps.extend(epochs::step(directory, stray));
+            if stray.segments.ends_in_old_format() {
+                high_watermarks.insert(format!("{name} {partition}"), restoration.stray.end_offset());
+            }
+            steps.push(Step {
+                file: stray.directory.clone(),
+                change: Change::Restore {
+                    to: format!("{name}-{partition}"),
+                    end_offset: restoration.stray.end_offset().0,
+                },
+            });
+        }
+        steps.extend(raise_high_watermarks(directory, &high_watermarks));
+        steps
+    }
+}
+
+impl Restoration<'_> {
+    /// Reports the restoration. The new cluster counted the empty replicas as in sync, so any of them may be elected.
+    fn report(&self, (name, partition): TopicPartition<'_>, findings: &mut Findings) {
+        let path = self.stray.path();
+        epochs::check_source(self.topic, self.stray.replica, &path, false, findings);
+        let problem = format!(
+            "the broker started in KRaft mode without prepare-broker, and Kafka moved {name}-{partition} aside with log \
+             end offset {}",
+            self.stray.end_offset()
+        );
+        let was = match self.topic.replicas[&partition].sync {
+            Sync::Only => {
+                let action = "--apply restores it, with the broker stopped";
+                return findings.warning(&path, "stray-restored", problem, action);
+            }
+            Sync::Whole => "was in sync",
+            Sync::Behind => "was NOT in sync",
+        };
+        findings.warning(
+            &path,
+            "stray-restored",
+            format!("{problem}; this replica {was} when the old cluster stopped"),
+            "--apply restores it. Keep all brokers stopped until every broker of the partition has reported its log end \
+             offset. If one reports a lower offset or none, replace its directory with a copy of one that was in sync: the \
+             new cluster may elect the shorter replica, and the others would truncate to match it",
+        );
+    }
+}
+
+impl Located<'_> {
+    fn path(&self) -> PathBuf {
+        self.log_dir.path.join(&self.replica.directory)
+    }
+
+    fn end_offset(&self) -> Offset {
+        self.replica.segments.end_offset.unwrap_or(Offset(0))
+    }
+
+    /// Returns true if an earlier `--apply` wrote the replica's topic id.
+    fn was_prepared(&self) -> bool {
+        let file = format!("{}/{PARTITION_METADATA}", self.replica.directory);
+        let journaled = self.log_dir.journal.as_ref();
+        journaled.is_some_and(|journaled| journaled.journal.changes.contains_key(&file))
+    }
+}
+
+/// Returns true if the directory has a metadata log, set aside or not, or if a restoration has begun.
+fn has_run_in_kraft_mode(directory: &LogDir) -> bool {
+    let set_aside = format!("{ASIDE_PREFIX}{METADATA_PARTITION}");
+    directory.metadata_partition.is_some()
+        || directory.files.iter().any(|file| file.starts_with(&set_aside))
+        || directory.is_restoring()
+}
+
+fn located(directories: &[LogDir], form: Form) -> impl Iterator<Item = Located<'_>> {
+    directories
+        .iter()
+        .flat_map(|log_dir| {
+            log_dir
+                .replicas
+                .iter()
+                .map(move |replica| Located { log_dir, replica })
+        })
+        .filter(move |at| at.replica.name.form == form)
+}
+
+/// Returns the partition of this broker that a stray is named after. Kafka shortens a topic name that does not fit.
+fn partition_of<'a>(expected: &'a Expected, stray: &Replica) -> Option<TopicPartition<'a>> {
+    let (prefix, partition) = (&stray.name.topic, stray.name.partition);
+    let may_be_shortened = stray.directory.len() == NAME_BYTES_MAX;
+    let mut topics = expected
+        .topics
+        .range(prefix.clone()..)
+        .take_while(|(name, _)| *name == prefix || (may_be_shortened && name.starts_with(prefix)))
+        .filter(|(_, topic)| topic.replicas.contains_key(&partition));
+    let (name, _) = topics.next()?;
+    topics.next().is_none().then_some((name, partition))
+}
+
+/// Returns true if the stray and the `current` replica belong to the migrated topic, not to another one of its name.
+///
+/// `ran` is true if the directories show that the broker has run in KRaft mode.
+fn is_same_topic(
+    topic: &ExpectedTopic,
+    stray: Located<'_>,
+    current: Option<&Located<'_>>,
+    ran: bool,
+) -> bool {
+    let has_id = |at: &Located<'_>| Some(topic_id(at.replica.metadata.as_ref()?) == Ok(topic.id));
+    // A replica that was prepared existed in ZooKeeper mode, so a stray beside it is older than the migration.
+    let is_created_by_kraft = match current {
+        Some(current) => has_id(current).unwrap_or(ran) && !current.was_prepared(),
+        None => ran,
+    };
+    is_created_by_kraft && has_id(&stray) != Some(false) && stray.replica.segments.end_offset.is_some()
+}
+
+/// Returns the stray of one partition that can be restored, and adds a warning for each with records that cannot.
+fn choose<'a>(
+    strays: &[Located<'a>],
+    current: Option<Located<'_>>,
+    findings: &mut Findings,
+) -> Option<Located<'a>> {
+    let written: Vec<&Located<'a>> = strays
+        .iter()
+        .filter(|stray| stray.replica.segments.was_written)
+        .collect();
+    let (reason, action) = match (current, &written[..]) {
+        (Some(current), _) if current.replica.segments.was_written => (
+            format!(
+                "the new replica has records, up to offset {}",
+                current.end_offset()
+            ),
+            "keep this directory: unless the new replica fetched these messages from another broker, it is their only copy. \
+             To give up the new records instead, stop all brokers, move the partition's new directory out of the log \
+             directory on each, and run this again",
+        ),
+        (_, []) => return strays.first().copied(),
+        (_, [only]) => return Some(**only),
+        _ => (
+            "the partition has several stray directories with records".to_owned(),
+            "keep the one that the broker served last (the newest segment files), move the others out of the log \
+             directories, and run this again before any broker starts",
+        ),
+    };
+    for stray in written {
+        let problem = format!(
+            "Kafka does not serve these messages (log end offset {}), and they cannot be restored: {reason}",
+            stray.end_offset()
+        );
+        findings.warning(&stray.path(), "stray-not-restored", problem, action);
+    }
+    None
+}
+
+/// Returns a `-delete` name that is as unique and as long as the stray's.
+fn deleted_name(stray: &str) -> String {
+    let mut stem = stray.trim_end_matches("-stray").to_owned();
+    if stray.len() == NAME_BYTES_MAX {
+        stem.pop();
+    }
+    format!("{stem}-delete")
+}
+
+/// Returns the step that sets these high watermarks, keyed by `topic partition`, unless they are set already.
+///
+/// The file has its version, the number of entries, and then one `topic partition offset` per line.
+fn raise_high_watermarks(directory: &LogDir, raised: &BTreeMap<String, Offset>) -> Option<Step> {
+    let before = directory.high_watermarks.as_deref();
+    let text = String::from_utf8_lossy(before.unwrap_or_default());
+    let old: BTreeSet<String> = text.lines().skip(2).map(|entry| format!("{entry}\n")).collect();
+    let kept = old.iter().filter(|entry| {
+        let partition = entry.rsplit_once(' ');
+        partition.is_some_and(|(partition, _)| !raised.contains_key(partition))
+    });
+    let added = raised
+        .iter()
+        .map(|(partition, offset)| format!("{partition} {offset}\n"));
+    let new: BTreeSet<String> = kept.cloned().chain(added).collect();
+    (!raised.is_empty() && new != old).then(|| {
+        let content = format!(
+            "0\n{}\n{}",
+            new.len(),
+            new.iter().map(String::as_str).collect::<String>()
+        );
+        Step::write(HIGH_WATERMARKS, before, content)
+    })
+}
