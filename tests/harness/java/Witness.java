@@ -56,6 +56,8 @@ public class Witness {
             case "assign" -> create(new NewTopic(words.get(0), assignment(words.get(1))), words.subList(2, words.size()));
             // produce TOPIC RECORDS VALUE_BYTES DISTINCT_KEYS: so many records to each partition
             case "produce" -> produce(words.get(0), number(words, 1), number(words, 2), number(words, 3));
+            // backdate TOPIC MILLIS: one record to partition 0, with a timestamp so far in the past
+            case "backdate" -> backdate(words.get(0), number(words, 1));
             // transactions TOPIC RECORDS: a committed and an aborted transaction over all partitions
             case "transactions" -> transactions(words.get(0), number(words, 1));
             // consume GROUP TOPIC RECORDS: reads so many as a member of the group and commits half of each partition
@@ -113,6 +115,12 @@ public class Witness {
     private void produce(String topic, int records, int valueBytes, int distinctKeys) {
         try (var producer = producer(null)) {
             send(producer, topic, "record", records, valueBytes, distinctKeys);
+        }
+    }
+
+    private void backdate(String topic, int millis) throws Exception {
+        try (var producer = producer(null)) {
+            producer.send(new ProducerRecord<>(topic, 0, System.currentTimeMillis() - millis, bytes("late"), bytes("late"))).get();
         }
     }
 

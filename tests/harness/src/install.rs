@@ -30,9 +30,22 @@ impl fmt::Display for Product {
 ///
 /// When Maven or a JDK is missing, or the registry cannot be reached: the message says what to install.
 pub fn libs(product: Product, version: &str) -> anyhow::Result<PathBuf> {
+    install(&product.to_string(), version)
+}
+
+/// Returns the `java` program of Java 8, which Kafka 2.1 needs; installs it if the cache lacks it.
+///
+/// # Errors
+///
+/// When micromamba is missing, or the registry cannot be reached.
+pub fn java_8() -> anyhow::Result<PathBuf> {
+    Ok(install("java", "8")?.join("java"))
+}
+
+fn install(product: &str, version: &str) -> anyhow::Result<PathBuf> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("install");
     let output = Command::new(&script)
-        .args([&product.to_string(), version])
+        .args([product, version])
         .output()
         .with_context(|| format!("{} cannot be run", script.display()))?;
     ensure!(

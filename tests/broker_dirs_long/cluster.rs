@@ -1,0 +1,228 @@
+//! Two plaintext brokers, first in ZooKeeper mode and then in KRaft mode on the same directories.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use kraft_bridge_harness::install::java_8;
+use kraft_bridge_harness::kafka::{self, stop_all};
+use kraft_bridge_harness::tools::WITNESS;
+use kraft_bridge_harness::{
+    Call, Kafka, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port, wait_for,
+};
+
+/// Timeout of every wait.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(180);
+/// The release that the cluster is migrated to.
+const TARGET: &str = "4.3.1";
+
+/// Brokers 1 and 2, their ZooKeeper, and their KRaft controller.
+pub(crate) struct Cluster {
+    dir: PathBuf,
+    version: &'static str,
+    /// Ports of the controller and of brokers 1 and 2.
+    ports: [u16; 3],
+    pub(crate) zookeeper: Zookeeper,
+    controller: Option<Kafka>,
+    pub(crate) brokers: BTreeMap<usize, Kafka>,
+}
+
+impl Cluster {
+    /// Starts ZooKeeper, and writes the brokers' configuration files with these extra settings for each mode.
+    pub(crate) fn new(name: &str, version: &'static str, old: &Properties, new: &Properties) -> Cluster {
+        let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("broker-dirs-{name}"));
+        if dir.exists() {
+            fs::remove_dir_all(&dir).unwrap();
+        }
+        let options = ZookeeperOptions {
+            config: vec!["maxSessionTimeout=30000".to_owned()],
+            ..ZookeeperOptions::default()
+        };
+        let cluster = Cluster {
+            zookeeper: Zookeeper::start(Product::Kafka, "2.8.2", &dir, &options).unwrap(),
+            dir,
+            version,
+            ports: [(); 3].map(|()| free_port().unwrap()),
+            controller: None,
+            brokers: BTreeMap::new(),
+        };
+        cluster.configure(old, new);
+        cluster
+    }
+
+    /// Writes all configuration files.
+    pub(crate) fn configure(&self, old: &Properties, new: &Properties) {
+        let write = |file: &str, settings: Properties| settings.write(&self.path(file)).unwrap();
+        let quorum = Properties::new()
+            .with("controller.listener.names", "CONTROLLER")
+            .with("controller.quorum.voters", format!("3000@{}", self.address(0)))
+            .with("broker.session.timeout.ms", 30_000)
+            .with("auto.leader.rebalance.enable", false);
+        for id in [1, 2] {
+            let data = self.path(&format!("data/{id}"));
+            fs::create_dir_all(&data).unwrap();
+            let common = Properties::new()
+                .with("listeners", format!("PLAINTEXT://{}", self.address(id)))
+                .with("log.dirs", data.display())
+                .with("log.cleaner.dedupe.buffer.size", 4 << 20)
+                .with("log.cleaner.backoff.ms", 500)
+                .with("offsets.topic.num.partitions", 1)
+                .with("offsets.topic.replication.factor", 1);
+            let zookeeper_mode = Properties::new()
+                .with("broker.id", id)
+                .with("zookeeper.connect", &self.zookeeper.address)
+                .with("zookeeper.session.timeout.ms", 30_000)
+                .with("group.initial.rebalance.delay.ms", 0)
+                .with("auto.leader.rebalance.enable", false);
+            write(
+                &format!("old-{id}.properties"),
+                zookeeper_mode.and(common.clone()).and(old.clone()),
+            );
+            let kraft_mode = quorum.clone().with("node.id", id).with("process.roles", "broker");
+            write(
+                &format!("new-{id}.properties"),
+                kraft_mode.and(common).and(new.clone()),
+            );
+        }
+        let controller = quorum
+            .with("node.id", 3000)
+            .with("process.roles", "controller")
+            .with("listeners", format!("CONTROLLER://{}", self.address(0)))
+            .with("log.dirs", self.path("data/controller").display());
+        write("controller.properties", controller);
+        let client = Properties::new()
+            .with(
+                "bootstrap.servers",
+                format!("{},{}", self.address(1), self.address(2)),
+            )
+            .with("enable.idempotence", false);
+        write("client.properties", client);
+    }
+
+    pub(crate) fn path(&self, file: &str) -> PathBuf {
+        self.dir.join(file)
+    }
+
+    pub(crate) fn address(&self, id: usize) -> String {
+        format!("127.0.0.1:{}", self.ports[id])
+    }
+
+    /// Starts brokers, in KRaft mode if the controller runs.
+    pub(crate) fn start(&mut self, ids: &[usize]) {
+        let (mode, version) = match self.controller {
+            Some(_) => ("new", TARGET),
+            None => ("old", self.version),
+        };
+        for id in ids {
+            let config = self.path(&format!("{mode}-{id}.properties"));
+            let mut command = kafka::command(version, &config, &[]).unwrap();
+            if version.starts_with("2.1.") {
+                let on_default_java = std::mem::replace(&mut command, Command::new(java_8().unwrap()));
+                command.args(on_default_java.get_args());
+            }
+            let broker = Kafka::spawn_command(&format!("broker {id}"), command, &config).unwrap();
+            self.brokers.insert(*id, broker);
+        }
+        for broker in self.brokers.values_mut() {
+            broker.wait_until_ready().unwrap();
+        }
+    }
+
+    /// Sends SIGTERM to these brokers at the same time, and waits until they have stopped.
+    pub(crate) fn stop(&mut self, ids: &[usize]) {
+        stop_all(ids.iter().map(|id| self.brokers.remove(id).unwrap()).collect()).unwrap();
+    }
+
+    /// Stops both brokers while ZooKeeper is paused, so that the ISRs stay complete. Needs controlled shutdown disabled.
+    pub(crate) fn stop_in_sync(&mut self) {
+        self.zookeeper.pause().unwrap();
+        self.stop(&[1, 2]);
+        self.zookeeper.resume().unwrap();
+    }
+
+    /// Runs `migrate` once the brokers' sessions have ended, and starts the controller.
+    pub(crate) fn migrate(&mut self) {
+        let znodes = Znodes::of(&self.zookeeper.address);
+        wait_for(TIMEOUT, || {
+            let ids = znodes.children("/brokers/ids").unwrap();
+            let ids = ids.concat();
+            if ids.is_empty() {
+                Ok(())
+            } else {
+                Err(format!("brokers {ids} are registered"))
+            }
+        })
+        .unwrap();
+        self.kraft_bridge(&["migrate"], "controller.properties");
+        let mut controller = Kafka::spawn(TARGET, &self.path("controller.properties"), &[]).unwrap();
+        controller.wait_until_ready().unwrap();
+        self.controller = Some(controller);
+    }
+
+    /// Kills the brokers and the controller.
+    pub(crate) fn kill(&mut self) {
+        self.brokers.clear();
+        self.controller = None;
+    }
+
+    /// Runs `prepare-broker`, which must succeed, and returns its output.
+    pub(crate) fn prepare(&self, id: usize, arguments: &[&str]) -> String {
+        self.kraft_bridge(
+            &[&["prepare-broker"], arguments].concat(),
+            &format!("new-{id}.properties"),
+        )
+    }
+
+    fn kraft_bridge(&self, arguments: &[&str], config: &str) -> String {
+        let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
+        command.args(arguments).arg("--config").arg(self.path(config));
+        command.args(["--from", &format!("zk://{}", self.zookeeper.address)]);
+        String::from_utf8(command.assert().success().get_output().stdout.clone()).unwrap()
+    }
+
+    /// Runs commands of `Witness.java` in one JVM, and returns the output of the last one.
+    pub(crate) fn witness(&self, commands: &[&str]) -> String {
+        let client = self.path("client.properties").display().to_string();
+        let call = |command: &&str| {
+            let call = Call::new(Tool::Witness, "").and(&client);
+            command.split(' ').fold(call, Call::and)
+        };
+        let calls: Vec<Call> = commands.iter().map(call).collect();
+        Tools::of(WITNESS).unwrap().run(&calls).unwrap().pop().unwrap()
+    }
+
+    /// Runs one of Kafka's tools against broker 1.
+    pub(crate) fn tool(&self, tool: Tool, arguments: &str) {
+        let arguments = format!("--bootstrap-server {} {arguments}", self.address(1));
+        Tools::of(WITNESS).unwrap().call(tool, &arguments).unwrap();
+    }
+}
+
+/// Returns the number of records in the witness's lines, such as `orders-0: 100 records, …`, that start with `prefix`.
+pub(crate) fn records(output: &str, prefix: &str) -> usize {
+    let lines = output.lines().filter(|line| line.starts_with(prefix));
+    lines
+        .map(|line| line.split(' ').nth(1).unwrap().parse::<usize>().unwrap())
+        .sum()
+}
+
+/// Replaces a directory with a copy of another.
+pub(crate) fn replace_with_copy(path: &Path, original: &Path) {
+    if path.exists() {
+        fs::remove_dir_all(path).unwrap();
+    }
+    let status = Command::new("cp").arg("-a").args([original, path]).status();
+    assert!(status.unwrap().success());
+}
+
+/// Waits until the condition holds.
+pub(crate) fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
+    wait_for(TIMEOUT, || {
+        condition()
+            .then_some(())
+            .ok_or_else(|| format!("waiting until {what}"))
+    })
+    .unwrap();
+}

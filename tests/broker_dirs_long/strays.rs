@@ -1,0 +1,60 @@
+//! Brokers that start in KRaft mode without `prepare-broker`.
+
+use kraft_bridge_harness::{Properties, turn};
+
+use crate::cluster::{Cluster, records, replace_with_copy};
+
+#[test]
+fn restored_strays_serve_all_messages() {
+    let _turn = turn();
+    // Topics get no ids with this protocol.
+    let old = Properties::new()
+        .with("inter.broker.protocol.version", "2.7")
+        .with("log.message.format.version", "2.7");
+    let mut cluster = Cluster::new("strays", "2.8.2", &old, &Properties::new());
+    cluster.start(&[1, 2]);
+    cluster.witness(&[
+        "assign orders 1,2;2,1 min.insync.replicas=2",
+        "assign old 2,1 message.format.version=0.10.2",
+        "assign out-of-sync 1,2",
+        "produce orders 1000 100 1000",
+        "produce old 900 100 900",
+        "produce out-of-sync 60 100 60",
+    ]);
+    cluster.stop(&[1]);
+    let before = cluster.witness(&["produce out-of-sync 40 100 40", "contents"]);
+    assert_eq!(records(&before, "o"), 3000);
+    cluster.stop(&[2]);
+    cluster.migrate();
+
+    cluster.start(&[1, 2]);
+    let skipped = cluster.witness(&["await 2 120 isr", "contents"]);
+    assert_eq!(records(&skipped, "o"), 0);
+
+    // Broker 1 stops last, so it is elected although it lacks messages.
+    cluster.stop(&[2]);
+    cluster.stop(&[1]);
+    for (id, report) in [
+        (1, "60; this replica was NOT in sync"),
+        (2, "100; this replica was in sync"),
+    ] {
+        let output = cluster.prepare(id, &["--apply"]);
+        assert!(
+            output.contains(&format!("out-of-sync-0 aside with log end offset {report}")),
+            "{output}"
+        );
+        assert!(cluster.prepare(id, &[]).ends_with("nothing to do\n"));
+    }
+    replace_with_copy(
+        &cluster.path("data/1/out-of-sync-0"),
+        &cluster.path("data/2/out-of-sync-0"),
+    );
+    cluster.start(&[1, 2]);
+
+    assert_eq!(cluster.witness(&["await 2 120 isr", "contents"]), before);
+    for broker in cluster.brokers.values() {
+        assert!(!broker.output().unwrap().contains("Truncating to offset 0"));
+    }
+    let after = cluster.witness(&["produce orders 1 100 1", "produce old 1 100 1", "contents"]);
+    assert_eq!(records(&after, "o"), 3003);
+}
