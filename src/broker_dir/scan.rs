@@ -94,6 +94,8 @@ pub(crate) struct Journaled {
     pub(crate) journal: Journal,
     /// Content of each file that was written; absent if the file is.
     pub(crate) now: BTreeMap<String, Vec<u8>>,
+    /// Files that were to be set aside and exist under their own name.
+    pub(crate) in_place: BTreeSet<String>,
     /// Half-written files that a kill left beside them.
     pub(crate) temporaries: Vec<String>,
 }
@@ -167,14 +169,6 @@ impl LogDir {
         Ok(())
     }
 
-    /// Returns the replica with this directory name.
-    pub(crate) fn replica(&self, directory: &str) -> Option<&Replica> {
-        let found = self
-            .replicas
-            .binary_search_by(|replica| replica.directory.as_str().cmp(directory));
-        found.ok().map(|index| &self.replicas[index])
-    }
-
     /// Returns the broker epoch of the last clean shutdown. Like Kafka, returns -1 if there is none or it is unreadable.
     pub(crate) fn broker_epoch(&self) -> i64 {
         let content = self.clean_shutdown.as_deref().unwrap_or_default();
@@ -242,7 +236,11 @@ impl LogDir {
         };
         let journal = Journal::decode(&content).map_err(|error| ScanError::Journal { path, error })?;
         let (mut now, mut temporaries) = (BTreeMap::new(), Vec::new());
+        let mut in_place = BTreeSet::new();
         for (file, change) in &journal.changes {
+            if matches!(change, Change::SetAside { .. }) && self.path.join(file).exists() {
+                in_place.insert(file.clone());
+            }
             if !matches!(change, Change::Write { .. }) {
                 continue;
             }
@@ -257,6 +255,7 @@ impl LogDir {
         Ok(Some(Journaled {
             journal,
             now,
+            in_place,
             temporaries,
         }))
     }

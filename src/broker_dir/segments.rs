@@ -30,6 +30,8 @@ const SAMPLE_BYTES: u64 = 64 * 1024;
 const PREFIX_BYTES: usize = 27;
 /// Size of an offset index entry: a relative offset and a position.
 const INDEX_ENTRY_BYTES: u64 = 8;
+/// Size of a time index entry: a timestamp and a relative offset.
+const TIME_INDEX_ENTRY_BYTES: u64 = 12;
 
 /// Message format of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,6 +59,8 @@ pub(crate) struct Segments {
     pub(crate) has_untimed: bool,
     /// True if that applies to the last batch, and the batch is in the active segment.
     pub(crate) is_active_untimed: bool,
+    /// Names of the active segment's index files if one of them is still preallocated; otherwise empty.
+    pub(crate) untrimmed_indexes: Vec<String>,
 }
 
 /// A segment's log file.
@@ -108,6 +112,9 @@ impl Segments {
             return Ok(());
         };
         self.was_written |= segment.base_offset > Offset(0) || file.metadata()?.len() > 0;
+        if is_active {
+            self.untrimmed_indexes = segment.untrimmed_indexes()?;
+        }
         let is_untimed = |header: Header| !header.has_timestamp || segment.lacks_time_index;
         let mut sample = Vec::new();
         walk(&file, 0, SAMPLE_BYTES, |header| sample.push(header))?;
@@ -144,6 +151,28 @@ impl SegmentFile {
             })
         };
         names.iter().filter_map(segment).collect()
+    }
+
+    /// Returns the names of both index files if one of them ends in an entry of zeros.
+    fn untrimmed_indexes(&self) -> io::Result<Vec<String>> {
+        let (mut names, mut is_untrimmed) = (Vec::new(), false);
+        for (extension, entry_bytes) in [
+            ("index", INDEX_ENTRY_BYTES),
+            ("timeindex", TIME_INDEX_ENTRY_BYTES),
+        ] {
+            let name = format!("{:020}.{extension}", self.base_offset.0);
+            let Some(mut file) = open(&self.path.with_file_name(&name))? else {
+                continue;
+            };
+            names.push(name);
+            if let Some(start) = file.metadata()?.len().checked_sub(entry_bytes) {
+                let mut entry = Vec::new();
+                file.seek(SeekFrom::Start(start))?;
+                file.take(entry_bytes).read_to_end(&mut entry)?;
+                is_untrimmed |= entry.iter().all(|byte| *byte == 0);
+            }
+        }
+        Ok(if is_untrimmed { names } else { Vec::new() })
     }
 
     /// Returns the header of the last complete batch.

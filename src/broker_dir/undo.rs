@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
-use kraft_bridge_raft::names::{LEADER_EPOCHS, METADATA_PARTITION};
+use kraft_bridge_raft::names::METADATA_PARTITION;
 use serde::Serialize;
 
 use super::Node;
@@ -188,7 +188,7 @@ fn restore(
                     directory: file.to_owned(),
                 }))
         }
-        Change::SetAside { to } => match (exists(directory, file), directory.files.contains(to)) {
+        Change::SetAside { to } => match (journaled.in_place.contains(file), directory.files.contains(to)) {
             (false, true) => Ok(Some(Restore::Rename {
                 from: to.clone(),
                 file: file.to_owned(),
@@ -213,19 +213,5 @@ fn restore(
                 None => Restore::Remove { file },
             }))
         }
-    }
-}
-
-/// Whether a file that can be set aside is where it belongs.
-fn exists(directory: &LogDir, file: &str) -> bool {
-    match file.split_once('/') {
-        Some((METADATA_PARTITION, name)) => directory
-            .metadata_partition
-            .as_ref()
-            .is_some_and(|partition| partition.files.iter().any(|file| file == name)),
-        Some((name, LEADER_EPOCHS)) => directory
-            .replica(name)
-            .is_some_and(|replica| replica.has_leader_epochs),
-        _ => directory.files.contains(file),
     }
 }

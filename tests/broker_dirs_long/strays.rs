@@ -11,7 +11,11 @@ fn restored_strays_serve_all_messages() {
     let old = Properties::new()
         .with("inter.broker.protocol.version", "2.7")
         .with("log.message.format.version", "2.7");
-    let mut cluster = Cluster::new("strays", "2.8.2", &old, &Properties::new());
+    // Retention deletes a restored segment if its time index is still preallocated.
+    let new = Properties::new()
+        .with("log.initial.task.delay.ms", 0)
+        .with("log.retention.check.interval.ms", 100);
+    let mut cluster = Cluster::new("strays", "2.8.2", &old, &new);
     cluster.start(&[1, 2]);
     cluster.witness(&[
         "assign orders 1,2;2,1 min.insync.replicas=2",

@@ -5,7 +5,8 @@ use kraft_bridge_raft::names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
 use super::Findings;
 use crate::broker_dir::Node;
 use crate::broker_dir::journal::name_aside;
-use crate::broker_dir::scan::{CLEAN_SHUTDOWN, LogDir, MetadataPartition};
+use crate::broker_dir::replica_name::Form;
+use crate::broker_dir::scan::{CLEAN_SHUTDOWN, LogDir, MetadataPartition, Replica};
 use crate::broker_dir::step::{Change, Step};
 
 /// What a broker writes at its stop when it had no broker epoch of KRaft mode.
@@ -57,6 +58,21 @@ fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<Ste
         return None;
     };
     (directory.broker_epoch() != -1).then(|| Step::write(CLEAN_SHUTDOWN, Some(content), NO_BROKER_EPOCH))
+}
+
+/// Sets aside preallocated indexes that Kafka would trust, so that it rebuilds them from the segment.
+///
+/// Kafka does not trim the indexes of a stray when it stops, and recovers no log after a clean shutdown. It would read the
+/// last time index entry as timestamp 0, and retention would delete the segment. A stray that was renamed by hand has the
+/// same indexes.
+pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &Replica) -> Vec<Step> {
+    if directory.clean_shutdown.is_none() && replica.name.form != Form::Stray {
+        return Vec::new();
+    }
+    let names = replica.segments.untrimmed_indexes.iter();
+    names
+        .map(|name| aside(directory, format!("{}/{name}", replica.directory)))
+        .collect()
 }
 
 fn metadata_log(node: Node, directory: &LogDir, findings: &mut Findings) -> Vec<Step> {

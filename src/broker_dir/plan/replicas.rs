@@ -15,9 +15,9 @@ use std::path::Path;
 use kraft_bridge_protocol::{PartitionId, Uuid};
 use kraft_bridge_raft::names::PARTITION_METADATA;
 
-use super::Findings;
 use super::epochs::{self, OUT_OF_DATE};
 use super::strays::Restorations;
+use super::{Findings, leftovers};
 use crate::broker_dir::Expected;
 use crate::broker_dir::expected::{ExpectedTopic, Sync};
 use crate::broker_dir::replica_name::Form;
@@ -59,6 +59,7 @@ pub(super) fn steps(
             steps.push(Step::write(file, None, partition_metadata(topic.id)));
         }
         steps.extend(epochs::step(directory, replica));
+        steps.extend(leftovers::untrimmed_indexes(directory, replica));
     }
     steps
 }

@@ -16,7 +16,7 @@ use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::names::{METADATA_PARTITION, PARTITION_METADATA};
 
 use super::replicas::{partition_metadata, topic_id};
-use super::{Findings, epochs};
+use super::{Findings, epochs, leftovers};
 use crate::broker_dir::expected::{ExpectedTopic, Sync};
 use crate::broker_dir::replica_name::{Form, NAME_BYTES_MAX};
 use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir, Replica};
@@ -115,6 +115,7 @@ impl<'a> Restorations<'a> {
                 steps.push(Step::write(file, None, partition_metadata(restoration.topic.id)));
             }
             steps.extend(epochs::step(directory, stray));
+            steps.extend(leftovers::untrimmed_indexes(directory, stray));
             if stray.segments.ends_in_old_format() {
                 high_watermarks.insert(format!("{name} {partition}"), restoration.stray.end_offset());
             }
@@ -154,7 +155,7 @@ impl Restoration<'_> {
             "stray-restored",
             format!("{problem}; this replica {was} when the old cluster stopped"),
             "--apply restores it. Keep all brokers stopped until every broker of the partition has reported its log end \
-             offset. If one reports a lower offset or none, replace its directory with a copy of one that was in sync: the \
+             offset. If one reports a lower offset or none, replace its directory with a copy of a restored one that was in sync: the \
              new cluster may elect the shorter replica, and the others would truncate to match it",
         );
     }

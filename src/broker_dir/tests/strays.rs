@@ -20,6 +20,7 @@ impl Broker {
         broker.write("a/__cluster_metadata-0/00000000000000000000.log", "records");
         broker.write("a/replication-offset-checkpoint", "0\n2\naudit 0 0\naudit 1 2\n");
         broker.write_log(STRAY, 1, 4);
+        broker.write_indexes(STRAY, 0);
         broker.write_new_replica("b/audit-0");
         broker.write_log("a/audit-1", 2, 6);
         broker.write_id("a/audit-1", AUDIT_ID);
@@ -30,6 +31,16 @@ impl Broker {
         self.write_log(directory, 2, 6);
         self.write(&format!("{directory}/00000000000000000000.log"), "");
         self.write_id(directory, AUDIT_ID);
+    }
+
+    /// Writes indexes of two or three entries that consist of this byte.
+    fn write_indexes(&self, directory: &str, byte: u8) {
+        for extension in ["index", "timeindex"] {
+            self.write(
+                &format!("{directory}/00000000000000000000.{extension}"),
+                [byte; 24],
+            );
+        }
     }
 
     fn write_id(&self, directory: &str, id: &str) {
@@ -64,12 +75,38 @@ fn stray_replaces_the_empty_replica() {
     );
     assert_eq!(broker.read("a/.kafka_cleanshutdown"), CLEAN_SHUTDOWN.as_bytes());
     assert!(broker.has("b/audit-0.0a1b-delete") && !broker.has("b/audit-0"));
-    assert!(!broker.has("a/audit-0/leader-epoch-checkpoint"));
+    for file in [
+        "leader-epoch-checkpoint",
+        "00000000000000000000.index",
+        "00000000000000000000.timeindex",
+    ] {
+        assert!(!broker.has(&format!("a/audit-0/{file}")), "{file}");
+    }
     assert!(broker.plan().is_empty() && !broker.plan().is_blocked());
     assert!(matches!(
         Undo::of(BROKER, &broker.scan()),
         Err(UndoError::RanInKraftMode { .. })
     ));
+}
+
+/// Such indexes are left if a stray is renamed by hand.
+#[test]
+fn preallocated_indexes_are_set_aside_after_a_clean_shutdown() {
+    for (byte, is_clean, is_kept) in [(0, true, false), (0, false, true), (1, true, true)] {
+        let broker = Broker::empty();
+        broker.write_log("a/audit-0", 2, 4);
+        broker.write_indexes("a/audit-0", byte);
+        if is_clean {
+            broker.write("a/.kafka_cleanshutdown", "");
+        }
+        let original = broker.tree();
+
+        broker.apply(&mut Disk).unwrap();
+        assert_eq!(broker.has("a/audit-0/00000000000000000000.timeindex"), is_kept);
+
+        broker.undo(&mut Disk).unwrap();
+        assert_eq!(broker.tree(), original);
+    }
 }
 
 #[test]

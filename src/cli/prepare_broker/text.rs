@@ -56,8 +56,9 @@ impl fmt::Display for UndoAnswer {
     }
 }
 
-fn is_epoch_checkpoint(file: &str) -> bool {
-    matches!(file.split_once('/'), Some((directory, LEADER_EPOCHS)) if directory != METADATA_PARTITION)
+fn is_in_replica(file: &str) -> bool {
+    file.split_once('/')
+        .is_some_and(|(directory, _)| directory != METADATA_PARTITION)
 }
 
 fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt::Result {
@@ -66,7 +67,7 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
     if directory.steps.is_empty() {
         return writeln!(f, "  nothing to do");
     }
-    let (mut ids, mut set_aside, mut epochs, mut discarded) = (0, 0, 0, 0);
+    let (mut ids, mut set_aside, mut epochs, mut indexes, mut discarded) = (0, 0, 0, 0, 0);
     for Step { file, change } in &directory.steps {
         match change {
             Change::Write { .. } if file.ends_with(PARTITION_METADATA) => ids += 1,
@@ -74,7 +75,8 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
                 writeln!(f, "  write {file}: high watermarks of restored replicas")?;
             }
             Change::Write { after, .. } => writeln!(f, "  write {file}: {after}")?,
-            Change::SetAside { .. } if is_epoch_checkpoint(file) => epochs += 1,
+            Change::SetAside { .. } if is_in_replica(file) && file.ends_with(LEADER_EPOCHS) => epochs += 1,
+            Change::SetAside { .. } if is_in_replica(file) => indexes += 1,
             Change::SetAside { .. } => set_aside += 1,
             Change::Discard { .. } => discarded += 1,
             Change::Restore { to, end_offset } => {
@@ -93,6 +95,12 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
         writeln!(
             f,
             "  discard the empty replicas that strays replace (replicas: {discarded})"
+        )?;
+    }
+    if indexes > 0 {
+        writeln!(
+            f,
+            "  set aside preallocated indexes, which Kafka rebuilds (files: {indexes})"
         )?;
     }
     if epochs > 0 {
