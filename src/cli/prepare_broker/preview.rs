@@ -19,7 +19,8 @@ impl Preview {
         let any = |test: fn(&LogDir) -> bool| directories.iter().any(test);
         // The lock is not visible on every shared file system.
         let is_running = any(|directory| directory.in_use)
-            || (cluster.brokers.contains_key(&node) && !any(|directory| directory.clean_shutdown.is_some()));
+            || (cluster.running_brokers().contains(&node)
+                && !any(|directory| directory.clean_shutdown.is_some()));
         let is_online = match cluster.migration {
             Some(migration) => !migration.is_given_back(),
             None => any(|directory| directory.metadata_partition.is_some()),
