@@ -8,7 +8,7 @@
 //!
 //! The tagged sections stand in flexible versions alone, and never in an answer to [`ApiVersionsRequest`]. The client
 //! id is a string as in messages that are not flexible, always. One file per API, or per few that share their parts;
-//! each a table of fields. All of them are listed in [`APIS`].
+//! each a table of fields. [`APIS`] lists all but the four that only the data check sends to brokers.
 //!
 //! Source: Kafka protocol guide; KIP-482 (flexible versions), KIP-511 (ApiVersions), KIP-595 and KIP-853 (the quorum).
 
@@ -36,7 +36,11 @@ mod fetch_snapshot;
 mod frame;
 mod incremental_alter_configs;
 mod leader_and_isr;
+mod list_offsets;
+mod metadata;
 mod metadata_log;
+mod offset_fetch;
+mod offset_for_leader_epoch;
 mod online_migration;
 mod partition_reassignments;
 mod quorum_epoch;
@@ -75,7 +79,11 @@ pub use fetch_snapshot::*;
 pub use frame::{RequestHeader, ResponseError, decode_response, request_frame, response_frame};
 pub use incremental_alter_configs::*;
 pub use leader_and_isr::*;
+pub use list_offsets::*;
+pub use metadata::*;
 pub use metadata_log::QuorumTopic;
+pub use offset_fetch::*;
+pub use offset_for_leader_epoch::*;
 pub use online_migration::*;
 pub use partition_reassignments::*;
 pub use quorum_epoch::*;

@@ -1,0 +1,80 @@
+//! OffsetFetch: the committed offsets of consumer groups. Only their coordinators serve this API.
+//!
+//! Source: KIP-709 (version 8: several groups in one request), supported by every broker from 3.0 on.
+
+use super::{ErrorCode, Request};
+use crate::{LeaderEpoch, Offset, PartitionId};
+
+crate::messages! {
+    /// Requests committed offsets.
+    ///
+    /// Source: `OffsetFetchRequest.json`, Kafka 4.3.
+    OffsetFetchRequest (key 9, versions 8..=8) {
+        /// Requested groups.
+        groups: Vec<OffsetFetchRequestGroup>, since 0;
+        /// Whether an offset with an open transaction is an error.
+        require_stable: bool, since 0;
+    }
+
+    /// A requested group.
+    OffsetFetchRequestGroup (versions 0..=0) {
+        /// Group id.
+        group_id: String, since 0;
+        /// Requested partitions, by topic; `None` for all that the client may describe.
+        topics: Option<Vec<OffsetFetchRequestTopic>>, since 0;
+    }
+
+    /// Requested partitions of one topic.
+    OffsetFetchRequestTopic (versions 0..=0) {
+        /// Topic name.
+        name: String, since 0;
+        /// Partition numbers.
+        partition_indexes: Vec<PartitionId>, since 0;
+    }
+
+    /// The committed offsets.
+    ///
+    /// Source: `OffsetFetchResponse.json`, Kafka 4.3.
+    OffsetFetchResponse (key 9, versions 8..=8) {
+        /// Throttle time in milliseconds.
+        throttle_time_ms: i32, since 0;
+        /// Results by group.
+        groups: Vec<OffsetFetchResponseGroup>, since 0;
+    }
+
+    /// Results for one group.
+    OffsetFetchResponseGroup (versions 0..=0) {
+        /// Group id.
+        group_id: String, since 0;
+        /// Results by topic.
+        topics: Vec<OffsetFetchResponseTopic>, since 0;
+        /// Error for the whole group.
+        error_code: ErrorCode = ErrorCode::None, since 0;
+    }
+
+    /// Results for one topic.
+    OffsetFetchResponseTopic (versions 0..=0) {
+        /// Topic name.
+        name: String, since 0;
+        /// Results by partition.
+        partitions: Vec<OffsetFetchResponsePartition>, since 0;
+    }
+
+    /// Result for one partition.
+    OffsetFetchResponsePartition (versions 0..=0) {
+        /// Partition number.
+        partition_index: PartitionId, since 0;
+        /// Next offset that the group will read; −1 if it has committed none.
+        committed_offset: Offset = Offset(-1), since 0;
+        /// Leader epoch of the last record that the group read.
+        committed_leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;
+        /// Text that the consumer committed with the offset.
+        metadata: Option<String>, since 0;
+        /// Error for this partition.
+        error_code: ErrorCode = ErrorCode::None, since 0;
+    }
+}
+
+impl Request for OffsetFetchRequest {
+    type Response = OffsetFetchResponse;
+}
