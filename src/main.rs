@@ -11,6 +11,7 @@ mod client;
 mod clock;
 mod complaints;
 mod config;
+mod data_check;
 mod lock;
 mod metrics;
 mod migrate;

@@ -1,30 +1,20 @@
 //! Offset commits in `__consumer_offsets` that carry their own expiry time.
 //!
-//! Brokers with an inter-broker protocol before 2.1 write version 1 of the commit value, which ends in that time. Batch
-//! headers do not show the version, so the records at the start of each segment are read, up to a fixed number of bytes
-//! per partition. Compressed batches are skipped; Kafka does not compress this topic by default.
-//!
-//! Source: KIP-211, `OffsetCommitKey.json` and `OffsetCommitValue.json`.
+//! Batch headers do not show the version of a commit, so the records at the start of each segment are read, up to a
+//! fixed number of bytes per partition.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 
 use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_protocol::batch::HEADER_LENGTH;
-use kraft_bridge_protocol::wire::Reader;
 use kraft_bridge_raft::durable::FileError;
 
-use super::segments::{Format, Header, SegmentFile, open};
+use super::groups::GroupReplay;
+use super::records;
+use super::segments::{SegmentFile, open};
 
-/// The topic that stores committed offsets.
-pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Bytes read per partition, divided among its segments.
 const PARTITION_BYTES_MAX: u64 = 16 * 1024 * 1024;
-/// Attribute bits that name the compression codec.
-const COMPRESSION: u8 = 0x07;
-
-/// A record's key, and its value unless it is a tombstone.
-type Record<'a> = (&'a [u8], Option<&'a [u8]>);
 
 /// Returns the earliest expiry time of each group whose latest sampled commit for some partition has one.
 ///
@@ -32,109 +22,28 @@ type Record<'a> = (&'a [u8], Option<&'a [u8]>);
 ///
 /// [`FileError`] if a segment exists and cannot be read.
 pub(super) fn expiring_groups(files: &[SegmentFile]) -> Result<BTreeMap<String, Timestamp>, FileError> {
-    let mut commits: BTreeMap<Vec<u8>, Timestamp> = BTreeMap::new();
+    let mut replay = GroupReplay::default();
     for file in files {
-        let bytes = read_start(file, PARTITION_BYTES_MAX / files.len() as u64)
+        sample(file, PARTITION_BYTES_MAX / files.len() as u64, &mut replay)
             .map_err(FileError::at(&file.path, "read"))?;
-        for (key, value) in records(&bytes) {
-            match value.and_then(expiry) {
-                Some(time) => commits.insert(key.to_vec(), time),
-                None => commits.remove(key),
-            };
-        }
     }
-    let mut groups = BTreeMap::new();
-    for (key, time) in commits {
-        if let Some(group) = group(&key) {
-            let earliest = groups.entry(group).or_insert(time);
-            *earliest = time.min(*earliest);
-        }
-    }
-    Ok(groups)
+    Ok(replay.expiring_groups())
 }
 
-fn read_start(segment: &SegmentFile, limit: u64) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    if let Some(file) = open(&segment.path)? {
-        file.take(limit).read_to_end(&mut bytes)?;
-    }
-    Ok(bytes)
-}
-
-/// Returns the records of the complete, uncompressed batches at the start of `bytes`.
-fn records(bytes: &[u8]) -> Vec<Record<'_>> {
-    let mut reader = Reader::new(bytes);
-    let mut records = Vec::new();
-    while let Some(header) = Header::decode(&bytes[reader.position()..])
-        && let Ok(batch) = reader.take(header.size)
-    {
-        // `Header::decode` has checked that the batch is at least as long as its header.
-        match header.format {
-            Format::V0 if batch[17] & COMPRESSION == 0 => records.extend(old_record(&batch[18..])),
-            Format::V1 if batch[17] & COMPRESSION == 0 => records.extend(old_record(&batch[26..])),
-            Format::V2 if batch[22] & COMPRESSION == 0 => {
-                let mut reader = Reader::new(&batch[HEADER_LENGTH..]);
-                records.extend(std::iter::from_fn(|| v2_record(&mut reader)));
-            }
-            _ => {}
-        }
-    }
-    records
-}
-
-fn old_record(bytes: &[u8]) -> Option<Record<'_>> {
-    let reader = &mut Reader::new(bytes);
-    let mut field = || {
-        let length = i32::from_be_bytes(array(reader)?);
-        take(reader, length)
+/// Replays the complete batches in the first `limit` bytes of a segment.
+fn sample(segment: &SegmentFile, limit: u64, replay: &mut GroupReplay) -> io::Result<()> {
+    let Some(file) = open(&segment.path)? else {
+        return Ok(());
     };
-    Some((field()?, field()))
-}
-
-fn v2_record<'a>(batch: &mut Reader<'a>) -> Option<Record<'a>> {
-    let reader = &mut Reader::new(varint_bytes(batch)?);
-    let _attributes = reader.take(1).ok()?;
-    let _timestamp_delta = reader.varlong().ok()?;
-    let _offset_delta = reader.varint().ok()?;
-    Some((varint_bytes(reader)?, varint_bytes(reader)))
-}
-
-/// Returns the group in the key of an offset commit; `None` for the key of another record type.
-fn group(key: &[u8]) -> Option<String> {
-    let reader = &mut Reader::new(key);
-    let version = i16::from_be_bytes(array(reader)?);
-    let group = string(reader).filter(|_| matches!(version, 0 | 1))?;
-    Some(String::from_utf8_lossy(group).into_owned())
-}
-
-/// Returns the expiry time in the value of an offset commit, if it has one.
-fn expiry(value: &[u8]) -> Option<Timestamp> {
-    let reader = &mut Reader::new(value);
-    let version = i16::from_be_bytes(array(reader)?);
-    let _offset = array::<8>(reader)?;
-    let _metadata = string(reader)?;
-    let _commit_time = array::<8>(reader)?;
-    let time = i64::from_be_bytes(array(reader)?);
-    (version == 1 && time >= 0).then_some(Timestamp(time))
-}
-
-fn string<'a>(reader: &mut Reader<'a>) -> Option<&'a [u8]> {
-    let length = i16::from_be_bytes(array(reader)?);
-    take(reader, length.into())
-}
-
-fn varint_bytes<'a>(reader: &mut Reader<'a>) -> Option<&'a [u8]> {
-    let length = reader.varint().ok()?;
-    take(reader, length)
-}
-
-/// Takes `length` bytes; `None` for a negative length, which means null.
-fn take<'a>(reader: &mut Reader<'a>, length: i32) -> Option<&'a [u8]> {
-    reader.take(u64::try_from(length).ok()?).ok()
-}
-
-fn array<const N: usize>(reader: &mut Reader<'_>) -> Option<[u8; N]> {
-    reader.take(N as u64).ok()?.try_into().ok()
+    let (mut file, mut batch) = (BufReader::new(file.take(limit)), Vec::new());
+    while records::read_batch(&mut file, &mut batch)? {
+        if let Err(error) = records::for_each(&batch, &mut |record| replay.apply(record)) {
+            let segment = segment.path.display();
+            tracing::warn!(%segment, %error, "Skipped the rest of a segment in the check for expiring offsets");
+            break;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -178,9 +87,8 @@ mod tests {
         fn damaged_batch_is_read_without_a_panic(magic in 0..3u8, at in 0..50usize, byte in any::<u8>()) {
             let mut bytes = commit(magic, b'a', 1, 10);
             bytes[at] = byte;
-            for (key, value) in records(&bytes) {
-                let _decoded = (group(key), value.and_then(expiry));
-            }
+            let mut replay = GroupReplay::default();
+            let _decoded = records::for_each(&bytes, &mut |record| replay.apply(record));
         }
     }
 }

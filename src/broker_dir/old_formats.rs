@@ -6,9 +6,9 @@ use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::{ConfigMap, LegacyCluster};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
-use super::commits::OFFSETS_TOPIC;
 use super::replica_name::Form;
 use super::scan::{LogDir, Replica};
+use crate::data_check::OFFSETS_TOPIC;
 
 /// The broker config that is the default for `cleanup.policy`.
 pub(crate) const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";

@@ -10,12 +10,13 @@ use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
 use kraft_bridge_raft::names::{LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA};
 use serde::Deserialize;
 
-use super::commits::{OFFSETS_TOPIC, expiring_groups};
+use super::commits::expiring_groups;
 use super::journal::{FILE_NAME as JOURNAL, Journal, JournalError};
 use super::replica_name::{Form, ReplicaName};
 use super::segments::{SegmentFile, Segments};
 use super::step::Change;
 use crate::config::KafkaConfig;
+use crate::data_check::OFFSETS_TOPIC;
 use crate::migrate::log_dir_paths;
 
 /// The mark of an orderly stop.
@@ -279,7 +280,7 @@ impl MetadataPartition {
 }
 
 /// A file's content; `None` if it, or the directory that it would be in, does not exist.
-fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
+pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
     match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         content => content.map(Some).map_err(FileError::at(path, "read")),
@@ -295,7 +296,7 @@ fn last_leader_epoch(content: &[u8]) -> Option<LeaderEpoch> {
 }
 
 /// Returns the sorted names in a replica directory; none if a running broker has just removed it.
-fn file_names(path: &Path) -> Result<Vec<String>, FileError> {
+pub(super) fn file_names(path: &Path) -> Result<Vec<String>, FileError> {
     match entries(path) {
         Err(error) if error.source.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         entries => Ok(entries?.into_iter().map(|(name, _)| name).collect()),

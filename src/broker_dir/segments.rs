@@ -7,6 +7,7 @@
 //!  16      1  magic                         magic
 //!  18      8  timestamp (v1 only)
 //!  23      4                                last offset delta
+//!  35      8                                largest timestamp
 //! ```
 //!
 //! The cost depends on the number of segments, not on their size: the sample is the start of each segment and the last
@@ -19,15 +20,15 @@ use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
+use kraft_bridge_protocol::{Offset, Timestamp};
 use kraft_bridge_raft::durable::FileError;
 use kraft_bridge_raft::names::parse_segment;
 
 /// Batches that start within this many bytes of the start of a segment are sampled.
 const SAMPLE_BYTES: u64 = 64 * 1024;
 /// Bytes of a batch that contain every field in the table above.
-const PREFIX_BYTES: usize = 27;
+pub(super) const PREFIX_BYTES: usize = 43;
 /// Size of an offset index entry: a relative offset and a position.
 const INDEX_ENTRY_BYTES: u64 = 8;
 /// Size of a time index entry: a timestamp and a relative offset.
@@ -67,7 +68,7 @@ pub(crate) struct Segments {
 #[derive(Clone, Debug)]
 pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
-    base_offset: Offset,
+    pub(super) base_offset: Offset,
     /// True if it has an offset index but no time index. Kafka then creates an empty one instead of rebuilding it.
     lacks_time_index: bool,
 }
@@ -79,7 +80,8 @@ pub(super) struct Header {
     /// Size of the whole batch in bytes.
     pub(super) size: u64,
     last_offset: i64,
-    has_timestamp: bool,
+    /// Largest timestamp in the batch; `None` if it has none.
+    pub(super) timestamp: Option<Timestamp>,
 }
 
 impl Segments {
@@ -115,7 +117,7 @@ impl Segments {
         if is_active {
             self.untrimmed_indexes = segment.untrimmed_indexes()?;
         }
-        let is_untimed = |header: Header| !header.has_timestamp || segment.lacks_time_index;
+        let is_untimed = |header: Header| header.timestamp.is_none() || segment.lacks_time_index;
         let mut sample = Vec::new();
         walk(&file, 0, SAMPLE_BYTES, |header| sample.push(header))?;
         if self.last_format.is_none()
@@ -205,10 +207,10 @@ impl Header {
     pub(super) fn decode(bytes: &[u8]) -> Option<Header> {
         let int = |at: usize| Some(i32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
         let long = |at: usize| Some(i64::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
-        let (format, size_min, has_timestamp, last_offset_delta) = match bytes.get(16)? {
-            0 => (Format::V0, 26, false, 0),
-            1 => (Format::V1, 34, long(18)? >= 0, 0),
-            2 => (Format::V2, HEADER_LENGTH as u64, true, int(23)?),
+        let (format, size_min, timestamp, last_offset_delta) = match bytes.get(16)? {
+            0 => (Format::V0, 26, -1, 0),
+            1 => (Format::V1, 34, long(18)?, 0),
+            2 => (Format::V2, HEADER_LENGTH as u64, long(35)?, int(23)?),
             _ => return None,
         };
         let size = u64::try_from(int(8)?).ok()? + LENGTH_OVERHEAD as u64;
@@ -217,7 +219,7 @@ impl Header {
             format,
             size,
             last_offset,
-            has_timestamp,
+            timestamp: (timestamp >= 0).then_some(Timestamp(timestamp)),
         })
     }
 }

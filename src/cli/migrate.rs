@@ -270,7 +270,7 @@ impl fmt::Display for Answer {
         }
         writeln!(
             f,
-            "next: prepare-broker on each broker; then start all controllers, and only then the brokers"
+            "next: record-offsets and prepare-broker on each broker; then start all controllers, and only then the brokers"
         )
     }
 }

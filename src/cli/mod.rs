@@ -19,6 +19,7 @@ mod preflight;
 mod prepare_broker;
 mod quorum;
 mod random_uuid;
+mod record_offsets;
 mod rehearse;
 mod rollback;
 mod serve;
@@ -58,6 +59,7 @@ enum Command {
     Preflight(preflight::Preflight),
     PrepareBroker(prepare_broker::PrepareBroker),
     RandomUuid(random_uuid::RandomUuid),
+    RecordOffsets(record_offsets::RecordOffsets),
     Rehearse(rehearse::Rehearse),
     Rollback(rollback::Rollback),
     Serve(serve::Serve),
@@ -102,6 +104,7 @@ pub(crate) fn main() -> ExitCode {
         Command::Preflight(command) => command.run(&mut out),
         Command::PrepareBroker(command) => command.run(&mut out),
         Command::RandomUuid(command) => command.run(&mut out),
+        Command::RecordOffsets(command) => command.run(&mut out),
         Command::Rehearse(command) => command.run(&mut out),
         Command::Rollback(command) => command.run(&mut out),
         Command::Serve(command) => command.run(&mut out),

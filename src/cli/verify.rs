@@ -8,19 +8,20 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::parity::{Ignore, Kind, Notice, Terms, Verdict};
+use kraft_bridge_migration::parity::{Ignore, Kind, Notice, Report, Terms, Verdict};
 
 use super::source::{Place, SourceArgs};
 use super::{Outcome, Output};
 use crate::client::{self, QuorumUri};
 use crate::clock;
 use crate::config::ClientConfig;
+use crate::data_check::{self, DataCheckArgs, DataChecker};
 use crate::progress::Progress;
 use crate::report::ReportArgs;
 use crate::verify::{Kraft, Source, Target, Verification, Zookeeper};
 use watch::Watch;
 
-/// Prove that ZooKeeper and KRaft hold the same cluster, and say exactly where they do not.
+/// Compare the metadata in ZooKeeper and KRaft field by field; with --offsets, also check messages and groups.
 ///
 /// Exit status 0: equal, or different for explained reasons only; 1: different; 2: could not be compared.
 #[derive(Debug, Args)]
@@ -54,6 +55,8 @@ pub(crate) struct Verify {
     passes: Option<u64>,
     #[command(flatten)]
     report: ReportArgs,
+    #[command(flatten)]
+    data: DataCheckArgs,
 }
 
 impl Verify {
@@ -67,13 +70,29 @@ impl Verify {
             }
             .run(&self, terms, &delivery, out);
         }
+        let data = self.data.prepare(self.command_config.as_ref())?;
         let mut verification = self.open()?;
-        let belief = verification.pass(&terms);
-        let report = belief.map(|belief| verification.report(&terms, &belief));
+        let report = self.compare(&mut verification, &terms, data);
         verification.close();
         let report = report?;
         delivery.deliver(&report, out)?;
         outcome(report.verdict, &report.not_compared)
+    }
+
+    /// Compares the metadata, and then the data if that was requested.
+    fn compare(
+        &self,
+        verification: &mut Verification,
+        terms: &Terms,
+        data: Option<DataChecker>,
+    ) -> anyhow::Result<Report> {
+        let belief = verification.pass(terms)?;
+        let mut report = verification.report(terms, &belief);
+        match data {
+            Some(data) => data.run(verification.source(), terms, self.settle, &mut report)?,
+            None => report.notices.push(data_check::not_requested()),
+        }
+        Ok(report)
     }
 
     /// Reads both sides.

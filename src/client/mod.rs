@@ -4,6 +4,7 @@
 //!  QuorumUri, ClientConfig ─▶ LiveQuorum ─┐  a reader: raft's Observer says whom to ask what
 //!  QuorumUri, ClientConfig ─▶ describe ───┤  a visitor: asks the leader how the quorum fares
 //!  QuorumUri, ClientConfig ─▶ migration ──┤  an operator: how a migration stands, and its end
+//!  ClientConfig ────────────▶ BrokerClient┤  the data check: offsets of partitions and groups
 //!  KafkaConfig::peers ──────▶ Peers ──────┤  a node: its quorum's machine says so
 //!  KafkaConfig::brokers ────▶ Peers ──────┤  a controller that leads brokers in ZooKeeper mode
 //!                                         └─▶ Connection: TCP, TLS, ApiVersions, SASL, then request after request
@@ -13,6 +14,7 @@
 //! who ends a migration: of all requests,
 //! a [`LiveQuorum`] knows those that log in and those that fetch, and [`describe_quorum`] those that ask.
 
+mod brokers;
 mod connection;
 mod describe;
 mod error;
@@ -29,6 +31,7 @@ pub(crate) mod tls;
 pub(crate) mod trust;
 mod uri;
 
+pub(crate) use brokers::BrokerClient;
 pub(crate) use describe::describe_quorum;
 pub(crate) use error::{ConnectionError, QuorumError, told_by_tls};
 pub(crate) use live::{LiveQuorum, Reading};

@@ -35,7 +35,7 @@ pub(crate) use controller_listener::Limits;
 pub(crate) use controller_listener::{ClientAuth, ListenerConfig, SaslConfig, ServerTls, TlsVersion};
 pub(crate) use error::ConfigError;
 pub(crate) use jaas::zookeeper_login;
-pub(crate) use kafka::KafkaConfig;
+pub(crate) use kafka::{KafkaConfig, log_dirs};
 pub(crate) use legacy_broker::LegacyBroker;
 pub(crate) use listeners::{Endpoint, Listeners};
 pub(crate) use online_migration::OnlineMigration;

@@ -8,6 +8,7 @@
 //! ```
 
 mod canonical;
+mod data;
 mod document;
 mod html;
 mod next;
@@ -30,7 +31,7 @@ pub(crate) use document::{Document, Read};
 pub(crate) use html::{data_of_page, is_page, page};
 pub(crate) use signature::{PrivateKey, PublicKey};
 pub(crate) use text::{Summary, in_one_line};
-pub(crate) use visible::Visible;
+pub(crate) use visible::{Visible, counted};
 
 /// What else a report becomes than the answer on stdout.
 #[derive(Clone, Debug, Default, Args)]

@@ -1,9 +1,11 @@
-//! What to do next: one sentence for each difference, and one for the whole report.
+//! The next step for each difference, and for the whole report.
 //!
-//! What may be done depends on how the sides stand to each other. A copy can be made anew, as long as no broker has
-//! started on it; a controller in dual-write mode repeats on both sides whatever Kafka's own tools tell it.
+//! The advice depends on the cluster's state. `migrate` can be repeated only until the first broker has run in KRaft
+//! mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and KRaft.
 
-use kraft_bridge_migration::parity::{Difference, Kind, Relation, Report, Verdict, What};
+use kraft_bridge_migration::parity::{
+    DataCheck, Difference, Kind, KraftProgress, Notice, Relation, Report, Verdict, What,
+};
 
 use super::visible::{Visible, counted};
 
@@ -18,7 +20,7 @@ struct Consequence {
 const fn consequence(kind: Kind) -> Consequence {
     let (danger, tool, stops_brokers) = match kind {
         Kind::ClusterId => ("these are two clusters", "the right source and target", true),
-        Kind::Topics => ("they would treat the topic's data as stray", "kafka-topics", true),
+        Kind::Topics => ("brokers treat the topic's data as stray", "kafka-topics", true),
         Kind::Partitions => (
             "replicas would be dropped or follow the wrong leader",
             "kafka-reassign-partitions or kafka-leader-election",
@@ -53,7 +55,7 @@ const fn consequence(kind: Kind) -> Consequence {
         ),
         Kind::ProducerIds => (
             "two producers could get the same id, which drops messages as duplicates",
-            "a new copy; no tool sets it",
+            "a repeated migration (no tool sets the next producer id)",
             true,
         ),
         Kind::Features => ("the nodes would speak another level", "kafka-features", false),
@@ -75,98 +77,157 @@ const fn consequence(kind: Kind) -> Consequence {
     }
 }
 
-/// What to do about a difference.
-pub(super) fn step(relation: Relation, kind: Kind, what: What) -> String {
+/// Returns the advice for one difference of `report`.
+pub(super) fn step(report: &Report, kind: Kind, what: What) -> String {
     if kind == Kind::ClusterId {
         return "These are two clusters: name a source and a target that belong together.".to_owned();
     }
-    let Consequence {
-        danger,
-        tool,
-        stops_brokers,
-    } = consequence(kind);
-    match (relation, what) {
+    let Consequence { danger, tool, .. } = consequence(kind);
+    match (report.relation, report.kraft.progress) {
         (Relation::Shadow, _) => {
-            "The copy does not count yet, and is not in step: `kraft-bridge finalize` says what keeps the \
-                                  controllers from following ZooKeeper."
+            "The copy in KRaft is not in sync, and ZooKeeper is still the source of truth. \
+                                  `kraft-bridge finalize` shows what blocks the controllers."
                 .to_owned()
         }
         (Relation::DualWrite, _) => format!(
             "Do not finalize the migration: {danger}. Repeat the change with {tool}, which reaches both sides, and \
              verify again."
         ),
-        (Relation::Copied, What::OnlyInKraft) => format!(
-            "If it came after the migration, all is well. Else {danger}: remove it with {tool}, or run migrate again."
-        ),
-        (Relation::Copied, _) if stops_brokers => format!(
-            "Do not start brokers on this metadata: {danger}. Run migrate again, into an empty directory."
-        ),
-        (Relation::Copied, _) => format!(
-            "Left as it is, {danger}: run migrate again before the brokers start, or mend it with {tool} afterwards."
-        ),
+        (Relation::Copied, KraftProgress::BrokersStarted) => after_brokers_started(kind, what),
+        (Relation::Copied, progress) => before_brokers_start(kind, progress),
     }
 }
 
-/// What to mend first: that these are two clusters, then what keeps brokers from starting, then the report's own order.
-fn worst(report: &Report) -> Option<&Difference> {
-    let rank = |it: &&Difference| (it.kind != Kind::ClusterId, !consequence(it.kind).stops_brokers);
-    report.differences.iter().min_by_key(rank)
+fn before_brokers_start(kind: Kind, progress: KraftProgress) -> String {
+    let Consequence {
+        danger,
+        tool,
+        stops_brokers,
+    } = consequence(kind);
+    let repeat = match progress {
+        // The files can be an old copy of a cluster that is already live.
+        KraftProgress::NotStarted => {
+            "If no broker has run in KRaft mode, run migrate again into empty directories"
+        }
+        _ => "Stop the controllers, and run migrate again into empty directories",
+    };
+    match stops_brokers {
+        true => format!("Do not start brokers on this metadata: {danger}. {repeat}."),
+        false => format!("If this stays, {danger}. {repeat}, or fix it later with {tool}."),
+    }
 }
 
-/// Of a log that awaits its copy: what it lacks says nothing.
+fn after_brokers_started(kind: Kind, what: What) -> String {
+    let Consequence { danger, tool, .. } = consequence(kind);
+    let fix = match (kind, what) {
+        (Kind::Topics | Kind::Partitions, What::MissingInKraft) => {
+            "keep the topic's -stray directories on every broker: they contain its messages".to_owned()
+        }
+        (Kind::ProducerIds, _) => format!("{danger}; no tool can raise the next producer id"),
+        (_, What::OnlyInKraft) => {
+            format!("check who created it, and remove it with {tool} only if it is unused")
+        }
+        _ => format!("{danger}: fix it with {tool}"),
+    };
+    format!(
+        "If this was changed on purpose after the migration, add it to --ignore. Otherwise {fix}. Brokers have run \
+         in KRaft mode, so repeating the migration would lose data."
+    )
+}
+
+/// For a log that waits for its copy, whose differences mean nothing.
 const NOT_COPIED: &str = "The log holds no copy that counts yet. If controllers migrate the cluster as it runs, \
                           `kraft-bridge finalize` says what they wait for: verify again afterwards. If not, this log is of no \
                           use: run migrate, into an empty directory.";
 
-/// Of a log whose cluster has gone back: that it holds the same will not last.
+/// For the log of a migration that was rolled back.
 const ROLLED_BACK: &str =
-    "Nothing was lost, and the cluster is ZooKeeper's again: start nothing on this log.";
+    "The migration was rolled back, and ZooKeeper is the source of truth again: start nothing on this log.";
 
-/// Of what ZooKeeper has no place for.
-const NOT_HEEDED: &str = "Brokers in ZooKeeper mode do not heed what only KRaft can hold: remove it, and add it again \
-                          once all brokers run in KRaft mode.";
+/// For metadata that ZooKeeper cannot store.
+const NOT_REPRESENTABLE: &str = "Brokers in ZooKeeper mode do not enforce what only KRaft can store: remove it, and add \
+                                 it again once all brokers run in KRaft mode.";
 
-/// What to do after this report: by the worst thing that it found.
+/// Returns the advice for the first problem that the report shows, or else for the cluster's state.
 pub(super) fn next(report: &Report) -> String {
-    let awaits_copy = report
-        .not_compared
-        .iter()
-        .any(|gap| gap.code == "migration-not-begun");
-    let is_rolled_back = report
-        .notices
-        .iter()
-        .any(|notice| notice.code == "migration-rolled-back");
-    match (report.verdict, worst(report), report.not_compared.first()) {
-        (_, worst, _) if awaits_copy && worst.is_none_or(|worst| worst.kind != Kind::ClusterId) => {
-            NOT_COPIED.to_owned()
+    let has = |notices: &[Notice], code: &str| notices.iter().any(|notice| notice.code == code);
+    let first = report.differences.first();
+    if let Some(problem) = report.data.as_ref().and_then(|data| data.problems.first()) {
+        return format!("{}: {}", Visible(&problem.path), Visible(&problem.action));
+    }
+    if first.is_none_or(|first| first.kind != Kind::ClusterId) {
+        if has(&report.not_compared, "migration-not-begun") {
+            return NOT_COPIED.to_owned();
         }
-        (Verdict::Different, Some(worst), _) if worst.rule.is_some() => NOT_HEEDED.to_owned(),
-        (Verdict::Different, Some(worst), _) => step(report.relation, worst.kind, worst.what),
+        if has(&report.notices, "migration-rolled-back") {
+            return ROLLED_BACK.to_owned();
+        }
+    }
+    match (report.verdict, first, report.not_compared.first()) {
+        (Verdict::Different, Some(first), _) => for_difference(report, first),
         (Verdict::NotEstablished, _, Some(gap)) => {
-            let gaps = u64::try_from(report.not_compared.len()).unwrap_or(u64::MAX);
-            let gaps = counted(gaps, "thing was", "things were");
+            let gaps = counted(report.not_compared.len() as u64, "thing was", "things were");
             format!(
                 "{gaps} not compared, so nothing is proved. {}",
                 Visible(&gap.action)
             )
         }
-        (Verdict::Equal, ..) if is_rolled_back => ROLLED_BACK.to_owned(),
-        (Verdict::Equal, ..) => match report.relation {
-            Relation::Copied => {
-                "Nothing was lost. Start the controllers, then the brokers; keep this report as evidence."
-                    .to_owned()
-            }
-            Relation::Shadow => {
-                "The copy is in step, and does not count yet. The brokers may be restarted in migration mode, and none in KRaft mode."
-                    .to_owned()
-            }
-            Relation::DualWrite => {
-                "Both sides agree. The migration may be finalized once every broker runs in KRaft \
-                                    mode; verify again right before."
-                    .to_owned()
-            }
-        },
+        (Verdict::Equal, ..) => for_equal(report).to_owned(),
         _ => "Verify again: the report does not say what it found.".to_owned(),
+    }
+}
+
+fn for_difference(report: &Report, first: &Difference) -> String {
+    if first.rule.is_some() {
+        return NOT_REPRESENTABLE.to_owned();
+    }
+    let step = step(report, first.kind, first.what);
+    let can_wait =
+        report.relation == Relation::Copied && report.kraft.progress != KraftProgress::BrokersStarted;
+    let mut differences = report.differences.iter();
+    match differences.find(|it| consequence(it.kind).stops_brokers) {
+        Some(later) if can_wait && !consequence(first.kind).stops_brokers => format!(
+            "{step} Do not start brokers on this metadata: {} differ as well.",
+            later.kind.title()
+        ),
+        _ => step,
+    }
+}
+
+fn for_equal(report: &Report) -> &'static str {
+    let was_online = report
+        .zookeeper
+        .migration
+        .is_some_and(|znode| znode.log_end().is_some());
+    match (report.relation, report.kraft.progress, &report.data) {
+        _ if !report.left_out.is_empty() => "Verify without --only before the next step of the migration.",
+        (Relation::Shadow, ..) => {
+            "The copy is in sync, and ZooKeeper is still the source of truth. The brokers may be restarted in \
+             migration mode, and none in KRaft mode."
+        }
+        (Relation::DualWrite, ..) => {
+            "The migration may be finalized once every broker runs in KRaft mode; verify again right before."
+        }
+        (
+            _,
+            _,
+            Some(DataCheck {
+                partitions_under_replicated: 1..,
+                ..
+            }),
+        ) => "Not every ISR is full; the warnings state why. Verify again when all brokers have caught up.",
+        (_, _, Some(_)) => "Keep this report as evidence.",
+        _ if was_online => "The online migration is finalized. Keep this report as evidence.",
+        (_, KraftProgress::NotStarted, _) => {
+            "If the cluster has not started yet, run record-offsets and prepare-broker on every broker, then start the \
+             controllers."
+        }
+        (_, KraftProgress::ControllersStarted, _) => {
+            "No broker has registered yet. Start each broker once record-offsets and prepare-broker have run on it."
+        }
+        (_, KraftProgress::BrokersStarted, _) => {
+            "Check the messages: verify again with --offsets (the files of record-offsets) and --bootstrap-server."
+        }
     }
 }
 
@@ -175,12 +236,28 @@ mod tests {
     use super::*;
     use crate::report::sample;
 
+    const WHATS: [What; 3] = [What::MissingInKraft, What::Different, What::OnlyInKraft];
+
+    fn in_state(mut report: Report, relation: Relation, progress: KraftProgress) -> Report {
+        (report.relation, report.kraft.progress) = (relation, progress);
+        report
+    }
+
+    /// A report with metadata differences, before any node has started.
+    fn different() -> Report {
+        let report = in_state(sample::small(), Relation::Copied, KraftProgress::NotStarted);
+        Report { data: None, ..report }
+    }
+
     #[test]
     fn every_difference_has_a_step_that_is_a_sentence() {
         for relation in [Relation::Copied, Relation::Shadow, Relation::DualWrite] {
-            for &kind in Kind::ALL {
-                for what in [What::MissingInKraft, What::Different, What::OnlyInKraft] {
-                    let step = step(relation, kind, what);
+            for progress in [KraftProgress::NotStarted, KraftProgress::BrokersStarted] {
+                let report = in_state(sample::empty(), relation, progress);
+                for step in Kind::ALL
+                    .iter()
+                    .flat_map(|&kind| WHATS.map(|what| step(&report, kind, what)))
+                {
                     assert!(
                         step.ends_with('.') && step.starts_with(char::is_uppercase),
                         "{step}"
@@ -191,26 +268,69 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_topic_keeps_brokers_from_starting_and_dual_writes_from_ending() {
-        let step = |relation| step(relation, Kind::Topics, What::MissingInKraft);
+    fn missing_topic_blocks_broker_start_and_finalize() {
+        let step = |relation| {
+            let report = in_state(sample::empty(), relation, KraftProgress::ControllersStarted);
+            step(&report, Kind::Topics, What::MissingInKraft)
+        };
         assert!(step(Relation::Copied).starts_with("Do not start brokers"));
+        assert!(step(Relation::Copied).contains("Stop the controllers"));
         assert!(step(Relation::DualWrite).starts_with("Do not finalize"));
     }
 
     #[test]
-    fn the_worst_thing_found_says_what_comes_next() {
-        assert!(next(&sample::empty()).starts_with("Nothing was lost."));
-        assert!(next(&sample::small()).starts_with("Do not start brokers on this metadata"));
-        let mut report = sample::small();
-        report.differences.reverse();
+    fn migrate_is_never_advised_after_brokers_started() {
+        let report = in_state(sample::empty(), Relation::Copied, KraftProgress::BrokersStarted);
+        for step in Kind::ALL
+            .iter()
+            .flat_map(|&kind| WHATS.map(|what| step(&report, kind, what)))
+        {
+            assert!(
+                !step.contains("migrate again") && !step.contains("start brokers"),
+                "{step}"
+            );
+        }
+    }
+
+    #[test]
+    fn equal_report_advises_the_next_step_of_its_state() {
+        for (progress, expected) in [
+            (KraftProgress::NotStarted, "then start the controllers"),
+            (KraftProgress::ControllersStarted, "Start each broker"),
+            (KraftProgress::BrokersStarted, "Check the messages"),
+        ] {
+            let next = next(&in_state(sample::empty(), Relation::Copied, progress));
+            assert!(next.contains(expected), "{next}");
+        }
+        let mut partial = sample::empty();
+        partial.left_out = vec![Kind::Acls];
+        assert!(next(&partial).starts_with("Verify without --only"));
+    }
+
+    #[test]
+    fn advice_follows_the_first_difference_shown() {
+        let mut report = different();
+        assert!(next(&report).starts_with("Do not start brokers on this metadata"));
+
         report.differences[0].kind = Kind::Acls;
+        let advice = next(&report);
         assert!(
-            next(&report).contains("replicas would be dropped"),
-            "{}",
-            next(&report)
+            advice.contains("kafka-acls") && advice.contains("Do not start brokers"),
+            "{advice}"
         );
-        report.differences[3].kind = Kind::ClusterId;
+
+        report.differences[0].kind = Kind::ClusterId;
         assert!(next(&report).starts_with("These are two clusters"));
+    }
+
+    #[test]
+    fn data_problem_precedes_metadata_differences() {
+        assert!(next(&sample::small()).starts_with("partition orders-0: Stop all producers"));
+    }
+
+    #[test]
+    fn inconclusive_report_advises_on_its_first_gap() {
+        let mut report = different();
         report.verdict = Verdict::NotEstablished;
         report.differences.clear();
         let next = next(&report);
@@ -221,27 +341,25 @@ mod tests {
     }
 
     #[test]
-    fn what_zookeeper_has_no_place_for_is_not_to_be_repeated_there() {
-        let mut report = sample::small();
-        for difference in &mut report.differences {
-            difference.rule = Some("not-representable".to_owned());
+    fn unrepresentable_entry_is_to_be_removed() {
+        let mut report = different();
+        report.differences[0].rule = Some("not-representable".to_owned());
+        assert_eq!(next(&report), NOT_REPRESENTABLE);
+    }
+
+    #[test]
+    fn rolled_back_log_is_never_to_be_started() {
+        for mut report in [sample::empty(), different()] {
+            report.notices = sample::small().not_compared;
+            report.notices[0].code = "migration-rolled-back".to_owned();
+            assert_eq!(next(&report), ROLLED_BACK);
         }
-        assert!(next(&report).contains("remove it"), "{}", next(&report));
     }
 
     #[test]
-    fn nobody_is_told_to_start_on_a_log_whose_cluster_has_gone_back() {
-        let mut report = sample::empty();
-        report.notices = sample::small().not_compared;
-        report.notices[0].code = "migration-rolled-back".to_owned();
-        assert_eq!(next(&report), ROLLED_BACK);
-    }
-
-    #[test]
-    fn whoever_looks_before_the_copy_is_not_told_to_make_it_by_other_means() {
-        let mut report = sample::small();
+    fn log_before_its_copy_points_to_finalize() {
+        let mut report = different();
         report.not_compared[0].code = "migration-not-begun".to_owned();
-        let next = next(&report);
-        assert!(next.contains("`kraft-bridge finalize` says"), "{next}");
+        assert_eq!(next(&report), NOT_COPIED);
     }
 }

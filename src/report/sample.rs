@@ -7,8 +7,8 @@ use std::path::Path;
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::MigrationZnode;
 use kraft_bridge_migration::parity::{
-    Difference, Kind, KraftSide, Notice, Relation, Report, RuleUse, SCHEMA_VERSION, Settling, Totals,
-    Verdict, What, ZookeeperSide,
+    DataCheck, Difference, Kind, KraftProgress, KraftSide, Notice, Recording, Relation, Report, RuleUse,
+    SCHEMA_VERSION, Settling, Totals, Verdict, What, ZookeeperSide,
 };
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
@@ -42,6 +42,7 @@ pub(super) fn empty() -> Report {
             records: 0,
             metadata_version: None,
             migration_state: None,
+            progress: KraftProgress::NotStarted,
             digest: "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".to_owned(),
         },
         totals: BTreeMap::new(),
@@ -50,6 +51,7 @@ pub(super) fn empty() -> Report {
         explained: Vec::new(),
         ignored: Vec::new(),
         rules: BTreeMap::new(),
+        data: None,
         not_compared: Vec::new(),
         notices: Vec::new(),
         settling: Settling::default(),
@@ -83,8 +85,10 @@ pub(super) fn small() -> Report {
         records: 12_007,
         metadata_version: Some("3.9-IV0".to_owned()),
         migration_state: Some("MIGRATION".to_owned()),
+        progress: KraftProgress::BrokersStarted,
         digest: "60303ae22b998861bce3b28f33eec1be758a213c86c93c076dbe9f558c11c752".to_owned(),
     };
+    report.data = Some(data_check());
     report.totals = totals();
     report.left_out = vec![Kind::Features, Kind::OtherConfigs];
     report.differences = differences();
@@ -267,6 +271,37 @@ fn leader_epoch(entity: &str, zookeeper: &str, kraft: &str) -> Difference {
             Some(zookeeper),
             Some(kraft),
         )
+    }
+}
+
+fn data_check() -> DataCheck {
+    DataCheck {
+        bootstrap_servers: "broker-1:9092".to_owned(),
+        recordings: vec![Recording {
+            broker_id: NodeId(1),
+            time: "2026-03-01T11:58:30Z".to_owned(),
+            digest: "fd61a03af4f77d870fc21e05e7e80678095c92d808cfb3b5c279ee04c74aca13".to_owned(),
+        }],
+        partitions: 12,
+        offsets: 36_000,
+        partitions_trimmed: 1,
+        partitions_under_replicated: 2,
+        groups: 1,
+        group_offsets: 12,
+        problems: vec![notice(
+            Severity::Blocker,
+            "partition orders-0",
+            "records-lost",
+            "committed records at offsets 0 to 2999 are not in the leader's log",
+            "Stop all producers and brokers now.",
+        )],
+        ignored: vec![notice(
+            Severity::Info,
+            "group replay",
+            "group-offsets-lower",
+            "1 committed offset is lower than at shutdown; orders-0 was 70 and is 0",
+            "The group reads messages again.",
+        )],
     }
 }
 

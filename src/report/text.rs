@@ -8,6 +8,7 @@ use kraft_bridge_migration::parity::{
     Difference, Kind, KraftSide, Notice, Report, Totals, Verdict, ZookeeperSide,
 };
 
+use super::data;
 use super::next::next;
 use super::visible::{Visible, age, counted, grouped};
 
@@ -25,6 +26,10 @@ impl fmt::Display for ReportText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         write!(f, "{}", Summary(report))?;
+        if let Some(data) = &report.data {
+            write_notices(f, "data", &data.problems)?;
+            write_notices(f, "data, ignored", &data.ignored)?;
+        }
         write_totals(f, report)?;
         write_differences(f, report)?;
         if !(report.explained.is_empty() && report.ignored.is_empty()) {
@@ -47,6 +52,9 @@ impl fmt::Display for Summary<'_> {
         writeln!(f, "{}", verdict(report))?;
         write_zookeeper(f, &report.zookeeper, &report.time)?;
         write_kraft(f, &report.kraft)?;
+        if let Some(check) = &report.data {
+            writeln!(f, "data: {}", data::scope(check))?;
+        }
         writeln!(f, "compared at {}{}", Visible(&report.time), settled(report))
     }
 }
@@ -70,10 +78,18 @@ pub(super) fn verdict(report: &Report) -> String {
         (explained, ignored) => format!("; {} explained, {} ignored", grouped(explained), grouped(ignored)),
     };
     let found = match report.verdict {
-        Verdict::Equal => "nothing needs an operator".to_owned(),
+        Verdict::Equal => {
+            let metadata = if report.left_out.is_empty() {
+                "metadata"
+            } else {
+                "the selected metadata"
+            };
+            format!("{metadata} is equal; {}", data::conclusion(report.data.as_ref()))
+        }
         Verdict::NotEstablished => "something could not be compared".to_owned(),
         Verdict::Different => {
-            let unexplained = sum(Totals::unexplained);
+            let problems = report.data.as_ref().map_or(0, |data| data.problems.len() as u64);
+            let unexplained = sum(Totals::unexplained) + problems;
             counted(
                 unexplained,
                 "difference needs an operator",
@@ -317,6 +333,7 @@ mod tests {
     #[test]
     fn many_differences_are_counted_beyond_the_first_fifty() {
         let mut report = sample::small();
+        report.data = None;
         report.differences = vec![report.differences[0].clone(); 1_254];
         report.totals = BTreeMap::from([(
             Kind::Topics,

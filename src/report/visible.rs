@@ -59,7 +59,7 @@ pub(super) fn grouped(count: u64) -> String {
 }
 
 /// A count with what is counted, in the singular or plural: `1 difference`, `2 differences`.
-pub(super) fn counted(count: u64, one: &str, many: &str) -> String {
+pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
     format!("{} {}", grouped(count), if count == 1 { one } else { many })
 }
 

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::diff::{Scope, relation};
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::{self, Belief, Relation, Report, Settle, Standing, Terms};
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::Offset;
@@ -120,6 +121,11 @@ impl Verification {
             terms,
             Some(belief),
         )
+    }
+
+    /// Returns the ZooKeeper side as it was last read.
+    pub(crate) fn source(&self) -> &LegacyCluster {
+        self.zookeeper.observed().cluster
     }
 
     /// Ends what is open.

@@ -175,6 +175,29 @@ impl Cluster {
         )
     }
 
+    /// Runs `record-offsets` for both stopped brokers.
+    pub(crate) fn record_offsets(&self) {
+        for config in ["--config=old-1.properties", "--config=old-2.properties"] {
+            let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
+            command
+                .current_dir(&self.dir)
+                .args(["record-offsets", config, "--output=offsets"]);
+            command.assert().success();
+        }
+    }
+
+    /// Runs `verify` with the data check, asserts its exit status, and returns its output.
+    pub(crate) fn verify(&self, status: i32) -> String {
+        let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
+        command
+            .current_dir(&self.dir)
+            .args(["verify", "--offsets=offsets"]);
+        command.arg(format!("--from=zk://{}", self.zookeeper.address));
+        command.arg(format!("--with=kafka://{}", self.address(0)));
+        command.args(["--bootstrap-server", &self.address(1)]);
+        String::from_utf8(command.assert().code(status).get_output().stdout.clone()).unwrap()
+    }
+
     fn kraft_bridge(&self, arguments: &[&str], config: &str) -> String {
         let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
         command.args(arguments).arg("--config").arg(self.path(config));

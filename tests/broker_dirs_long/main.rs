@@ -8,6 +8,7 @@
 #![expect(clippy::print_stdout, reason = "record counts are shown with --nocapture")]
 
 mod cluster;
+mod data_check;
 mod epochs;
 mod old_formats;
 mod strays;

@@ -14,6 +14,7 @@ mod full_disk;
 mod migrate;
 mod preflight;
 mod prepare_broker;
+mod record_offsets;
 mod serve;
 mod support;
 mod verify;

@@ -43,7 +43,7 @@ fn a_signed_report_is_valid_for_the_key_that_signed_it() {
     assert_eq!(status, 0, "{said}");
     assert!(said.contains("valid, signed by the key given\nkey: "), "{said}");
     assert!(
-        said.contains("different: 6 differences need an operator"),
+        said.contains("different: 7 differences need an operator"),
         "{said}"
     );
     assert!(said.contains("zxid 0x100000041 to 0x100000052"), "{said}");
@@ -111,7 +111,7 @@ fn a_page_whose_text_was_changed_is_not_valid_although_its_data_is() {
         &page,
         text.replace(
             "ZooKeeper and KRaft differ",
-            "ZooKeeper and KRaft hold the same cluster",
+            "ZooKeeper and KRaft hold the same metadata",
         ),
     )
     .unwrap();

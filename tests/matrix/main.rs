@@ -11,6 +11,8 @@
 mod administration;
 #[path = "../one_shot/checks.rs"]
 mod checks;
+#[path = "../one_shot/data.rs"]
+mod data;
 #[path = "../one_shot/migration.rs"]
 mod migration;
 #[path = "../one_shot/scenarios.rs"]

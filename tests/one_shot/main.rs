@@ -9,6 +9,7 @@
 
 mod administration;
 mod checks;
+mod data;
 mod migration;
 mod scenarios;
 

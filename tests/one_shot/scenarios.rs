@@ -4,7 +4,7 @@ use kraft_bridge_harness::fill::MOVING;
 use kraft_bridge_harness::{KraftCluster, Observation, Shutdown, Stopped, replica_directories, witness};
 
 use crate::migration::{Case, Clusters, kraft_bridge, migrate};
-use crate::{administration, checks};
+use crate::{administration, checks, data};
 
 /// The broker that may come back after the others.
 const LATE: i32 = 3;
@@ -28,6 +28,7 @@ fn goes_on(case: &Case, start_brokers: impl Fn(&Stopped, &mut KraftCluster)) {
     let directories = replica_directories(&stopped.brokers).unwrap();
     let mut cluster = migrate(case, &stopped);
     checks::verify_finds_the_directories_equal(&stopped, &cluster);
+    data::record_offsets(&stopped, &cluster);
 
     case.start_controllers(&mut cluster);
     start_brokers(&stopped, &mut cluster);
@@ -40,6 +41,7 @@ fn goes_on(case: &Case, start_brokers: impl Fn(&Stopped, &mut KraftCluster)) {
         String::new()
     };
     witness(&stopped.brokers, "admin", &format!("await 3 60 isr {moving}")).unwrap();
+    data::assert_data_is_complete(&stopped, &cluster);
     let after = Observation::of(&stopped.brokers, None).unwrap();
     checks::the_tools_print_the_same(case, &stopped.before, &after);
     checks::ids_and_epochs_go_on(&stopped, &after);

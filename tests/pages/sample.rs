@@ -19,6 +19,7 @@ pub(crate) fn small_page(dir: &Path) -> PathBuf {
 pub(crate) fn large_page(dir: &Path, differences: usize) -> PathBuf {
     let mut report: Report = serde_json::from_slice(&fs::read(fixture()).unwrap()).unwrap();
     report.differences = (0..differences).map(difference).collect();
+    report.data = None;
     report.totals.clear();
     for (at, kind) in [Kind::Partitions, Kind::TopicConfigs, Kind::Quotas]
         .into_iter()

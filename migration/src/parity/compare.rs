@@ -17,8 +17,8 @@ use super::decisions::DecisionOptions;
 use super::settle::Belief;
 use super::tally::Tally;
 use super::{
-    Difference, Ignore, Kind, KraftSide, Notice, Relation, Report, RuleUse, SCHEMA_VERSION, Settling, Totals,
-    Verdict, ZookeeperSide, digest,
+    Difference, Ignore, Kind, KraftProgress, KraftSide, Notice, Relation, Report, RuleUse, SCHEMA_VERSION,
+    Settling, Totals, Verdict, ZookeeperSide, digest,
 };
 use crate::capture::Summary;
 use crate::diff::{Diff, Item, Rule, Scope, relation};
@@ -239,6 +239,7 @@ fn report(
         ignored: ignored.collect(),
         totals: tally.totals,
         rules,
+        data: None,
         not_compared,
         notices,
         settling: Settling::default(),
@@ -290,7 +291,19 @@ fn kraft_side(wanted: &Wanted<'_>, projection: &Projection<'_>) -> KraftSide {
         migration_state: features
             .migration_state
             .map(|state| MigrationState::name(state).to_owned()),
+        progress: progress(projection.image, wanted.is_live),
         digest: digest::of_wanted(projection, wanted.cluster_id),
+    }
+}
+
+fn progress(image: &MetadataImage, is_live: bool) -> KraftProgress {
+    // The placeholder registrations that `migrate` writes have epoch −1.
+    if image.brokers.values().any(|broker| broker.broker_epoch.0 >= 0) {
+        KraftProgress::BrokersStarted
+    } else if is_live || !image.controllers.is_empty() {
+        KraftProgress::ControllersStarted
+    } else {
+        KraftProgress::NotStarted
     }
 }
 

@@ -4,10 +4,12 @@
 //! # why these are left alone
 //! topics test-*
 //! partitions orders-3, isr
+//! messages scratch-*
+//! groups console-consumer-*
 //! ```
 //!
 //! A line is a kind and a pattern of the entity, or of entity and field as reports print them; `*` stands for
-//! anything. What is ignored is still counted and listed, apart.
+//! anything. What is ignored is still counted and listed, apart. `messages` and `groups` apply to the data check.
 
 use std::path::{Path, PathBuf};
 
@@ -22,9 +24,32 @@ pub struct Ignore {
     lines: Vec<Line>,
 }
 
+/// First word of a line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// Metadata of this kind.
+    Metadata(Kind),
+    /// `messages`: the data check of partitions, matched as `topic-partition`.
+    Messages,
+    /// `groups`: the data check of consumer groups, matched by group id.
+    Groups,
+}
+
+impl std::str::FromStr for Subject {
+    type Err = ParseKindError;
+
+    fn from_str(text: &str) -> Result<Subject, ParseKindError> {
+        match text {
+            "messages" => Ok(Subject::Messages),
+            "groups" => Ok(Subject::Groups),
+            kind => kind.parse().map(Subject::Metadata),
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 struct Line {
-    kind: Kind,
+    subject: Subject,
     pattern: WildMatch,
     text: String,
 }
@@ -41,7 +66,7 @@ pub enum IgnoreError {
         source: std::io::Error,
     },
     /// A line begins with no kind.
-    #[error("{}, line {line}: {error}", path.display())]
+    #[error("{}, line {line}: {error}; for the data check: messages, groups", path.display())]
     Kind {
         /// The file.
         path: PathBuf,
@@ -75,7 +100,7 @@ impl Ignore {
             }
             let path = || path.to_owned();
             let (kind, pattern) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-            let kind = kind.parse().map_err(|error| IgnoreError::Kind {
+            let subject = kind.parse().map_err(|error| IgnoreError::Kind {
                 path: path(),
                 line: number,
                 error,
@@ -88,7 +113,7 @@ impl Ignore {
                 });
             }
             lines.push(Line {
-                kind,
+                subject,
                 pattern: WildMatch::new(pattern),
                 text: text.to_owned(),
             });
@@ -101,10 +126,20 @@ impl Ignore {
         self.lines.is_empty()
     }
 
+    /// Returns whether a line with this subject matches `name`.
+    pub fn matches(&self, subject: Subject, name: &str) -> bool {
+        let mut lines = self.lines.iter();
+        lines.any(|line| line.subject == subject && line.pattern.matches(name))
+    }
+
     /// The line by which the difference is to be ignored, if there is one.
     pub fn line(&self, item: &Item) -> Option<&str> {
-        let kind = item.entity.kind();
-        let mut of_kind = self.lines.iter().filter(|line| line.kind == kind).peekable();
+        let subject = Subject::Metadata(item.entity.kind());
+        let mut of_kind = self
+            .lines
+            .iter()
+            .filter(|line| line.subject == subject)
+            .peekable();
         of_kind.peek()?;
         let entity = item.entity.to_string();
         let with_field = item.field.map(|field| format!("{entity}, {field}"));

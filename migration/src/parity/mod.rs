@@ -2,6 +2,7 @@
 
 mod compare;
 mod conditions;
+mod data;
 pub mod decisions;
 mod difference;
 pub mod digest;
@@ -15,10 +16,12 @@ mod tally;
 mod tests;
 
 pub use compare::{Observed, Standing, Terms, Wanted, compare, rfc3339, standing, unexplained};
+pub use data::{DataCheck, Recording};
 pub use difference::{Difference, What};
-pub use ignore::{Ignore, IgnoreError};
+pub use ignore::{Ignore, IgnoreError, Subject};
 pub use kind::{Kind, ParseKindError};
 pub use report::{
-    KraftSide, Notice, Relation, Report, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict, ZookeeperSide,
+    KraftProgress, KraftSide, Notice, Relation, Report, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict,
+    ZookeeperSide,
 };
 pub use settle::{Belief, Place, Settle};

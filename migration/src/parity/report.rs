@@ -7,6 +7,7 @@
 //! ├─ totals                per kind: how many entities, how many of them equal
 //! ├─ differences           what an operator has to look at, worst first
 //! ├─ explained, ignored    what differs for a known reason, or by the operator's own word
+//! ├─ data                  the data check, if one was made
 //! ├─ not_compared          what could not be read, so that nothing is said about it
 //! └─ notices               what is odd without being a difference
 //! ```
@@ -19,7 +20,7 @@ use std::fmt;
 use kraft_bridge_protocol::{Epoch, Offset};
 use serde::{Deserialize, Serialize};
 
-use super::{Difference, Kind};
+use super::{DataCheck, Difference, Kind};
 use crate::finding::{Finding, Severity};
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
@@ -96,6 +97,19 @@ pub struct ZookeeperSide {
     pub digest: String,
 }
 
+/// Nodes that have run on a metadata log, as far as the log shows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum KraftProgress {
+    /// No node has registered, and the log was read from files.
+    #[default]
+    NotStarted,
+    /// Controllers have run, and no broker has registered.
+    ControllersStarted,
+    /// At least one broker has registered.
+    BrokersStarted,
+}
+
 /// What the KRaft side was.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -114,6 +128,9 @@ pub struct KraftSide {
     pub metadata_version: Option<String>,
     /// State of Kafka's own migration as the log tells it, absent where no record does.
     pub migration_state: Option<String>,
+    /// Nodes that have run on this log.
+    #[serde(default)]
+    pub progress: KraftProgress,
     /// SHA-256 over everything that was compared but secrets, hexadecimal. See [`super::digest`].
     pub digest: String,
 }
@@ -229,10 +246,23 @@ pub struct Report {
     pub ignored: Vec<Difference>,
     /// The rules that explain something, by name.
     pub rules: BTreeMap<String, RuleUse>,
+    /// Result of the data check; `None` if messages were not checked.
+    #[serde(default)]
+    pub data: Option<DataCheck>,
     /// What could not be compared, and why.
     pub not_compared: Vec<Notice>,
     /// What is worth knowing besides.
     pub notices: Vec<Notice>,
     /// How differences on moving sides settled.
     pub settling: Settling,
+}
+
+impl Report {
+    /// Adds the result of a data check with its gaps and notices, and updates the verdict.
+    pub fn add_data_check(&mut self, data: DataCheck, gaps: Vec<Notice>, notices: Vec<Notice>) {
+        self.verdict = self.verdict.max(Verdict::of(data.problems.len() as u64, &gaps));
+        self.not_compared.extend(gaps);
+        self.notices.splice(0..0, notices);
+        self.data = Some(data);
+    }
 }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::parity::{Difference, Relation, Report};
+use kraft_bridge_migration::parity::{Difference, Report};
 use maud::{Markup, html};
 
 use super::what_words;
@@ -27,7 +27,7 @@ pub(super) fn list(report: &Report) -> Markup {
             p #shown role="status" { (shown(report)) }
             div #entities {
                 @for entity in entities(&report.differences[..report.differences.len().min(SHOWN_MAX)]) {
-                    (entity_markup(&entity, report.relation))
+                    (entity_markup(&entity, report))
                 }
             }
             button #more type="button" hidden { "Show more" }
@@ -62,7 +62,7 @@ fn shown(report: &Report) -> String {
     let count = |many: usize| grouped(u64::try_from(many).unwrap_or(u64::MAX));
     let all = report.differences.len();
     match all {
-        0 => "Nothing needs an operator.".to_owned(),
+        0 => "No metadata difference needs an operator.".to_owned(),
         _ if all <= SHOWN_MAX => format!("All {} differences that need an operator.", count(all)),
         _ => format!(
             "The first {} of {} differences; the rest shows with scripts allowed.",
@@ -87,7 +87,7 @@ fn entities(differences: &[Difference]) -> Vec<Vec<&Difference>> {
     entities
 }
 
-fn entity_markup(fields: &[&Difference], relation: Relation) -> Markup {
+fn entity_markup(fields: &[&Difference], report: &Report) -> Markup {
     let Some(first) = fields.first() else {
         return html! {};
     };
@@ -108,7 +108,7 @@ fn entity_markup(fields: &[&Difference], relation: Relation) -> Markup {
                     tbody { @for difference in fields { (field_markup(difference)) } }
                 }
                 p .path { "ZooKeeper keeps it at " code { (Visible(&first.path)) } }
-                p .step { strong { "Next: " } (step(relation, first.kind, first.what)) }
+                p .step { strong { "Next: " } (step(report, first.kind, first.what)) }
             }
         }
     }

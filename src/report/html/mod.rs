@@ -4,6 +4,7 @@
 //! head          title, content security policy, page.css
 //! body
 //! ├─ header     verdict, next step, what was compared
+//! ├─ data check its scope and problems, if one was made
 //! ├─ kinds      totals per kind
 //! ├─ list       the first differences, by entity: what shows without script
 //! ├─ the rest   explained by rule, not compared, notices, evidence
@@ -70,6 +71,7 @@ fn body(document: &Document<'_>) -> Markup {
     html! {
         (sections::header(report))
         main {
+            @if let Some(data) = &report.data { (sections::data(data)) }
             (sections::kinds(report))
             (entities::list(report))
             (sections::explained(report))
@@ -104,12 +106,7 @@ fn words(report: &Report) -> Words {
     Words {
         kinds: Kind::ALL.iter().map(|kind| (kind.name(), kind.title())).collect(),
         steps: differences
-            .map(|it| {
-                (
-                    format!("{} {}", it.kind, it.what),
-                    step(report.relation, it.kind, it.what),
-                )
-            })
+            .map(|it| (format!("{} {}", it.kind, it.what), step(report, it.kind, it.what)))
             .collect(),
     }
 }

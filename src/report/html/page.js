@@ -99,7 +99,7 @@
     byId("more").hidden = drawn >= matching.length;
     const differences = matching.reduce((sum, it) => sum + it.fields.length, 0);
     byId("shown").textContent = matching.length === 0
-      ? (open.length === 0 && !byId("known").checked ? "Nothing needs an operator." : "Nothing matches.")
+      ? (open.length === 0 && !byId("known").checked ? "No metadata difference needs an operator." : "Nothing matches.")
       : `${plural(differences, "difference", "differences")} of ${plural(matching.length, "entity", "entities")}` +
         (drawn < matching.length ? `; the first ${count(drawn)} are listed.` : ".");
   }

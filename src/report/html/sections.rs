@@ -1,13 +1,13 @@
 //! The sections of the page around the list: header, totals, explanations, notices and evidence.
 
 use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_migration::parity::{Kind, Notice, Relation, Report, Totals, Verdict};
+use kraft_bridge_migration::parity::{DataCheck, Kind, Notice, Relation, Report, Totals, Verdict};
 use maud::{Markup, html};
 
-use crate::report::Document;
 use crate::report::next::next;
 use crate::report::text::{by_rule, verdict};
 use crate::report::visible::{Visible, age, counted, grouped};
+use crate::report::{Document, data};
 
 /// Width of a bar, in units of its own.
 const BAR: u64 = 1000;
@@ -17,8 +17,9 @@ const NOTICES_MAX: usize = 200;
 /// Verdict, next step, and what was compared.
 pub(super) fn header(report: &Report) -> Markup {
     let (class, headline) = match report.verdict {
-        Verdict::Equal => ("equal", "ZooKeeper and KRaft hold the same cluster"),
+        Verdict::Equal => ("equal", "ZooKeeper and KRaft hold the same metadata"),
         Verdict::NotEstablished => ("not-established", "Parity was not established"),
+        Verdict::Different if report.differences.is_empty() => ("different", "The data check found problems"),
         Verdict::Different => ("different", "ZooKeeper and KRaft differ"),
     };
     let relation = match report.relation {
@@ -89,6 +90,23 @@ fn kraft(report: &Report) -> Markup {
 
 fn fact(name: &str, value: &str) -> Markup {
     html! { div { dt { (name) } dd { (Visible(value)) } } }
+}
+
+/// Renders the scope and the problems of the data check.
+pub(super) fn data(check: &DataCheck) -> Markup {
+    html! {
+        section #data aria-labelledby="data-heading" {
+            h2 #data-heading { "Data check" }
+            p { "The check " (data::scope(check)) "." }
+            dl {
+                @for recording in &check.recordings {
+                    (fact(&format!("Broker {}", recording.broker_id), &format!("{}, {}", recording.time, recording.digest)))
+                }
+            }
+        }
+        (notices("Problems with the data", "data-problems", &check.problems))
+        (notices("Ignored in the data check", "data-ignored", &check.ignored))
+    }
 }
 
 /// Totals per kind, each with a bar of what differs.

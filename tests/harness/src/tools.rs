@@ -49,6 +49,8 @@ pub enum Tool {
     VerifiableProducer,
     /// `kafka-console-consumer`
     ConsoleConsumer,
+    /// `kafka-delete-records`, from 3.6 on
+    DeleteRecords,
     /// `kafka-dump-log`
     DumpLog,
     /// `kafka-metadata-shell`
@@ -108,6 +110,7 @@ impl Tool {
             Tool::VerifiableProducer => "org.apache.kafka.tools.VerifiableProducer",
             Tool::ConsoleConsumer => "org.apache.kafka.tools.consumer.ConsoleConsumer",
             Tool::LeaderElection => "org.apache.kafka.tools.LeaderElectionCommand",
+            Tool::DeleteRecords => "org.apache.kafka.tools.DeleteRecordsCommand",
             Tool::DumpLog => moved(
                 4,
                 "kafka.tools.DumpLogSegments",

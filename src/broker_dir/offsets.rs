@@ -1,0 +1,163 @@
+//! Reads the offsets of a stopped broker's replicas and consumer groups from its log directories.
+//!
+//! | value | source |
+//! |---|---|
+//! | log start offset | `log-start-offset-checkpoint`, otherwise the name of the first segment |
+//! | high watermark | `replication-offset-checkpoint` |
+//! | log end offset | the last complete batch |
+//! | committed offsets of groups | every record of the `__consumer_offsets` replicas |
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufReader, Read};
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
+
+use kraft_bridge_protocol::{Offset, PartitionId, Timestamp};
+use kraft_bridge_raft::durable::FileError;
+
+use super::groups::GroupReplay;
+use super::records::{self, RecordError};
+use super::replica_name::Form;
+use super::scan::{HIGH_WATERMARKS, LogDir, Replica, file_names, read};
+use super::segments::{Header, PREFIX_BYTES, SegmentFile};
+use crate::data_check::{GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
+
+const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
+
+/// Offsets by topic and partition.
+type Checkpoint = BTreeMap<(String, PartitionId), Offset>;
+
+/// Failure to read the offsets in a log directory.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum OffsetsError {
+    /// A file cannot be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// A checkpoint file has a line that is not `topic partition offset`.
+    #[error("{}: malformed entry {line:?}; start and stop the old broker to rewrite the file", path.display())]
+    Checkpoint {
+        /// The file.
+        path: PathBuf,
+        /// The line.
+        line: String,
+    },
+    /// A batch of `__consumer_offsets` cannot be decoded.
+    #[error("{}, position {position}: {error}; inspect the segment with kafka-dump-log.sh", path.display())]
+    Batch {
+        /// The segment.
+        path: PathBuf,
+        /// Position of the batch in bytes.
+        position: u64,
+        /// The cause.
+        error: RecordError,
+    },
+}
+
+/// Returns the offsets of the current replicas in a scanned log directory.
+///
+/// # Errors
+///
+/// [`OffsetsError`] names the file that cannot be read or decoded.
+pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>, OffsetsError> {
+    let log_starts = checkpoint(&directory.path.join(LOG_START_OFFSETS))?;
+    let high_watermarks = checkpoint(&directory.path.join(HIGH_WATERMARKS))?;
+    let replicas = directory.replicas.iter();
+    replicas
+        .filter(|replica| replica.name.form == Form::Current)
+        .map(|replica| {
+            let key = (replica.name.topic.clone(), replica.name.partition);
+            let checkpointed = [&log_starts, &high_watermarks].map(|offsets| offsets.get(&key).copied());
+            offsets(&directory.path.join(&replica.directory), replica, checkpointed)
+        })
+        .collect()
+}
+
+fn offsets(
+    path: &Path,
+    replica: &Replica,
+    [log_start, high_watermark]: [Option<Offset>; 2],
+) -> Result<ReplicaOffsets, OffsetsError> {
+    let files = SegmentFile::list(path, &file_names(path)?);
+    let local_start = files.first().map_or(Offset(0), |first| first.base_offset);
+    let log_end_offset = replica.segments.end_offset.unwrap_or(local_start);
+    let log_start_offset = log_start.unwrap_or(local_start).min(log_end_offset);
+    // With tiered storage, the oldest records are not on this disk.
+    let first = files.first().filter(|_| log_start_offset >= local_start);
+    let oldest = first.map(|first| oldest_timestamp(&first.path).map_err(FileError::at(&first.path, "read")));
+    Ok(ReplicaOffsets {
+        topic: replica.name.topic.clone(),
+        partition: replica.name.partition,
+        log_start_offset,
+        high_watermark: high_watermark
+            .unwrap_or_default()
+            .clamp(log_start_offset, log_end_offset),
+        log_end_offset,
+        leader_epoch: replica.last_leader_epoch,
+        oldest_timestamp: oldest.transpose()?.flatten(),
+        groups: match replica.name.topic.as_str() {
+            OFFSETS_TOPIC => group_offsets(&files)?,
+            _ => BTreeMap::new(),
+        },
+    })
+}
+
+/// Reads a checkpoint file: a version, a count, then one entry per line. A missing file has no entries.
+fn checkpoint(path: &Path) -> Result<Checkpoint, OffsetsError> {
+    let entry = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [topic, partition, offset] => {
+            Some(((topic.to_owned(), partition.parse().ok()?), offset.parse().ok()?))
+        }
+        _ => None,
+    };
+    let content = read(path)?.unwrap_or_default();
+    let text = String::from_utf8_lossy(&content);
+    let entries = text.lines().skip(2).map(|line| {
+        entry(line).ok_or_else(|| OffsetsError::Checkpoint {
+            path: path.to_owned(),
+            line: line.to_owned(),
+        })
+    });
+    entries.collect()
+}
+
+/// Returns the timestamp of a segment's first batch. Without one, retention uses the modification time of the file.
+fn oldest_timestamp(segment: &Path) -> io::Result<Option<Timestamp>> {
+    let file = File::open(segment)?;
+    let mut prefix = Vec::new();
+    (&file).take(PREFIX_BYTES as u64).read_to_end(&mut prefix)?;
+    let Some(header) = Header::decode(&prefix) else {
+        return Ok(None);
+    };
+    let modified = file.metadata()?.modified()?.duration_since(UNIX_EPOCH).ok();
+    let modified = modified.and_then(|time| time.as_millis().try_into().ok());
+    Ok(header.timestamp.or(modified.map(Timestamp)))
+}
+
+fn group_offsets(files: &[SegmentFile]) -> Result<BTreeMap<String, GroupOffsets>, OffsetsError> {
+    let mut replay = GroupReplay::default();
+    for (index, file) in files.iter().enumerate() {
+        replay_segment(&file.path, index + 1 == files.len(), &mut replay)?;
+    }
+    Ok(replay.finish())
+}
+
+fn replay_segment(path: &Path, is_active: bool, replay: &mut GroupReplay) -> Result<(), OffsetsError> {
+    let mut file = BufReader::new(File::open(path).map_err(FileError::at(path, "open"))?);
+    let (mut batch, mut position) = (Vec::new(), 0);
+    loop {
+        let is_complete = records::read_batch(&mut file, &mut batch).map_err(FileError::at(path, "read"))?;
+        let applied = match is_complete {
+            true => records::for_each(&batch, &mut |record| replay.apply(record)),
+            // Kafka truncates a torn tail of the active segment, and preallocates with zeros.
+            false if is_active || batch.iter().all(|&byte| byte == 0) => return Ok(()),
+            false => Err(RecordError::Incomplete),
+        };
+        applied.map_err(|error| OffsetsError::Batch {
+            path: path.to_owned(),
+            position,
+            error,
+        })?;
+        position += batch.len() as u64;
+    }
+}

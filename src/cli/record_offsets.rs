@@ -1,0 +1,131 @@
+//! `kraft-bridge record-offsets`
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use kraft_bridge_migration::parity::rfc3339;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_raft::meta_properties::MetaProperties;
+use kraft_bridge_raft::names::{META_PROPERTIES, METADATA_PARTITION};
+use serde::Serialize;
+
+use super::{Outcome, Output};
+use crate::broker_dir::{LogDir, replica_offsets};
+use crate::clock;
+use crate::config::{self, Properties};
+use crate::data_check::{BrokerOffsets, FORMAT_VERSION};
+use crate::lock::Lock;
+use crate::report::counted;
+
+/// Record a stopped broker's partition and consumer group offsets, for the data check of `verify`.
+///
+/// Run it on every broker's host after all brokers have stopped, and before any starts in KRaft mode. It does not
+/// modify the log directories. Collect the files in one directory and pass that to `verify --offsets`.
+#[derive(Debug, Args)]
+pub(crate) struct RecordOffsets {
+    /// The broker's server.properties, old or new; only log.dirs is used.
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// Directory in which to write broker-ID.offsets.json. An earlier file of this broker is replaced.
+    #[arg(long, value_name = "DIR")]
+    output: PathBuf,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct RecordOffsetsOutput {
+    broker_id: NodeId,
+    file: PathBuf,
+    replicas: usize,
+    groups: usize,
+}
+
+impl RecordOffsets {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let paths = config::log_dirs(&Properties::load(&self.config)?)?;
+        let directories = paths.iter().map(|path| scan(path));
+        let directories = directories
+            .collect::<anyhow::Result<Vec<_>>>()
+            .with_context(|| format!("{}: log.dirs", self.config.display()))?;
+        let (broker_id, cluster_id) = identity(&directories)?;
+        let mut offsets = BrokerOffsets {
+            version: FORMAT_VERSION,
+            cluster_id,
+            broker_id,
+            time: rfc3339(clock::report_time()?),
+            replicas: Vec::new(),
+        };
+        for directory in &directories {
+            offsets.replicas.extend(replica_offsets(directory)?);
+        }
+        out.answer(&RecordOffsetsOutput {
+            broker_id,
+            file: offsets.write_into(&self.output)?,
+            replicas: offsets.replicas.len(),
+            groups: offsets.replicas.iter().map(|replica| replica.groups.len()).sum(),
+        })?;
+        Ok(Outcome::Done)
+    }
+}
+
+/// Scans a log directory that is still as the ZooKeeper-mode broker left it.
+fn scan(path: &Path) -> anyhow::Result<LogDir> {
+    let name = path.display();
+    ensure!(
+        !Lock::is_held(path)?,
+        "{name} is locked by a running broker; stop all brokers first"
+    );
+    let mut directory = LogDir {
+        path: path.to_owned(),
+        ..LogDir::default()
+    };
+    directory.scan()?;
+    let metadata_log = directory.metadata_partition.as_ref();
+    ensure!(
+        !metadata_log.is_some_and(|log| log.has_records),
+        "{name} contains a used {METADATA_PARTITION}: this broker has run in KRaft mode, so its offsets at the shutdown \
+         can no longer be recorded. If that was an earlier attempt that was rolled back, run \
+         `kraft-bridge prepare-broker --apply` first"
+    );
+    Ok(directory)
+}
+
+/// Returns the broker id and cluster id in `meta.properties`. Brokers before 2.4 do not store the cluster id.
+fn identity(directories: &[LogDir]) -> anyhow::Result<(NodeId, Option<String>)> {
+    let (mut broker_id, mut cluster_id) = (None, None);
+    for directory in directories {
+        let Some(content) = &directory.identity else {
+            continue;
+        };
+        let file = directory.path.join(META_PROPERTIES).display().to_string();
+        let identity = MetaProperties::decode(content).with_context(|| file.clone())?;
+        let id = identity
+            .node_id
+            .with_context(|| format!("{file}: broker.id is missing"))?;
+        let first = *broker_id.get_or_insert(id);
+        ensure!(
+            first == id,
+            "{file} belongs to broker {id}, but another directory in log.dirs belongs to broker {first}"
+        );
+        cluster_id = cluster_id.or(identity.cluster_id);
+    }
+    let broker_id = broker_id.with_context(|| {
+        format!("no directory in log.dirs contains {META_PROPERTIES}; check log.dirs and that the disks are mounted")
+    })?;
+    Ok((broker_id, cluster_id))
+}
+
+impl fmt::Display for RecordOffsetsOutput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(
+            f,
+            "broker {}: recorded the offsets of {} and {} in {}",
+            self.broker_id,
+            counted(self.replicas as u64, "replica", "replicas"),
+            counted(self.groups as u64, "consumer group", "consumer groups"),
+            self.file.display()
+        )
+    }
+}

@@ -1,0 +1,361 @@
+//! Fetches a [`LiveCluster`] from the brokers. No request modifies the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{bail, ensure};
+use kraft_bridge_metadata::records::ConfigResource;
+use kraft_bridge_protocol::rpc::{
+    DescribableResource, DescribeConfigsRequest, DescribedResource, EARLIEST_TIMESTAMP, ErrorCode,
+    LATEST_TIMESTAMP, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
+    MetadataRequestTopic, MetadataResponse, OffsetFetchRequest, OffsetFetchRequestGroup,
+    OffsetFetchRequestTopic, OffsetFetchResponseGroup, OffsetForLeaderEpochRequest, OffsetForLeaderPartition,
+    OffsetForLeaderTopic, Request,
+};
+use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
+use kraft_bridge_raft::endpoint::Endpoint;
+
+use super::baseline::{Baseline, TopicPartition};
+use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
+use super::recording::GroupOffsets;
+use crate::client::{BrokerClient, ConnectionError};
+
+/// Topics, partitions or groups in one request, so that responses stay small.
+const BATCH_SIZE: usize = 500;
+const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
+
+/// Results of one request.
+type Results<K, T> = Vec<(K, Fetched<T>)>;
+
+struct Fetcher<'a> {
+    client: &'a mut BrokerClient,
+    baseline: &'a Baseline,
+    /// Advertised endpoints of the unfenced brokers.
+    endpoints: BTreeMap<NodeId, Endpoint>,
+    /// Brokers whose connection failed. They get no further requests, each of which could time out.
+    failed: BTreeMap<NodeId, FetchError>,
+}
+
+/// Fetches the live state of everything in `baseline`.
+///
+/// # Errors
+///
+/// If no bootstrap server responds, or if it belongs to another cluster. Other failures are part of the result.
+pub(super) fn fetch(
+    client: &mut BrokerClient,
+    bootstrap: &[Endpoint],
+    baseline: &Baseline,
+) -> anyhow::Result<LiveCluster> {
+    let (server, endpoints) = connect(client, bootstrap, baseline)?;
+    let mut live = LiveCluster {
+        brokers: endpoints.keys().copied().collect(),
+        partitions: partitions(client, server, baseline)?,
+        ..LiveCluster::default()
+    };
+    let mut fetcher = Fetcher {
+        client,
+        baseline,
+        endpoints,
+        failed: BTreeMap::new(),
+    };
+    let leader = |partition: &TopicPartition| get(&live.partitions, partition).ok()?.leader;
+    let leaders = || {
+        baseline
+            .partitions
+            .keys()
+            .filter_map(|key| Some((leader(key)?, key)))
+    };
+    // Deleting old records raises the end of an old epoch, so the log start offset is read after it.
+    live.epoch_end_offsets = fetcher.in_batches(leaders(), Fetcher::epoch_end_offsets);
+    live.log_start_offsets = fetcher.in_batches(leaders(), |fetcher, broker, partitions| {
+        fetcher.list_offsets(broker, partitions, EARLIEST_TIMESTAMP)
+    });
+    live.high_watermarks = fetcher.in_batches(leaders(), |fetcher, broker, partitions| {
+        fetcher.list_offsets(broker, partitions, LATEST_TIMESTAMP)
+    });
+    let trimmed = leaders().filter(|(_, key)| {
+        get(&live.log_start_offsets, key)
+            .is_ok_and(|start| *start > baseline.partitions[key].log_start_offset)
+    });
+    let trimmed: BTreeMap<&String, NodeId> = trimmed.map(|(broker, (topic, _))| (topic, broker)).collect();
+    let trimmed = trimmed.into_iter().map(|(topic, broker)| (broker, topic));
+    live.retention = fetcher.in_batches(trimmed, Fetcher::retention);
+    let groups = baseline.groups.iter();
+    let coordinators = groups.filter_map(|(name, group)| Some((leader(&group.coordinator)?, name)));
+    live.groups = fetcher.in_batches(coordinators, Fetcher::group_offsets);
+    Ok(live)
+}
+
+/// Returns the first bootstrap server that responds, and the brokers that it lists.
+fn connect<'a>(
+    client: &mut BrokerClient,
+    bootstrap: &'a [Endpoint],
+    baseline: &Baseline,
+) -> anyhow::Result<(&'a Endpoint, BTreeMap<NodeId, Endpoint>)> {
+    let mut failures = Vec::new();
+    for server in bootstrap {
+        match metadata(client, server, &[]) {
+            Ok(response) => return Ok((server, endpoints(server, response, baseline)?)),
+            Err(ConnectionError::NoCommonVersion { .. }) => {
+                failures.push(format!("{server} is not a client listener of a KRaft broker"));
+            }
+            Err(error) => failures.push(format!("{server} {error}")),
+        }
+    }
+    bail!(
+        "{}. Check that the brokers are running; for TLS or SASL, pass --broker-command-config",
+        failures.join("; ")
+    )
+}
+
+fn endpoints(
+    server: &Endpoint,
+    response: MetadataResponse,
+    baseline: &Baseline,
+) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
+    if let (Some(found), Some(expected)) = (&response.cluster_id, &baseline.cluster_id) {
+        ensure!(
+            found == expected,
+            "{server} belongs to cluster {found}, but --from is cluster {expected}"
+        );
+    }
+    let brokers = response.brokers.into_iter().filter_map(|broker| {
+        let (host, port) = (broker.host, broker.port.try_into().ok()?);
+        Some((broker.node_id, Endpoint { host, port }))
+    });
+    Ok(brokers.collect())
+}
+
+fn metadata(
+    client: &mut BrokerClient,
+    server: &Endpoint,
+    topics: &[&String],
+) -> Result<MetadataResponse, ConnectionError> {
+    let topics = topics.iter().map(|&name| MetadataRequestTopic {
+        name: Some(name.clone()),
+        ..Default::default()
+    });
+    let request = MetadataRequest {
+        topics: Some(topics.collect()),
+        allow_auto_topic_creation: false,
+        ..Default::default()
+    };
+    client.send(server, &request)
+}
+
+fn partitions(
+    client: &mut BrokerClient,
+    server: &Endpoint,
+    baseline: &Baseline,
+) -> anyhow::Result<BTreeMap<TopicPartition, Fetched<LivePartition>>> {
+    let names: BTreeSet<&String> = baseline.partitions.keys().map(|(topic, _)| topic).collect();
+    let (mut found, mut topic_errors) = (BTreeMap::new(), BTreeMap::new());
+    for names in Vec::from_iter(names).chunks(BATCH_SIZE) {
+        let response =
+            metadata(client, server, names).map_err(|error| anyhow::anyhow!("{server} {error}"))?;
+        for topic in response.topics {
+            let name = topic.name.unwrap_or_default();
+            for partition in topic.partitions {
+                let live = LivePartition {
+                    leader: partition.leader_id,
+                    replicas: partition.replica_nodes,
+                    isr: partition.isr_nodes,
+                };
+                let live = match partition.error_code {
+                    ErrorCode::LeaderNotAvailable => Ok(live),
+                    code => checked(code, live),
+                };
+                found.insert((name.clone(), partition.partition_index), live);
+            }
+            topic_errors.insert(name, topic.error_code);
+        }
+    }
+    for key in baseline.partitions.keys() {
+        let error = match topic_errors.get(&key.0) {
+            None => FetchError::Missing,
+            Some(ErrorCode::None) => FetchError::Code(ErrorCode::UnknownTopicOrPartition),
+            Some(&code) => FetchError::Code(code),
+        };
+        found.entry(key.clone()).or_insert(Err(error));
+    }
+    Ok(found)
+}
+
+impl Fetcher<'_> {
+    /// Sends each key to its broker in batches. A failed request fails every key in it.
+    fn in_batches<'k, K: Clone + Ord + 'k, T>(
+        &mut self,
+        keys: impl Iterator<Item = (NodeId, &'k K)>,
+        request: impl Fn(&mut Self, NodeId, &[&K]) -> Fetched<Results<K, T>>,
+    ) -> BTreeMap<K, Fetched<T>> {
+        let mut by_broker: BTreeMap<NodeId, Vec<&K>> = BTreeMap::new();
+        keys.for_each(|(broker, key)| by_broker.entry(broker).or_default().push(key));
+        let mut results = BTreeMap::new();
+        for (broker, keys) in by_broker {
+            for batch in keys.chunks(BATCH_SIZE) {
+                match request(self, broker, batch) {
+                    Ok(values) => results.extend(values),
+                    Err(error) => results.extend(batch.iter().map(|&key| (key.clone(), Err(error.clone())))),
+                }
+            }
+        }
+        results
+    }
+
+    fn send<R: Request>(&mut self, broker: NodeId, request: &R) -> Fetched<R::Response> {
+        if let Some(error) = self.failed.get(&broker) {
+            return Err(error.clone());
+        }
+        let endpoint = self.endpoints.get(&broker).ok_or(FetchError::Missing)?;
+        self.client.send(endpoint, request).map_err(|error| {
+            let error = FetchError::Request(format!("broker {broker} at {endpoint} {error}"));
+            self.failed.insert(broker, error.clone());
+            error
+        })
+    }
+
+    fn epoch_end_offsets(
+        &mut self,
+        broker: NodeId,
+        keys: &[&TopicPartition],
+    ) -> Fetched<Results<TopicPartition, Offset>> {
+        let partition = |key: &&TopicPartition| OffsetForLeaderPartition {
+            partition: key.1,
+            leader_epoch: self.baseline.partitions[*key].leader_epoch,
+            ..Default::default()
+        };
+        let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| OffsetForLeaderTopic {
+            topic: keys[0].0.clone(),
+            partitions: keys.iter().map(partition).collect(),
+            ..Default::default()
+        });
+        let request = OffsetForLeaderEpochRequest {
+            topics: topics.collect(),
+            ..Default::default()
+        };
+        let topics = self.send(broker, &request)?.topics.into_iter();
+        let results = topics.flat_map(|topic| {
+            let partitions = topic.partitions.into_iter();
+            partitions.map(move |it| {
+                (
+                    (topic.topic.clone(), it.partition),
+                    checked(it.error_code, it.end_offset),
+                )
+            })
+        });
+        Ok(results.collect())
+    }
+
+    fn list_offsets(
+        &mut self,
+        broker: NodeId,
+        keys: &[&TopicPartition],
+        timestamp: Timestamp,
+    ) -> Fetched<Results<TopicPartition, Offset>> {
+        let partition = |key: &&TopicPartition| ListOffsetsPartition {
+            partition_index: key.1,
+            timestamp,
+            ..Default::default()
+        };
+        let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| ListOffsetsTopic {
+            name: keys[0].0.clone(),
+            partitions: keys.iter().map(partition).collect(),
+            ..Default::default()
+        });
+        let request = ListOffsetsRequest {
+            topics: topics.collect(),
+            ..Default::default()
+        };
+        let topics = self.send(broker, &request)?.topics.into_iter();
+        let results = topics.flat_map(|topic| {
+            let partitions = topic.partitions.into_iter();
+            partitions.map(move |it| {
+                (
+                    (topic.name.clone(), it.partition_index),
+                    checked(it.error_code, it.offset),
+                )
+            })
+        });
+        Ok(results.collect())
+    }
+
+    fn retention(&mut self, broker: NodeId, topics: &[&String]) -> Fetched<Results<String, Retention>> {
+        let resources = topics.iter().map(|&topic| DescribableResource {
+            resource_type: ConfigResource::Topic.code(),
+            resource_name: topic.clone(),
+            configuration_keys: Some(RETENTION_KEYS.map(str::to_owned).to_vec()),
+            ..Default::default()
+        });
+        let request = DescribeConfigsRequest {
+            resources: resources.collect(),
+            ..Default::default()
+        };
+        let results = self.send(broker, &request)?.results.into_iter();
+        Ok(results
+            .map(|topic| (topic.resource_name.clone(), retention(&topic)))
+            .collect())
+    }
+
+    fn group_offsets(
+        &mut self,
+        broker: NodeId,
+        groups: &[&String],
+    ) -> Fetched<Results<String, GroupOffsets>> {
+        // Naming the partitions makes a missing permission an error. Otherwise the broker omits the topic.
+        let topic = |(name, partitions): (&String, &BTreeMap<_, _>)| OffsetFetchRequestTopic {
+            name: name.clone(),
+            partition_indexes: partitions.keys().copied().collect(),
+            ..Default::default()
+        };
+        let groups = groups.iter().map(|&name| OffsetFetchRequestGroup {
+            group_id: name.clone(),
+            topics: Some(self.baseline.groups[name].offsets.iter().map(topic).collect()),
+            ..Default::default()
+        });
+        let request = OffsetFetchRequest {
+            groups: groups.collect(),
+            ..Default::default()
+        };
+        let groups = self.send(broker, &request)?.groups.into_iter();
+        Ok(groups
+            .map(|group| (group.group_id.clone(), committed_offsets(group)))
+            .collect())
+    }
+}
+
+fn retention(topic: &DescribedResource) -> Fetched<Retention> {
+    checked(topic.error_code, ())?;
+    let [policy, milliseconds, bytes] = RETENTION_KEYS.map(|key| {
+        let config = topic.configs.iter().find(|config| config.name == key);
+        config
+            .and_then(|config| config.value.as_deref())
+            .unwrap_or_default()
+    });
+    let limit = |value: &str| {
+        value
+            .parse::<i64>()
+            .ok()
+            .filter(|limit| *limit >= 0 && policy.contains("delete"))
+    };
+    Ok(Retention {
+        milliseconds: limit(milliseconds),
+        ignores_age: limit(bytes).is_some() || policy.contains("compact"),
+    })
+}
+
+fn committed_offsets(group: OffsetFetchResponseGroup) -> Fetched<GroupOffsets> {
+    let mut offsets = checked(group.error_code, GroupOffsets::new())?;
+    for topic in group.topics {
+        let partitions = topic.partitions.iter();
+        let partitions =
+            partitions.map(|it| checked(it.error_code, (it.partition_index, it.committed_offset)));
+        offsets.insert(topic.name, partitions.collect::<Fetched<_>>()?);
+    }
+    Ok(offsets)
+}
+
+fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {
+    match code {
+        ErrorCode::None => Ok(value),
+        code => Err(FetchError::Code(code)),
+    }
+}

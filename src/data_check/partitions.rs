@@ -1,0 +1,135 @@
+//! Compares one partition with its state at shutdown.
+
+use kraft_bridge_protocol::rpc::ErrorCode;
+use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
+
+use super::baseline::{BaselineGap, PartitionBaseline, TopicPartition};
+use super::compare::{Observation, Rule};
+use super::live::{FetchError, Fetched, LiveCluster, LivePartition, get};
+
+/// One partition, then and now.
+pub(super) struct PartitionCheck<'a> {
+    pub(super) key: &'a TopicPartition,
+    pub(super) expected: &'a PartitionBaseline,
+    pub(super) live: &'a LiveCluster,
+    pub(super) now: Timestamp,
+}
+
+impl PartitionCheck<'_> {
+    /// Adds everything that is not as it was to `found`, and returns whether the offsets were compared.
+    pub(super) fn run(&self, found: &mut Vec<Observation>) -> bool {
+        found.extend(self.expected.gap.map(baseline_gap));
+        let compared = match get(&self.live.partitions, self.key) {
+            Err(FetchError::Code(ErrorCode::UnknownTopicOrPartition)) => {
+                found.push(Rule::PartitionMissing.with("the brokers do not know this partition"));
+                Ok(false)
+            }
+            Err(error) => Err(error),
+            Ok(LivePartition { leader: None, .. }) => {
+                let isr = list(&self.expected.isr);
+                found.push(Rule::NoLeader.with(format!("no leader; its ISR at shutdown was [{isr}]")));
+                Ok(false)
+            }
+            Ok(partition) => {
+                let missing = partition
+                    .replicas
+                    .iter()
+                    .filter(|broker| !partition.isr.contains(broker));
+                found.extend(missing.map(|&broker| self.out_of_sync(broker)));
+                self.compare_offsets(partition, found).map(|()| true)
+            }
+        };
+        let compared = compared.unwrap_or_else(|error| {
+            found.push(Observation::unreadable("messages were not checked", &error));
+            false
+        });
+        compared && self.expected.gap.is_none()
+    }
+
+    /// States why a replica is not in the ISR.
+    fn out_of_sync(&self, broker: NodeId) -> Observation {
+        if !self.live.brokers.contains(&broker) {
+            Rule::BrokerOffline.with(format!("broker {broker} is not in the ISR because it is offline"))
+        } else if self.expected.isr.contains(&broker) {
+            Rule::LeftIsr.with(format!(
+                "broker {broker} is online and was in the ISR at shutdown, but is not in it now"
+            ))
+        } else {
+            Rule::StillOutOfSync.with(format!("broker {broker} is not in the ISR, as at shutdown"))
+        }
+    }
+
+    fn compare_offsets(&self, partition: &LivePartition, found: &mut Vec<Observation>) -> Fetched<()> {
+        let expected = self.expected;
+        let (start, committed) = (expected.log_start_offset, expected.committed_end_offset);
+        let live_start = *get(&self.live.log_start_offsets, self.key)?;
+        let epoch_end = *get(&self.live.epoch_end_offsets, self.key)?;
+        // The result is −1 if the leader's epoch is lower than ZooKeeper's: this log is not the migrated one.
+        if epoch_end.max(Offset(0)) < committed {
+            let (first, last) = (epoch_end.max(start), committed.0 - 1);
+            found.push(Rule::RecordsLost.with(match start < committed {
+                true => format!("committed records at offsets {first} to {last} are not in the leader's log"),
+                false => format!("the empty log ended at offset {committed}, but its offsets have restarted"),
+            }));
+            return Ok(());
+        }
+        let was_replica = partition
+            .leader
+            .is_some_and(|leader| expected.replicas.contains(&leader));
+        if was_replica && expected.gap.is_none() && epoch_end > expected.log_end_offset.max(live_start) {
+            found.push(
+                Rule::RecordingOutdated.with("records were written in ZooKeeper mode after the recording"),
+            );
+        }
+        if start < live_start.min(committed) {
+            found.push(self.trimmed(live_start.min(committed))?);
+        }
+        match get(&self.live.high_watermarks, self.key) {
+            Ok(&high_watermark) if high_watermark >= committed || start >= committed => {}
+            Ok(_) | Err(FetchError::Code(ErrorCode::OffsetNotAvailable)) => {
+                found.push(Rule::NotReadable.with(format!(
+                    "the leader has the records below offset {committed}, but its high watermark has not caught up"
+                )));
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Decides whether retention can have removed the records below `end`.
+    fn trimmed(&self, end: Offset) -> Fetched<Observation> {
+        let retention = get(&self.live.retention, &self.key.0)?;
+        let age = self
+            .expected
+            .oldest_timestamp
+            .map(|time| self.now.0.saturating_sub(time.0));
+        let is_expired = retention
+            .milliseconds
+            .is_some_and(|limit| age.is_none_or(|age| age > limit));
+        Ok(match is_expired || retention.ignores_age {
+            true => Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that"),
+            false => Rule::RecordsDeleted.with(format!(
+                "committed records at offsets {} to {} were deleted, which the topic's retention settings do not explain",
+                self.expected.log_start_offset,
+                end.0 - 1
+            )),
+        })
+    }
+}
+
+fn baseline_gap(gap: BaselineGap) -> Observation {
+    match gap {
+        BaselineGap::NotRecorded(broker) => Rule::NotRecorded.with(format!(
+            "--offsets has no file of broker {broker}, which was in the ISR"
+        )),
+        BaselineGap::NoReplica => Rule::ReplicaNotRecorded.with("no broker in the ISR recorded a replica"),
+        BaselineGap::LaterEpoch(broker) => Rule::RecordedLater.with(format!(
+            "broker {broker} recorded a later leader epoch than --from contains"
+        )),
+    }
+}
+
+fn list(brokers: &[NodeId]) -> String {
+    let brokers: Vec<String> = brokers.iter().map(NodeId::to_string).collect();
+    brokers.join(", ")
+}
