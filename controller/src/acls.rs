@@ -19,13 +19,16 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use crate::decision::Refusal;
-use crate::draft::{Draft, Size};
+use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
 use crate::going_back::NO_ZNODE;
 
 /// Any kind, in a filter.
 const ANY: i8 = 1;
 /// Any pattern that matches the name, in a filter.
 const MATCH: i8 = 2;
+
+/// Most ACLs that a DeleteAcls response lists. An ACL is listed once for each filter that matches it.
+const MATCHES_MAX: usize = 10 * BATCH_RECORDS_MAX;
 
 /// What an ACL says, by which it is the same as another.
 type Meaning<'a> = (
@@ -62,33 +65,28 @@ pub(crate) fn create(
         .iter()
         .map(|asked| plan(asked, may_go_back))
         .collect();
-    let fits = draft.make_room(plans.iter().flatten().map(size));
-    let mut results = Vec::with_capacity(plans.len());
-    let mut new = Vec::new();
-    {
-        let mut asked_for: BTreeSet<Meaning<'_>> = BTreeSet::new();
-        for plan in &plans {
-            match fits.clone().and(plan.as_ref().map_err(Clone::clone)) {
-                Ok(acl) => {
-                    if asked_for.insert(meaning(acl)) && !draft.image.acls.say(acl) {
-                        new.push(acl.clone());
-                    }
-                    results.push(CreatedAcl::default());
-                }
-                Err(refusal) => results.push(CreatedAcl {
-                    error_code: refusal.error,
-                    error_message: refusal.message,
-                    ..Default::default()
-                }),
-            }
+    let mut seen: BTreeSet<Meaning<'_>> = BTreeSet::new();
+    let valid = plans.iter().flatten();
+    let new: Vec<_> = valid
+        .filter(|acl| seen.insert(meaning(acl)) && !draft.image.acls.say(acl))
+        .collect();
+    let fits = draft.make_room(new.iter().map(|acl| size(acl)));
+    if fits.is_ok() {
+        for acl in new {
+            let id = id(draft.image, random);
+            draft.push(AccessControlEntryRecord { id, ..acl.clone() });
         }
     }
-    for acl in new {
-        let id = id(draft.image, random);
-        draft.push(AccessControlEntryRecord { id, ..acl });
-    }
+    let results = plans.iter().map(|plan| match plan.as_ref().and(fits.as_ref()) {
+        Ok(()) => CreatedAcl::default(),
+        Err(refusal) => CreatedAcl {
+            error_code: refusal.error,
+            error_message: refusal.message.clone(),
+            ..Default::default()
+        },
+    });
     CreateAclsResponse {
-        results,
+        results: results.collect(),
         ..Default::default()
     }
 }
@@ -117,12 +115,13 @@ fn plan(asked: &AclCreation, may_go_back: bool) -> Result<AccessControlEntryReco
         )));
     }
     if asked.resource_name.is_empty() {
-        return Err(invalid("Resource name should not be empty".to_owned()));
+        return Err(invalid("Invalid empty resource name".to_owned()));
     }
     // Stock brokers that come upon such an ACL answer no request any more that it could concern.
     if !asked.principal.contains(':') {
         return Err(invalid(format!(
-            "{:?} is no principal: it lacks the type, as in User:alice",
+            "Could not parse principal from `{}` (no colon is present separating the principal type from the principal \
+             name)",
             asked.principal
         )));
     }
@@ -146,18 +145,11 @@ fn plan(asked: &AclCreation, may_go_back: bool) -> Result<AccessControlEntryReco
 
 /// Removes what each filter lets through, or says why not.
 pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> DeleteAclsResponse {
-    let found: Vec<Result<Vec<Uuid>, Refusal>> = request
-        .filters
-        .iter()
-        .map(|filter| {
-            let found = Filter::new(filter)?.of(&draft.image.acls);
-            Ok(found.iter().map(|acl| acl.id).collect())
-        })
-        .collect();
-    let ids: BTreeSet<Uuid> = found.iter().flatten().flatten().copied().collect();
-    let fits = draft.make_room(ids.iter().map(|_| Size::record(0)));
     let acls = &draft.image.acls;
-    let result = |found: Result<Vec<Uuid>, Refusal>| match fits.clone().and(found) {
+    let found =
+        find(acls, &request.filters).unwrap_or_else(|refusal| vec![Err(refusal); request.filters.len()]);
+    let ids: BTreeSet<Uuid> = found.iter().flatten().flatten().copied().collect();
+    let result = |found: Result<Vec<Uuid>, Refusal>| match found {
         Ok(ids) => FilteredAcls {
             matching_acls: ids.iter().filter_map(|id| acls.get(*id)).map(deleted).collect(),
             ..Default::default()
@@ -169,18 +161,39 @@ pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> Dele
         },
     };
     let filter_results = found.into_iter().map(result).collect();
-    if fits.is_ok() {
-        for id in ids {
-            draft.push(RemoveAccessControlEntryRecord {
-                id,
-                ..Default::default()
-            });
-        }
+    for id in ids {
+        draft.push(RemoveAccessControlEntryRecord {
+            id,
+            ..Default::default()
+        });
     }
     DeleteAclsResponse {
         filter_results,
         ..Default::default()
     }
+}
+
+/// Returns the ids of the ACLs that each filter matches, or an error for the whole request if there are too many.
+fn find(acls: &Acls, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Uuid>, Refusal>>, Refusal> {
+    let too_many = |message: String| Err(Refusal::new(ErrorCode::InvalidRequest, message));
+    let (mut found, mut all, mut matches) = (Vec::new(), BTreeSet::new(), 0);
+    for filter in filters {
+        let ids = Filter::new(filter).map(|filter| filter.of(acls).iter().map(|acl| acl.id).collect());
+        all.extend(ids.iter().flatten().copied());
+        matches += ids.as_ref().map_or(0, Vec::<Uuid>::len);
+        if all.len() > BATCH_RECORDS_MAX {
+            return too_many(format!(
+                "Cannot remove more than {BATCH_RECORDS_MAX} acls in a single delete operation."
+            ));
+        }
+        if matches > MATCHES_MAX {
+            return too_many(format!(
+                "The filters have more than {MATCHES_MAX} matches in total; remove overlapping filters."
+            ));
+        }
+        found.push(ids);
+    }
+    Ok(found)
 }
 
 fn deleted(acl: &AccessControlEntryRecord) -> DeletedAcl {

@@ -15,7 +15,7 @@ pub(crate) fn register(
     if draft.level() < MetadataVersion::CONTROLLER_REGISTRATIONS {
         return refuse(
             ErrorCode::UnsupportedVersion,
-            "the cluster's metadata.version is too low for controller registrations".to_owned(),
+            "The current MetadataVersion is too old to support controller registrations.".to_owned(),
         );
     }
     let end_points = match registrations::listeners(&request.listeners) {

@@ -2,6 +2,7 @@
 
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyResponse, ErrorCode};
+use kraft_bridge_protocol::wire::TEXT_BYTES_MAX;
 
 /// What to append, and what to answer once it is committed.
 #[derive(Debug, PartialEq)]
@@ -20,11 +21,13 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    /// A refusal in words.
+    /// Creates a rejection with an error message. The message can quote the request, so it is cut to fit into a response.
     pub(crate) fn new(error: ErrorCode, message: impl Into<String>) -> Refusal {
+        let mut message: String = message.into();
+        message.truncate(message.floor_char_boundary(TEXT_BYTES_MAX));
         Refusal {
             error,
-            message: Some(message.into()),
+            message: Some(message),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::iter::Sum;
 
 use kraft_bridge_metadata::image::{MetadataImage, ReplayError};
 use kraft_bridge_metadata::records::{MetadataRecord, MigrationState};
-use kraft_bridge_metadata::release::MetadataVersion;
+use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::messages::EncodeError;
@@ -18,10 +18,10 @@ use crate::tokens::TokenIds;
 
 /// Most records of a batch, and so of what is done as a whole.
 pub(crate) const BATCH_RECORDS_MAX: usize = 10_000;
-/// Most bytes of a batch; the log takes a mebibyte more.
-const BATCH_BYTES_MAX: usize = 7 * 1024 * 1024;
+/// Most bytes of a batch: the 8 MiB of Kafka and of the log, less a margin for the batch header and the last record's header.
+const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024 - 1024;
 /// More than all that a record holds besides texts and lists.
-const RECORD_BYTES: usize = 100;
+const RECORD_BYTES: usize = 64;
 
 /// Why a record from elsewhere does not fit into the log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -80,6 +80,20 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
+    /// Checks that the request has not used up its records, for APIs that apply the first entries of an oversized request.
+    ///
+    /// The error code is the one that Kafka returns for the remaining entries.
+    pub(crate) fn check_record_limit(&self) -> Result<(), Refusal> {
+        let pushed = usize::try_from(self.next_offset.0 - self.log_end.0);
+        if pushed.is_ok_and(|pushed| pushed < BATCH_RECORDS_MAX) {
+            return Ok(());
+        }
+        Err(Refusal::new(
+            ErrorCode::UnknownServerError,
+            format!("One request can make {BATCH_RECORDS_MAX} changes; send this one in another request."),
+        ))
+    }
+
     /// Decides upon a record.
     pub(crate) fn push(&mut self, record: impl Into<MetadataRecord>) {
         let taken = self.take(record.into());
@@ -111,6 +125,11 @@ impl<'a> Draft<'a> {
     /// Level that records are written at.
     pub(crate) fn level(&self) -> MetadataVersion {
         self.image.level()
+    }
+
+    /// Returns true if the cluster tracks eligible leader replicas (KIP-966).
+    pub(crate) fn is_elr_enabled(&self) -> bool {
+        self.image.features.levels.contains_key(ELR_FEATURE)
     }
 
     /// Whether the cluster may go back to ZooKeeper, and would lose what that cannot hold.
@@ -148,15 +167,6 @@ impl Size {
         }
     }
 
-    /// So many records, or none for a negative number.
-    pub(crate) fn records(count: i64) -> Size {
-        let records = usize::try_from(count).unwrap_or(0);
-        Size {
-            records,
-            bytes: records.saturating_mul(RECORD_BYTES),
-        }
-    }
-
     /// Whether it fits into one batch.
     fn check(self) -> Result<(), Refusal> {
         if self.records <= BATCH_RECORDS_MAX && self.bytes <= BATCH_BYTES_MAX {
@@ -165,8 +175,8 @@ impl Size {
         Err(Refusal::new(
             ErrorCode::PolicyViolation,
             format!(
-                "the request would take {} records of about {} bytes, and {BATCH_RECORDS_MAX} records of \
-                 {BATCH_BYTES_MAX} bytes can be written as a whole: cut it into several",
+                "Unable to perform excessively large batch operation. It needs {} records and up to {} bytes, but the limit is \
+                 {BATCH_RECORDS_MAX} records and {BATCH_BYTES_MAX} bytes; split it into smaller requests.",
                 self.records, self.bytes
             ),
         ))

@@ -15,6 +15,7 @@ use kraft_bridge_protocol::rpc::{
     ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatedFeature,
 };
 
+use crate::configs::KAFKA_4;
 use crate::decision::Refusal;
 use crate::draft::Draft;
 use crate::effective::MIN_INSYNC_REPLICAS;
@@ -59,7 +60,14 @@ pub(crate) fn update(
     };
     UpdateFeaturesResponse {
         error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
-        error_message: refusal.and_then(|refusal| refusal.message),
+        error_message: refusal.and_then(|refusal| refusal.message).map(|reason| {
+            match draft.level() >= KAFKA_4 {
+                true => format!(
+                    "The update failed for all features since the following feature had an error: {reason}"
+                ),
+                false => reason,
+            }
+        }),
         results,
         ..Default::default()
     }
@@ -72,14 +80,12 @@ fn try_update(
 ) -> Result<(), Refusal> {
     let mut wanted = BTreeMap::new();
     for update in &request.feature_updates {
-        let invalid = |why: String| {
-            let (level, feature) = (update.max_version_level, &update.feature);
-            Refusal::new(
-                ErrorCode::InvalidUpdateVersion,
-                format!("Invalid update version {level} for feature {feature}. {why}"),
-            )
-        };
+        let invalid = |why: String| invalid_update(&update.feature, update.max_version_level, &why);
         check(draft, quorum, update).map_err(invalid)?;
+        if update.feature == METADATA_VERSION {
+            check_metadata_version(draft, update)
+                .map_err(|why| Refusal::new(ErrorCode::InvalidUpdateVersion, why))?;
+        }
         if wanted
             .insert(&*update.feature, update.max_version_level)
             .is_some()
@@ -93,17 +99,15 @@ fn try_update(
             .copied()
             .unwrap_or_else(|| level(draft, feature))
     };
-    if wanted.get(ELR_FEATURE).is_some_and(|level| *level > 0)
-        && level_of(METADATA_VERSION) < MetadataVersion::ELIGIBLE_LEADER_REPLICAS.0
+    let needed = MetadataVersion::ELIGIBLE_LEADER_REPLICAS.0;
+    if let Some(&elr) = wanted
+        .get(ELR_FEATURE)
+        .filter(|elr| **elr > 0 && level_of(METADATA_VERSION) < needed)
     {
-        return Err(Refusal::new(
-            ErrorCode::InvalidUpdateVersion,
-            format!(
-                "{ELR_FEATURE} needs {METADATA_VERSION} {}, which is {} or more",
-                MetadataVersion::ELIGIBLE_LEADER_REPLICAS,
-                MetadataVersion::ELIGIBLE_LEADER_REPLICAS.0
-            ),
-        ));
+        let why = format!(
+            "{ELR_FEATURE} could not be set to {elr} because it depends on {METADATA_VERSION} level {needed}"
+        );
+        return Err(invalid_update(ELR_FEATURE, elr, &why));
     }
     if !request.validate_only {
         let elr_begins = wanted.get(ELR_FEATURE) == Some(&1) && level(draft, ELR_FEATURE) == 0;
@@ -120,6 +124,13 @@ fn try_update(
         }
     }
     Ok(())
+}
+
+fn invalid_update(feature: &str, level: i16, why: &str) -> Refusal {
+    Refusal::new(
+        ErrorCode::InvalidUpdateVersion,
+        format!("Invalid update version {level} for feature {feature}. {why}"),
+    )
 }
 
 /// The `metadata.version` that records say.
@@ -161,10 +172,7 @@ fn check(draft: &Draft<'_>, quorum: &Quorum, update: &FeatureUpdate) -> Result<(
         }
         _ => {}
     }
-    match feature {
-        METADATA_VERSION => check_metadata_version(draft, now, wanted),
-        _ => Ok(()),
-    }
+    Ok(())
 }
 
 /// Whether every broker, every controller that takes part and this node know the level. A controller that was removed and is
@@ -179,8 +187,14 @@ fn check_supported(draft: &Draft<'_>, quorum: &Quorum, feature: &str, wanted: i1
         )),
     };
     let own = Release::NEWEST.supported_features().get(feature).copied();
-    let own = own.ok_or_else(|| "Local controller does not know this feature.".to_owned())?;
-    check("Local controller".to_owned(), own.0..=own.1)?;
+    let (lowest, highest) = own.unwrap_or((0, 0));
+    check(
+        format!("Local controller {}", draft.settings.node_id),
+        lowest..=highest,
+    )?;
+    if own.is_none() {
+        return Err(format!("Feature {feature} not found."));
+    }
     for (id, broker) in draft.image.brokers.iter() {
         check(
             format!("Broker {id}"),
@@ -208,25 +222,33 @@ fn check_supported(draft: &Draft<'_>, quorum: &Quorum, feature: &str, wanted: i1
     }
 }
 
-fn check_metadata_version(draft: &Draft<'_>, now: i16, wanted: i16) -> Result<(), String> {
+fn check_metadata_version(draft: &Draft<'_>, update: &FeatureUpdate) -> Result<(), String> {
+    let (now, wanted) = (level(draft, METADATA_VERSION), update.max_version_level);
+    let invalid = |why: &str| Err(format!("Invalid metadata.version {wanted}. {why}"));
     let is_migrating = matches!(
         draft.image.features.migration_state,
         Some(MigrationState::PreMigration | MigrationState::Migration)
     );
     if is_migrating {
-        return Err("Unable to modify metadata.version while a ZK migration is in progress.".to_owned());
+        return invalid("Unable to modify metadata.version while a ZK migration is in progress.");
     }
     if wanted < LOWEST {
-        return Err(format!(
+        return invalid(&format!(
             "Unable to set a metadata.version less than {}",
             MetadataVersion(LOWEST)
         ));
     }
     if WRITE_MORE.iter().any(|level| (wanted + 1..=now).contains(level)) {
-        return Err(
-            "Refusing to perform the requested downgrade because it might delete metadata information."
-                .to_owned(),
-        );
+        let why = match update.upgrade_type {
+            UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
+            _ => "Refusing to perform the requested downgrade because it might delete metadata information.",
+        };
+        return match draft.level() >= KAFKA_4 {
+            true => Err(format!(
+                "Unsupported metadata.version downgrade from {now} to {wanted}. {why}"
+            )),
+            false => invalid(why),
+        };
     }
     Ok(())
 }

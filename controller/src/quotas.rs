@@ -24,8 +24,10 @@ const IP: &str = "ip";
 /// What a quota is counted in.
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
-    /// Whole, up to the most that Kafka keeps it as.
-    Whole(f64),
+    /// A whole number of 32 bits.
+    Int,
+    /// A whole number of 64 bits.
+    Long,
     Any,
 }
 
@@ -34,13 +36,13 @@ const INT_MAX: f64 = i32::MAX as f64;
 
 /// Quotas of users and clients.
 const CLIENT_QUOTAS: &[(&str, Kind)] = &[
-    ("producer_byte_rate", Kind::Whole(LONG_MAX)),
-    ("consumer_byte_rate", Kind::Whole(LONG_MAX)),
+    ("producer_byte_rate", Kind::Long),
+    ("consumer_byte_rate", Kind::Long),
     ("request_percentage", Kind::Any),
     ("controller_mutation_rate", Kind::Any),
 ];
 /// Quotas of addresses.
-const IP_QUOTAS: &[(&str, Kind)] = &[("connection_creation_rate", Kind::Whole(INT_MAX))];
+const IP_QUOTAS: &[(&str, Kind)] = &[("connection_creation_rate", Kind::Int)];
 
 /// A value for each key, or none.
 type Changes = BTreeMap<String, Option<f64>>;
@@ -58,10 +60,7 @@ pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -
         // The entity of an earlier entry is answered once, and then for both.
         match seen.get(&named) {
             Some(at) => {
-                plans[*at].1 = Err(Refusal::new(
-                    ErrorCode::InvalidRequest,
-                    "the entity is named twice: name it once, with all its quotas",
-                ));
+                plans[*at].1 = Err(Refusal::new(ErrorCode::InvalidRequest, duplicate(&named)));
             }
             None => {
                 seen.insert(named, plans.len());
@@ -103,6 +102,15 @@ fn entity_of(parts: &[QuotaEntityName]) -> QuotaEntity {
         .collect()
 }
 
+/// Returns Kafka's error message for an entity that has two changes in one request.
+fn duplicate(entity: &QuotaEntity) -> String {
+    let parts = entity
+        .iter()
+        .map(|(kind, name)| format!("{kind}={}", name.as_deref().unwrap_or("null")));
+    let parts = parts.collect::<Vec<_>>().join(", ");
+    format!("Ignoring duplicate entity ClientQuotaEntity(entries={{{parts}}})")
+}
+
 fn size(entity: &QuotaEntity, changes: &Changes) -> Size {
     let parts = entity.iter();
     let entity: usize = parts
@@ -113,19 +121,24 @@ fn size(entity: &QuotaEntity, changes: &Changes) -> Size {
 
 fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Changes), Refusal> {
     let invalid = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
+    let entity = entity_of(&entry.entity);
     let mut changes = Changes::new();
     for change in &entry.ops {
         let value = (!change.remove).then_some(change.value);
         if changes.insert(change.key.clone(), value).is_some() {
-            return Err(invalid(format!("Duplicate quota key {}", change.key)));
+            return Err(invalid(format!(
+                "{}: duplicate quota key {}",
+                duplicate(&entity),
+                change.key
+            )));
         }
     }
-    let entity = entity_of(&entry.entity);
     if entity.len() < entry.entity.len() {
         return Err(invalid("a part of the entity is named twice".to_owned()));
     }
     let quotas = quotas_of(&entity, &draft.image.client_quotas).map_err(invalid)?;
     let has_no_znode = draft.may_go_back() && entity.values().flatten().any(|name| is_place(name));
+    let mut reasons = Vec::new();
     for (key, value) in &changes {
         // A quota that is not there may be removed, whatever it is called.
         let Some(value) = *value else { continue };
@@ -136,8 +149,14 @@ fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Chan
             .iter()
             .find(|(known, _)| known == key)
             .map(|(_, kind)| *kind);
-        check(key, value, kind).map_err(invalid)?;
+        reasons.extend(check(key, value, kind).err());
     }
+    // Kafka reports an arbitrary one of them.
+    if !reasons.is_empty() {
+        return Err(invalid(reasons.join("; ")));
+    }
+    let current = draft.image.client_quotas.0.get(&entity);
+    changes.retain(|key, value| current.and_then(|quotas| quotas.get(key).copied()) != *value);
     Ok((entity, changes))
 }
 
@@ -159,9 +178,9 @@ fn quotas_of(entity: &QuotaEntity, known: &ClientQuotas) -> Result<&'static [(&'
                 .to_owned(),
         ),
         // Names of hosts would have to be looked up, and by each broker to the same end. One that was migrated can be removed.
-        Some(Some(ip)) if ip.parse::<IpAddr>().is_err() && !known.0.contains_key(entity) => {
-            Err(format!("{ip} is no IP address: name the host by its address"))
-        }
+        Some(Some(ip)) if ip.parse::<IpAddr>().is_err() && !known.0.contains_key(entity) => Err(format!(
+            "{ip} is not a valid IP or resolvable host. This controller does not resolve host names; use the IP address."
+        )),
         Some(_) => Ok(IP_QUOTAS),
     }
 }
@@ -177,23 +196,17 @@ fn check(key: &str, value: f64, kind: Option<Kind>) -> Result<(), String> {
         return Err(format!("Quota {key} must be a finite number"));
     }
     match kind {
-        Kind::Whole(most) if value > most => Err(format!("Proposed value for {key} is too large")),
-        Kind::Whole(_) if (value % 1.0).abs() > 1e-6 => Err(format!("{key} cannot be a fractional value.")),
-        Kind::Whole(_) | Kind::Any => Ok(()),
+        Kind::Int if value > INT_MAX => Err(format!("Proposed value for {key} is too large for an INT.")),
+        Kind::Long if value > LONG_MAX => Err(format!("Proposed value for {key} is too large for a LONG.")),
+        Kind::Int | Kind::Long if (value % 1.0).abs() > 1e-6 => {
+            Err(format!("{key} cannot be a fractional value."))
+        }
+        Kind::Int | Kind::Long | Kind::Any => Ok(()),
     }
 }
 
 fn write(draft: &mut Draft<'_>, entity: &QuotaEntity, changes: Changes) {
     for (key, value) in changes {
-        let now = draft
-            .image
-            .client_quotas
-            .0
-            .get(entity)
-            .and_then(|quotas| quotas.get(&key).copied());
-        if now == value {
-            continue;
-        }
         let parts = entity.iter().map(|(entity_type, entity_name)| QuotaEntityPart {
             entity_type: entity_type.clone(),
             entity_name: entity_name.clone(),

@@ -43,29 +43,30 @@ pub(crate) fn alter(
         .upsertions
         .iter()
         .map(|asked| (&asked.name, upsert(draft, asked)));
-    let plans: Vec<(&String, Result<MetadataRecord, Refusal>)> = deletions.chain(upsertions).collect();
+    let mut plans: Vec<(&String, Result<MetadataRecord, Refusal>)> = deletions.chain(upsertions).collect();
     let mut seen = BTreeSet::new();
     let twice: BTreeSet<&String> = plans
         .iter()
         .filter_map(|(user, _)| (!seen.insert(*user)).then_some(*user))
         .collect();
-    let size = |user: &str| Size::record(user.len() + SALT_BYTES_MAX + 300);
-    let fits = draft.make_room(plans.iter().map(|(user, _)| size(user)));
-    let mut answered = BTreeSet::new();
+    plans.retain(|(user, _)| seen.remove(user));
+    for (_, plan) in plans
+        .iter_mut()
+        .filter(|(user, plan)| plan.is_ok() && twice.contains(user))
+    {
+        *plan = Err(Refusal::new(
+            ErrorCode::DuplicateResource,
+            "A user credential cannot be altered twice in the same request",
+        ));
+    }
+    let fits = draft.make_room(
+        plans
+            .iter()
+            .filter_map(|(user, plan)| Some(size(user, plan.as_ref().ok()?))),
+    );
     let mut results = Vec::new();
     for (user, plan) in plans {
-        if !answered.insert(user) {
-            continue;
-        }
-        let once = match twice.contains(user) {
-            // What is wrong by itself is told first.
-            true => plan.and(Err(Refusal::new(
-                ErrorCode::DuplicateResource,
-                "A user credential cannot be altered twice in the same request",
-            ))),
-            false => plan,
-        };
-        let refusal = fits.clone().and(once).map(|record| draft.push(record)).err();
+        let refusal = fits.clone().and(plan).map(|record| draft.push(record)).err();
         results.push(AlteredUser {
             user: user.clone(),
             error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
@@ -77,6 +78,16 @@ pub(crate) fn alter(
         results,
         ..Default::default()
     }
+}
+
+fn size(user: &str, record: &MetadataRecord) -> Size {
+    let credential = match record {
+        MetadataRecord::UserScramCredential(new) => {
+            new.salt.0.len() + new.stored_key.0.len() + new.server_key.0.len()
+        }
+        _ => 0,
+    };
+    Size::record(user.len() + credential)
 }
 
 fn delete(draft: &Draft<'_>, asked: &ScramDeletion) -> Result<MetadataRecord, Refusal> {

@@ -9,7 +9,7 @@ use crate::requester::Requester;
 
 /// Why a request is refused as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the request names {named} things, and {most} are taken at once: cut it into several")]
+#[error("the request contains {named} resources, but the limit is {most}; split it into smaller requests")]
 pub struct TooLong {
     /// Topics, resources or principals that it names.
     pub named: usize,
@@ -17,8 +17,10 @@ pub struct TooLong {
     pub most: usize,
 }
 
-/// Resources whose configs may be changed by who may move partitions: `kafka-reassign-partitions` takes the throttle from every topic
-/// at once, and most have none.
+/// Most entries of a request from a principal with a permission on the cluster. Entries that change nothing do not count against
+/// Kafka's record limit: `kafka-reassign-partitions` removes the throttle from every topic at once, and most have none.
+///
+/// Also the most entries that a rejection lists: clients report the error only for the entries that the response contains.
 const RESOURCES_MAX: usize = 100_000;
 /// Configs of one resource that are asked for by name: none has as many.
 const KEYS_MAX: usize = 1000;
@@ -30,15 +32,17 @@ const KEYS_MAX: usize = 1000;
 ///
 /// [`TooLong`] if it names more than can be changed, or told, at once.
 pub fn check_length(requester: &dyn Requester, request: &mut AnyRequest) -> Result<(), TooLong> {
+    use AclOperation::{Alter, AlterConfigs, Create, Delete};
+    let most = |operation| resources_max(requester, operation);
     match request {
-        AnyRequest::CreateTopics(asked) => cut(&mut asked.topics, BATCH_RECORDS_MAX),
-        AnyRequest::CreatePartitions(asked) => cut(&mut asked.topics, BATCH_RECORDS_MAX),
+        AnyRequest::CreateTopics(asked) => cut(&mut asked.topics, most(Create)),
+        AnyRequest::CreatePartitions(asked) => cut(&mut asked.topics, most(Alter)),
         AnyRequest::DeleteTopics(asked) => {
-            let by_name = cut(&mut asked.topic_names, BATCH_RECORDS_MAX);
-            by_name.and(cut(&mut asked.topics, BATCH_RECORDS_MAX))
+            let by_name = cut(&mut asked.topic_names, most(Delete));
+            by_name.and(cut(&mut asked.topics, most(Delete)))
         }
-        AnyRequest::AlterConfigs(asked) => cut(&mut asked.resources, resources_max(requester)),
-        AnyRequest::IncrementalAlterConfigs(asked) => cut(&mut asked.resources, resources_max(requester)),
+        AnyRequest::AlterConfigs(asked) => cut(&mut asked.resources, most(AlterConfigs)),
+        AnyRequest::IncrementalAlterConfigs(asked) => cut(&mut asked.resources, most(AlterConfigs)),
         AnyRequest::DescribeConfigs(asked) => {
             let keys = asked
                 .resources
@@ -53,8 +57,10 @@ pub fn check_length(requester: &dyn Requester, request: &mut AnyRequest) -> Resu
     }
 }
 
-fn resources_max(requester: &dyn Requester) -> usize {
-    match requester.could(AclOperation::Alter, ResourceType::Cluster, CLUSTER_NAME) {
+/// Returns the entry limit, which is higher for a principal that has `operation` or `Alter` on the cluster.
+fn resources_max(requester: &dyn Requester, operation: AclOperation) -> usize {
+    let on_cluster = |operation| requester.could(operation, ResourceType::Cluster, CLUSTER_NAME);
+    match on_cluster(operation) || on_cluster(AclOperation::Alter) {
         true => RESOURCES_MAX,
         false => BATCH_RECORDS_MAX,
     }
@@ -65,7 +71,7 @@ fn cut<T>(named: &mut Vec<T>, most: usize) -> Result<(), TooLong> {
         named: named.len(),
         most,
     };
-    named.truncate(most);
+    named.truncate(RESOURCES_MAX);
     match too_long.named > most {
         true => Err(too_long),
         false => Ok(()),
@@ -122,24 +128,32 @@ mod tests {
             };
             let changed = naming!(
                 BATCH_RECORDS_MAX + more,
-                CreateTopics(CreateTopicsRequest: topics),
-                CreatePartitions(CreatePartitionsRequest: topics),
-                DeleteTopics(DeleteTopicsRequest: topics),
-                DeleteTopics(DeleteTopicsRequest: topic_names),
                 CreateDelegationToken(CreateDelegationTokenRequest: renewers),
                 DescribeConfigs(DescribeConfigsRequest: resources),
             );
             let configured = naming!(
                 resources_max + more,
+                CreateTopics(CreateTopicsRequest: topics),
+                CreatePartitions(CreatePartitionsRequest: topics),
+                DeleteTopics(DeleteTopicsRequest: topics),
+                DeleteTopics(DeleteTopicsRequest: topic_names),
                 AlterConfigs(AlterConfigsRequest: resources),
                 IncrementalAlterConfigs(IncrementalAlterConfigsRequest: resources),
             );
             for mut request in changed.into_iter().chain(configured) {
                 let name = request.api().name;
-                let mut check = || check_length(&Mover(may_move), &mut request);
-                assert_eq!(check().is_ok(), more == 0, "{name}");
-                assert_eq!(check(), Ok(()), "{name}");
+                let checked = check_length(&Mover(may_move), &mut request);
+                assert_eq!(checked.is_ok(), more == 0, "{name}");
             }
+        }
+    }
+
+    #[test]
+    fn rejection_lists_every_entry_up_to_a_bound() {
+        for (count, listed) in [(10_001, 10_001), (100_001, 100_000)] {
+            let mut named = vec![(); count];
+            assert!(cut(&mut named, BATCH_RECORDS_MAX).is_err());
+            assert_eq!(named.len(), listed);
         }
     }
 }

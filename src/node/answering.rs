@@ -29,7 +29,7 @@ use super::replaying::{Image, Published};
 use super::settling::once_whole;
 use super::status::Status;
 use super::update_features::KRAFT_VERSION;
-use crate::server::{Caller, Features, Handler, LoginToken, refuse, with_error, with_words};
+use crate::server::{Caller, Features, Handler, LoginToken, refuse, with_words};
 
 /// APIs that are answered, besides those that the listener itself answers and [`Controller::APIS`]: what
 /// `Raft::serves`, and what the image tells.
@@ -107,7 +107,7 @@ impl Answering {
         }
         DescribeAclsResponse {
             error_code: ErrorCode::SecurityDisabled,
-            error_message: Some("No Authorizer is configured.".to_owned()),
+            error_message: Some("No Authorizer is configured on the broker".to_owned()),
             ..Default::default()
         }
     }
@@ -140,7 +140,11 @@ impl Answering {
             request @ (AnyRequest::CreateAcls(_) | AnyRequest::DeleteAcls(_))
                 if self.published().authorizer.is_none() =>
             {
-                with_error(&request, ErrorCode::SecurityDisabled)
+                with_words(
+                    &request,
+                    ErrorCode::SecurityDisabled,
+                    Some("No Authorizer is configured."),
+                )
             }
             request if Controller::APIS.contains(&request.api().name) => {
                 let (at_once, broker) = (self.at_once(&request), admission::broker_of(&request));
@@ -338,7 +342,7 @@ mod tests {
             ..Default::default()
         };
         let request = AnyRequest::CreateTopics(CreateTopicsRequest {
-            topics: (0..20_000).map(topic).collect(),
+            topics: (0..100_001).map(topic).collect(),
             ..Default::default()
         });
         // There is no controller here, which would be waited for in vain.
@@ -346,14 +350,14 @@ mod tests {
         let AnyResponse::CreateTopics(refused) = answer.await.unwrap() else {
             panic!("not answered")
         };
-        assert_eq!(refused.topics.len(), 10_000);
+        assert_eq!(refused.topics.len(), 100_000);
         let last = refused.topics.last().unwrap();
         assert_eq!(last.error_code, ErrorCode::PolicyViolation);
         assert!(
             last.error_message
                 .as_ref()
                 .unwrap()
-                .contains("cut it into several")
+                .contains("split it into smaller requests")
         );
     }
 

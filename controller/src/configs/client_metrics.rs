@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::rpc::ErrorCode;
 
+use super::value::parse;
 use crate::decision::Refusal;
 
 const METRICS: &str = "metrics";
@@ -42,19 +43,16 @@ pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result
 }
 
 fn check_interval(value: &str) -> Result<(), Refusal> {
-    let invalid = |error| {
-        Refusal::new(
-            error,
-            format!("Invalid value {value} for configuration {INTERVAL}"),
-        )
-    };
-    let interval: i32 = value
-        .trim()
-        .parse()
-        .map_err(|_| invalid(ErrorCode::InvalidConfig))?;
+    let interval =
+        parse(INTERVAL, value, "INT").map_err(|why| Refusal::new(ErrorCode::InvalidConfig, why))?;
     match INTERVALS.contains(&interval) {
         true => Ok(()),
-        false => Err(invalid(ErrorCode::InvalidRequest)),
+        false => Err(Refusal::new(
+            ErrorCode::InvalidRequest,
+            format!(
+                "Invalid value {interval} for {INTERVAL}, interval must be between 100 and 3600000 (1 hour)"
+            ),
+        )),
     }
 }
 

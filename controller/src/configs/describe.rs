@@ -23,7 +23,7 @@ use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, of_a
 use super::resource::{check_named, check_topic_exists};
 use super::topic::{KAFKA_4, topic_configs};
 use crate::decision::Refusal;
-use crate::distinct::distinct;
+use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::effective::{Places, inherited, inherited_from, stand_ins};
 use crate::requester::Requester;
 use crate::topics;
@@ -52,9 +52,11 @@ impl KnownConfigs<'_> {
         requester: &dyn Requester,
         request: &DescribeConfigsRequest,
     ) -> DescribeConfigsResponse {
-        let named = distinct(&request.resources, |resource| {
-            (resource.resource_type, &resource.resource_name)
-        });
+        let named = distinct(
+            &request.resources,
+            |resource| (resource.resource_type, &resource.resource_name),
+            |_| DUPLICATE_RESOURCE,
+        );
         let results = named.into_iter().map(|(resource, once)| {
             let described = once.and_then(|()| self.resource(requester, resource));
             let refusal = described.as_ref().err().cloned();
@@ -99,7 +101,7 @@ impl KnownConfigs<'_> {
             ),
         };
         if !requester.may(AclOperation::DescribeConfigs, of, named) {
-            return Err(Refusal::new(error, "the caller may not see these configs"));
+            return Err(error.into());
         }
         match kind {
             Some(ConfigResource::Topic) => {
@@ -120,7 +122,13 @@ impl KnownConfigs<'_> {
             Some(ConfigResource::Broker) if name == self.own.to_string() => Ok(self.own_node()),
             Some(ConfigResource::Broker) => Err(Refusal::new(
                 ErrorCode::InvalidRequest,
-                "a controller tells of its own configs, and of those of all brokers: ask the broker itself",
+                match name.parse::<i32>() {
+                    Ok(_) => format!(
+                        "Unexpected broker id, expected {} or empty string, but received {name}",
+                        self.own
+                    ),
+                    Err(_) => format!("Broker id must be an integer, but it is: {name}"),
+                },
             )),
             Some(ConfigResource::BrokerLogger) | None => Err(Refusal::new(
                 ErrorCode::InvalidRequest,

@@ -3,18 +3,18 @@
 //! Source: KIP-848, KIP-932, KIP-1071; `GroupConfig` of Kafka 4.3, and the limits that its brokers have by default.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use kraft_bridge_protocol::rpc::ErrorCode;
 
 use super::broker::broker_configs;
-use super::topic::{KAFKA_4, boolean};
+use super::topic::KAFKA_4;
+use super::value::{self, check_range, parse};
 use crate::decision::Refusal;
 use crate::draft::Draft;
 
 enum Kind {
-    /// Within what brokers' configs allow: see [`limit_key`].
-    Number,
+    /// At least this, and within what brokers' configs allow: see [`limit_key`].
+    Number(i32),
     Boolean,
     /// Exactly one of these: in other letters brokers cannot read it.
     OneOf(&'static [&'static str]),
@@ -26,26 +26,26 @@ use Kind::{Boolean, Number, OffsetReset, OneOf};
 
 /// Every config of groups.
 const GROUP_CONFIGS: &[(&str, Kind)] = &[
-    ("consumer.assignment.interval.ms", Number),
-    ("consumer.heartbeat.interval.ms", Number),
-    ("consumer.session.timeout.ms", Number),
-    ("share.assignment.interval.ms", Number),
+    ("consumer.assignment.interval.ms", Number(0)),
+    ("consumer.heartbeat.interval.ms", Number(1)),
+    ("consumer.session.timeout.ms", Number(1)),
+    ("share.assignment.interval.ms", Number(0)),
     ("share.auto.offset.reset", OffsetReset),
-    ("share.delivery.count.limit", Number),
-    ("share.heartbeat.interval.ms", Number),
+    ("share.delivery.count.limit", Number(2)),
+    ("share.heartbeat.interval.ms", Number(1)),
     (
         "share.isolation.level",
         OneOf(&["read_committed", "read_uncommitted"]),
     ),
-    ("share.partition.max.record.locks", Number),
-    ("share.record.lock.duration.ms", Number),
+    ("share.partition.max.record.locks", Number(100)),
+    ("share.record.lock.duration.ms", Number(1000)),
     ("share.renew.acknowledge.enable", Boolean),
-    ("share.session.timeout.ms", Number),
-    ("streams.assignment.interval.ms", Number),
-    ("streams.heartbeat.interval.ms", Number),
-    ("streams.initial.rebalance.delay.ms", Number),
-    ("streams.num.standby.replicas", Number),
-    ("streams.session.timeout.ms", Number),
+    ("share.session.timeout.ms", Number(1)),
+    ("streams.assignment.interval.ms", Number(0)),
+    ("streams.heartbeat.interval.ms", Number(1)),
+    ("streams.initial.rebalance.delay.ms", Number(0)),
+    ("streams.num.standby.replicas", Number(0)),
+    ("streams.session.timeout.ms", Number(1)),
 ];
 
 /// How long a session lasts, and how often it is heard of meanwhile, behind the name of the protocol.
@@ -108,32 +108,37 @@ fn check_timeouts(limits: &BTreeMap<String, i32>, configs: &BTreeMap<String, Str
 fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), String> {
     let known = GROUP_CONFIGS.iter().find(|(known, _)| *known == name);
     let (_, kind) = known.ok_or_else(|| format!("Unknown group config name: {name}"))?;
-    let trimmed = value.trim();
-    let (is_taken, wanted) = match kind {
-        Number => {
-            let range = range(limits, name);
-            let is_taken = trimmed.parse().is_ok_and(|value| range.contains(&value));
-            (
-                is_taken,
-                format!("a number from {} to {}", range.start(), range.end()),
-            )
+    match kind {
+        Number(lowest) => {
+            let number = parse(name, value, "INT")?;
+            check_range(name, number, &(*lowest..=i32::MAX))?;
+            check_limits(limits, name, number)
         }
-        Boolean => (boolean(trimmed).is_some(), "true or false".to_owned()),
-        OneOf(values) => (values.contains(&trimmed), values.join(" or ")),
-        OffsetReset => (
-            is_offset_reset(trimmed),
-            "latest, earliest or by_duration:PnDTnHnMn.nS".to_owned(),
-        ),
-    };
-    is_taken
-        .then_some(())
-        .ok_or_else(|| format!("Invalid value {value} for configuration {name}: it is {wanted}"))
+        Boolean => value::Kind::Boolean.check(name, value, true),
+        OneOf(values) => value::Kind::OneOf(values).check(name, value, true),
+        OffsetReset if is_offset_reset(value.trim()) => Ok(()),
+        OffsetReset => Err(value::invalid_value(
+            name,
+            value.trim(),
+            format!(
+                "Invalid value `{}` for configuration {name}. The value must be either 'earliest', 'latest' or of the \
+                 format 'by_duration:<PnDTnHnMn.nS>'.",
+                value.trim()
+            ),
+        )),
+    }
 }
 
-/// What a number may be.
-fn range(limits: &BTreeMap<String, i32>, name: &str) -> RangeInclusive<i32> {
-    let limit = |end| of_brokers(limits, &limit_key(name, end));
-    limit("min").unwrap_or(0)..=limit("max").unwrap_or(i32::MAX)
+/// Checks a number against the minimum and the maximum in the broker configs.
+fn check_limits(limits: &BTreeMap<String, i32>, name: &str, number: i32) -> Result<(), String> {
+    let [min, max] = ["min", "max"].map(|end| limit_key(name, end));
+    if of_brokers(limits, &min).is_some_and(|limit| number < limit) {
+        return Err(format!("{name} must be greater than or equal to {min}"));
+    }
+    if of_brokers(limits, &max).is_some_and(|limit| number > limit) {
+        return Err(format!("{name} must be less than or equal to {max}"));
+    }
+    Ok(())
 }
 
 /// A key of brokers: what this node's file says, or what they have by default.

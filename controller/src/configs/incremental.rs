@@ -86,9 +86,14 @@ fn of_list(
         ConfigResource::BrokerLogger | ConfigResource::ClientMetrics | ConfigResource::Group => None,
     };
     let Some(default) = default else {
+        let operation = if config.config_operation == SUBTRACT {
+            "SUBTRACT"
+        } else {
+            "APPEND"
+        };
         return Err(Refusal::new(
             ErrorCode::InvalidConfig,
-            format!("Can't add to or take from config {name}, which is no list."),
+            format!("Can't {operation} to key {name} because its type is not LIST."),
         ));
     };
     let now = draft

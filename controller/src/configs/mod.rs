@@ -11,6 +11,7 @@ mod remote_storage;
 mod replace;
 mod resource;
 mod topic;
+mod value;
 
 pub use broker::is_untold_by_brokers;
 pub(crate) use client_metrics::check_client_metrics;

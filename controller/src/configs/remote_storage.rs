@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::rpc::ErrorCode;
 
-use super::topic::{boolean, number, value};
+use super::topic::{KAFKA_4, number, value};
+use super::value::{boolean, invalid_value};
 use crate::decision::Refusal;
 use crate::draft::Draft;
 
@@ -43,29 +44,38 @@ pub(super) fn check(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Re
         );
     }
     if value(draft, configs, "cleanup.policy").contains("compact") {
-        return invalid("Remote log storage is unsupported for the compacted topics");
+        return invalid(match draft.level() >= KAFKA_4 {
+            true => {
+                "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list."
+            }
+            false => "Remote log storage is unsupported for the compacted topics",
+        });
     }
-    for (local, whole) in [
-        ("local.retention.bytes", "retention.bytes"),
-        ("local.retention.ms", "retention.ms"),
-    ] {
-        let (local, whole) = (number(draft, configs, local), number(draft, configs, whole));
-        let (Some(local), Some(whole)) = (local, whole) else {
-            continue;
+    let retentions = ["retention.bytes", "retention.ms"]
+        .into_iter()
+        .filter_map(|name| {
+            let local =
+                number(draft, configs, &format!("local.{name}")).filter(|local| *local != AS_THE_WHOLE)?;
+            Some((name, local, number(draft, configs, name)?))
+        });
+    for (name, local, whole) in retentions.clone().filter(|(_, _, whole)| *whole > -1) {
+        let reason = match local {
+            -1 => format!("Value must not be -1 as {name} value is set as {whole}."),
+            _ if local > whole => format!("Value must not be more than {name} property value: {whole}"),
+            _ => continue,
         };
-        if local == AS_THE_WHOLE {
-            continue;
-        }
-        if whole > -1 && (local == -1 || local > whole) {
-            return invalid("local.retention is longer than the retention of the whole topic");
-        }
-        if is_on(COPY_DISABLE) && local != whole {
-            return invalid(
-                "with remote.log.copy.disable local.retention must be the retention of the whole topic",
-            );
-        }
+        return invalid(&invalid_value(&format!("local.{name}"), local, reason));
     }
-    Ok(())
+    match retentions
+        .clone()
+        .find(|(_, local, whole)| is_on(COPY_DISABLE) && local != whole)
+    {
+        Some((name, ..)) => invalid(&format!(
+            "When `{COPY_DISABLE}` is set to true, the `local.{name}` and `{name}` must be set to the identical value \
+             because there will be no more logs copied to the remote storage."
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Whether a topic that `was` configured so can be so now: what lies remote must be kept in reach, or deleted.
@@ -77,7 +87,9 @@ pub(super) fn check_end<'a>(
         return Ok(());
     }
     invalid(
-        "without remote storage nobody can read any more what lies there: set remote.log.copy.disable=true to keep it and \
-         add nothing, or remote.log.delete.on.disable=true as well to delete it",
+        "It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and \
+         turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable \
+         remote storage and delete all remote data, please set \
+         `remote.storage.enable=false,remote.log.delete.on.disable=true`.",
     )
 }

@@ -8,15 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::image::{MetadataImage, as_controllers_read};
 use kraft_bridge_metadata::records::{AclOperation, ConfigRecord, ConfigResource, ResourceType};
-use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{AlteredResource, ErrorCode};
 use kraft_bridge_protocol::wire::TEXT_BYTES_MAX;
 
 use super::for_zookeeper::check_for_zookeeper;
+use super::value::VALUE_TOO_LONG;
 use super::{check_client_metrics, check_group, check_topic_change};
 use crate::decision::Refusal;
-use crate::distinct::distinct;
+use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::draft::{Draft, Size};
 use crate::effective::MIN_INSYNC_REPLICAS;
 use crate::requester::Requester;
@@ -50,15 +51,16 @@ pub(super) fn change_each<'a, R>(
         check_changes(draft, requester, kind, name, &changes)?;
         Ok((kind, written(draft, kind, name, changes)))
     };
-    let plans: Vec<Plan<'_>> = distinct(resources, &key)
+    let plans: Vec<Plan<'_>> = distinct(resources, &key, |_| DUPLICATE_RESOURCE)
         .into_iter()
         .map(|(resource, once)| (key(resource), once.and_then(|()| plan(draft, resource))))
         .collect();
+    let is_elr_enabled = draft.is_elr_enabled();
     let sizes = plans
         .iter()
         .filter_map(|((_, name), plan)| Some((name, &plan.as_ref().ok()?.1)))
         .filter(|(_, changes)| !changes.is_empty())
-        .map(|(name, changes)| size(name, changes));
+        .map(|(name, changes)| size(name, changes, is_elr_enabled));
     let fits = draft.make_room(sizes);
     let mut responses = Vec::with_capacity(plans.len());
     for ((resource_type, name), plan) in plans {
@@ -80,12 +82,12 @@ pub(super) fn change_each<'a, R>(
 }
 
 /// Of each config, and of what they may empty.
-fn size(name: &str, changes: &Changes) -> Size {
+fn size(name: &str, changes: &Changes, is_elr_enabled: bool) -> Size {
     let configs = changes.iter().map(|(key, value)| {
         let value = value.as_ref().map_or(0, String::len);
         Size::record(name.len() + key.len() + value)
     });
-    let empties = changes.contains_key(MIN_INSYNC_REPLICAS);
+    let empties = is_elr_enabled && changes.contains_key(MIN_INSYNC_REPLICAS);
     let emptied = empties.then(|| Size::record(name.len()));
     configs.chain(emptied).sum()
 }
@@ -101,20 +103,20 @@ fn admit(requester: &dyn Requester, resource_type: i8, name: &str) -> Result<Con
     let (resource_type, resource, error) = match kind {
         ConfigResource::Topic => (ResourceType::Topic, name, ErrorCode::TopicAuthorizationFailed),
         ConfigResource::Group => (ResourceType::Group, name, ErrorCode::GroupAuthorizationFailed),
-        ConfigResource::Broker | ConfigResource::ClientMetrics => (
+        ConfigResource::Broker | ConfigResource::BrokerLogger | ConfigResource::ClientMetrics => (
             ResourceType::Cluster,
             CLUSTER_NAME,
             ErrorCode::ClusterAuthorizationFailed,
         ),
-        ConfigResource::BrokerLogger => {
-            return Err(Refusal::new(
-                ErrorCode::InvalidRequest,
-                "what a controller logs is set by RUST_LOG when it starts",
-            ));
-        }
     };
     if !requester.may(AclOperation::AlterConfigs, resource_type, resource) {
         return Err(error.into());
+    }
+    if kind == ConfigResource::BrokerLogger {
+        return Err(Refusal::new(
+            ErrorCode::InvalidRequest,
+            "what a controller logs is set by RUST_LOG when it starts",
+        ));
     }
     Ok(kind)
 }
@@ -155,14 +157,10 @@ fn check_changes(
 /// Whether a record can hold the values: what is added to a list may make it too long.
 fn check_lengths(changes: &Changes) -> Result<(), Refusal> {
     let is_too_long = |value: &String| value.len() > TEXT_BYTES_MAX;
-    let mut changes = changes.iter();
-    let too_long = changes.find(|(_, value)| value.as_ref().is_some_and(is_too_long));
-    too_long.map_or(Ok(()), |(name, _)| {
-        Err(Refusal::new(
-            ErrorCode::InvalidConfig,
-            format!("the value of {name} is longer than {TEXT_BYTES_MAX} bytes"),
-        ))
-    })
+    match changes.values().flatten().any(is_too_long) {
+        true => Err(Refusal::new(ErrorCode::InvalidConfig, VALUE_TOO_LONG)),
+        false => Ok(()),
+    }
 }
 
 pub(super) fn check_named(name: &str, message: &str) -> Result<(), Refusal> {
@@ -191,18 +189,19 @@ fn check_broker(draft: &Draft<'_>, name: &str) -> Result<(), Refusal> {
     if name.is_empty() {
         return Ok(());
     }
-    let id = name
-        .parse()
-        .ok()
-        .filter(|id| *id >= NodeId(0))
-        .ok_or_else(|| Refusal::new(ErrorCode::InvalidRequest, format!("{name:?} is no broker id")))?;
+    let invalid = |message| Err(Refusal::new(ErrorCode::InvalidRequest, message));
+    let id = match name.parse() {
+        Ok(id @ 0..) => NodeId(id),
+        Ok(_) => return invalid("Invalid negative broker ID."),
+        Err(_) => return invalid("Unable to parse broker name as a base 10 number."),
+    };
     let is_there = draft.image.brokers.contains_key(&id)
         || draft.image.controllers.contains_key(&id)
         || draft.settings.node_id == id;
     is_there.then_some(()).ok_or_else(|| {
         Refusal::new(
             ErrorCode::BrokerIdNotRegistered,
-            format!("No broker with id {id} found."),
+            format!("No node with id {id} found."),
         )
     })
 }
@@ -226,8 +225,10 @@ fn changed(
 
 /// With eligible leaders every controller must count the same replicas as enough.
 fn check_min_insync_replicas(draft: &Draft<'_>, name: &str, changes: &Changes) -> Result<(), Refusal> {
-    let is_elr_on = draft.image.features.levels.contains_key(ELR_FEATURE);
-    match changes.get(MIN_INSYNC_REPLICAS).filter(|_| is_elr_on) {
+    match changes
+        .get(MIN_INSYNC_REPLICAS)
+        .filter(|_| draft.is_elr_enabled())
+    {
         Some(_) if !name.is_empty() => Err(Refusal::new(
             ErrorCode::InvalidConfig,
             "Broker-level min.insync.replicas cannot be altered while ELR is enabled.",
@@ -253,7 +254,7 @@ fn check_cordoned(
     let refuse = |message: &str| Err(Refusal::new(ErrorCode::InvalidConfig, message));
     if then.is_some() && draft.level() < MetadataVersion::CORDONED_DIRECTORIES {
         return refuse(
-            "cordoned.log.dirs has no effect before metadata.version is 4.3-IV0: upgrade that first",
+            "The cordoned.log.dirs configuration value cannot be set because it requires metadata.version >= 4.3-IV0",
         );
     }
     let configs = draft.image.configs.get(ConfigResource::Broker, name);
@@ -266,9 +267,10 @@ fn check_cordoned(
     });
     match requester.is_forwarded() || then.is_subset(&now) {
         true => Ok(()),
-        false => {
-            refuse("a controller only takes directories from cordoned.log.dirs: ask a broker to add some")
-        }
+        false => refuse(
+            "When updating cordoned.log.dirs via controllers,  the new value must be a subset of the current configuration \
+             value.",
+        ),
     }
 }
 
@@ -298,7 +300,7 @@ fn write(draft: &mut Draft<'_>, kind: ConfigResource, resource: &str, changes: C
             ..Default::default()
         });
     }
-    if touches_elr && draft.image.features.levels.contains_key(ELR_FEATURE) {
+    if touches_elr && draft.is_elr_enabled() {
         let topic = match kind {
             ConfigResource::Topic => resource,
             _ => "",

@@ -12,6 +12,7 @@ use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType, ErrorCode};
 
 use super::remote_storage;
+use super::value::{Kind, VALUE_TOO_LONG};
 use crate::decision::Refusal;
 use crate::draft::Draft;
 use crate::effective::inherited;
@@ -20,25 +21,6 @@ use crate::effective::inherited;
 pub(crate) const KAFKA_4: MetadataVersion = MetadataVersion(22);
 /// Longest value in characters.
 const VALUE_MAX: usize = 32_767;
-
-/// What values a config takes.
-#[derive(Clone, Debug, PartialEq)]
-enum Kind {
-    Boolean,
-    Int(RangeInclusive<i32>),
-    /// A level of gzip, or −1 for its own default.
-    GzipLevel,
-    Long(RangeInclusive<i64>),
-    /// From 0 to 1.
-    Ratio,
-    OneOf(&'static [&'static str]),
-    /// Each of a list.
-    SomeOf(&'static [&'static str]),
-    /// `partition:broker` each, or `*`.
-    Replicas,
-    /// A release that wrote messages in a form of its own: `2.8`, `3.0-IV1`.
-    MessageFormat,
-}
 
 /// Which releases have it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,7 +158,7 @@ pub(crate) fn check_topic_change(
 
 /// Whether brokers of this level start while a topic is configured so. They pass over names that they do not know.
 pub fn is_taken_by_brokers(name: &str, value: &str, level: MetadataVersion) -> bool {
-    kind(name, level >= KAFKA_4).is_none_or(|kind| takes(kind, value.trim()))
+    kind(name, level >= KAFKA_4).is_none_or(|kind| kind.check(name, value, level >= KAFKA_4).is_ok())
 }
 
 /// What a list of topics is that nobody has set; `None` for a config that is none.
@@ -235,73 +217,22 @@ fn check_value(name: &str, value: &str, is_kafka_4: bool) -> Result<(), Refusal>
         return invalid(format!("Unknown topic config name: {name}"));
     };
     if value.chars().count() > VALUE_MAX {
-        return invalid(format!(
-            "the value of {name} is longer than {VALUE_MAX} characters"
-        ));
+        return invalid(VALUE_TOO_LONG.to_owned());
     }
-    match takes(kind, value.trim()) {
-        true => Ok(()),
-        false => invalid(format!("Invalid value {value} for configuration {name}")),
-    }
-}
-
-fn takes(kind: &Kind, value: &str) -> bool {
-    let elements = || value.split(',').map(str::trim).filter(|_| !value.is_empty());
-    match kind {
-        Boolean => boolean(value).is_some(),
-        Int(range) => value.parse().is_ok_and(|value| range.contains(&value)),
-        GzipLevel => value
-            .parse()
-            .is_ok_and(|value: i32| value == -1 || (1..=9).contains(&value)),
-        Long(range) => value.parse().is_ok_and(|value| range.contains(&value)),
-        // Java compares a value that is no number with neither end.
-        Ratio => value
-            .parse()
-            .is_ok_and(|value: f64| value.is_nan() || (0.0..=1.0).contains(&value)),
-        OneOf(values) => values.contains(&value),
-        SomeOf(values) => elements().all(|element| values.contains(&element)),
-        Replicas => value == "*" || elements().all(is_replica),
-        MessageFormat => is_message_format(value),
-    }
-}
-
-pub(super) fn boolean(value: &str) -> Option<bool> {
-    [true, false]
-        .into_iter()
-        .find(|known| value.trim().eq_ignore_ascii_case(&known.to_string()))
-}
-
-/// `partition:broker`, or nothing.
-fn is_replica(text: &str) -> bool {
-    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    text.is_empty()
-        || text
-            .split_once(':')
-            .is_some_and(|(partition, broker)| is_number(partition) && is_number(broker))
-}
-
-/// A release from 0.8 to 3.9, and perhaps one of its steps.
-fn is_message_format(text: &str) -> bool {
-    let (release, step) = text.split_once("-IV").unwrap_or((text, "0"));
-    let numbers: Vec<u32> = release.split('.').filter_map(|part| part.parse().ok()).collect();
-    let parts = release.split('.').count();
-    let is_release = match numbers[..] {
-        [0, minor, ..] => (8..=11).contains(&minor),
-        [major, minor, ..] => {
-            matches!((major, minor), (1, 0..=1) | (2, 0..=8) | (3, 0..=9) | (4, 0))
-        }
-        _ => false,
-    };
-    numbers.len() == parts && is_release && step.parse::<u8>().is_ok()
+    kind.check(name, value, is_kafka_4).or_else(invalid)
 }
 
 /// What goes together, of the values that count.
 fn check_together(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), Refusal> {
     let lag = |name| number(draft, configs, name);
-    if lag("min.compaction.lag.ms") > lag("max.compaction.lag.ms") {
+    if let (Some(min), Some(max)) = (lag("min.compaction.lag.ms"), lag("max.compaction.lag.ms"))
+        && min > max
+    {
         return Err(Refusal::new(
             ErrorCode::InvalidConfig,
-            "min.compaction.lag.ms is longer than max.compaction.lag.ms",
+            format!(
+                "conflict topic config setting min.compaction.lag.ms ({min}) > max.compaction.lag.ms ({max})"
+            ),
         ));
     }
     remote_storage::check(draft, configs)
@@ -364,13 +295,18 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_taken_if_kafka_takes_it() {
+    fn values_get_the_verdict_and_error_message_of_kafka() {
         let mut tried = 0;
         for (is_kafka_4, values) in VALUES {
             for line in values.lines() {
                 let fields: Vec<&str> = line.split('\t').collect();
-                let taken = check_value(fields[0], fields[1], is_kafka_4).is_ok();
-                assert_eq!(taken, fields[2] == "yes", "{line:?}, Kafka 4: {is_kafka_4}");
+                let rejection = check_value(fields[0], fields[1], is_kafka_4).err();
+                let message = rejection.and_then(|rejection| rejection.message);
+                assert_eq!(
+                    message.as_deref(),
+                    fields.get(3).copied(),
+                    "{line:?}, Kafka 4: {is_kafka_4}"
+                );
                 tried += 1;
             }
         }

@@ -4,6 +4,7 @@
 //! Source: KIP-183, KIP-460; KAFKA-12670 (unclean elections that nothing sets off).
 
 use kraft_bridge_metadata::image::Partition;
+use kraft_bridge_metadata::records::PartitionChangeRecord;
 use kraft_bridge_protocol::rpc::{
     ElectLeadersRequest, ElectLeadersResponse, ElectedPartition, ElectedTopic, ErrorCode,
 };
@@ -11,7 +12,7 @@ use kraft_bridge_protocol::{PartitionId, Uuid};
 
 use super::{Change, Election};
 use crate::decision::Refusal;
-use crate::draft::Draft;
+use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
 
 /// Most changes of one round, so that requests are not held up.
 const ROUND_MAX: usize = 1000;
@@ -24,11 +25,9 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
     let election = match request.election_type {
         PREFERRED => Election::Preferred,
         UNCLEAN => Election::Unclean,
-        _ => {
-            return ElectLeadersResponse {
-                error_code: ErrorCode::InvalidRequest,
-                ..Default::default()
-            };
+        other => {
+            let message = format!("Unknown election type {other}");
+            return rejected(request, &Refusal::new(ErrorCode::InvalidRequest, message));
         }
     };
     let asked: Vec<(String, Vec<PartitionId>)> = match &request.topic_partitions {
@@ -38,6 +37,9 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
             .collect(),
         None => needing(draft, election),
     };
+    if let Err(refusal) = check_size(draft, &asked, election) {
+        return rejected(request, &refusal);
+    }
     let results = asked.into_iter().map(|(topic, partitions)| ElectedTopic {
         partition_result: partitions
             .into_iter()
@@ -48,6 +50,45 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
     });
     ElectLeadersResponse {
         replica_election_results: results.collect(),
+        ..Default::default()
+    }
+}
+
+/// Checks that the elections need no more records than Kafka allows for one request.
+fn check_size(
+    draft: &mut Draft<'_>,
+    asked: &[(String, Vec<PartitionId>)],
+    election: Election,
+) -> Result<(), Refusal> {
+    let partitions = asked
+        .iter()
+        .flat_map(|(topic, numbers)| numbers.iter().map(move |number| (topic, *number)));
+    if partitions.clone().count() <= BATCH_RECORDS_MAX {
+        return Ok(());
+    }
+    let records = partitions.filter_map(|(topic, number)| plan(draft, topic, number, election).ok());
+    let size: Size = records.map(|_| Size::record(0)).sum();
+    draft.make_room(std::iter::once(size))
+}
+
+/// Returns the response that rejects the whole request, with the error repeated for each partition in the request.
+fn rejected(request: &ElectLeadersRequest, refusal: &Refusal) -> ElectLeadersResponse {
+    let topics = request
+        .topic_partitions
+        .iter()
+        .flatten()
+        .map(|topic| ElectedTopic {
+            topic: topic.topic.clone(),
+            partition_result: topic
+                .partitions
+                .iter()
+                .map(|number| result(*number, Some(refusal.clone())))
+                .collect(),
+            ..Default::default()
+        });
+    ElectLeadersResponse {
+        error_code: refusal.error,
+        replica_election_results: topics.collect(),
         ..Default::default()
     }
 }
@@ -78,7 +119,11 @@ fn elected(
     partition_id: PartitionId,
     election: Election,
 ) -> ElectedPartition {
-    let refusal = elect_one(draft, topic, partition_id, election).err();
+    let elected = plan(draft, topic, partition_id, election).map(|record| draft.push(record));
+    result(partition_id, elected.err())
+}
+
+fn result(partition_id: PartitionId, refusal: Option<Refusal>) -> ElectedPartition {
     ElectedPartition {
         partition_id,
         error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
@@ -87,12 +132,13 @@ fn elected(
     }
 }
 
-fn elect_one(
-    draft: &mut Draft<'_>,
+/// Returns the record that elects the partition's new leader.
+fn plan(
+    draft: &Draft<'_>,
     name: &str,
     number: PartitionId,
     election: Election,
-) -> Result<(), Refusal> {
+) -> Result<PartitionChangeRecord, Refusal> {
     let unknown = |what: String| Refusal::new(ErrorCode::UnknownTopicOrPartition, what);
     let topic = draft
         .image
@@ -111,8 +157,7 @@ fn elect_one(
         Election::Preferred => ErrorCode::PreferredLeaderNotAvailable,
         Election::Online | Election::Unclean => ErrorCode::EligibleLeadersNotAvailable,
     })?;
-    draft.push(record);
-    Ok(())
+    Ok(record)
 }
 
 /// Gives partitions back to their preferred leaders, as far as those can lead, and a leader to those that were left without one

@@ -15,11 +15,11 @@ use kraft_bridge_protocol::rpc::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, OngoingPartition, OngoingTopic,
     ReassignablePartition, ReassignedPartition, ReassignedTopic,
 };
-use kraft_bridge_protocol::{NodeId, NodeIds, PartitionId, Uuid};
+use kraft_bridge_protocol::{NodeId, NodeIds, PartitionId};
 
 use super::{Change, Election};
 use crate::decision::Refusal;
-use crate::draft::{Draft, Size};
+use crate::draft::Draft;
 use crate::topics::check_replicas;
 
 /// Begins or cancels reassignments, each or says why not.
@@ -27,14 +27,6 @@ pub(crate) fn reassign(
     draft: &mut Draft<'_>,
     request: &AlterPartitionReassignmentsRequest,
 ) -> AlterPartitionReassignmentsResponse {
-    let asked = request.topics.iter().flat_map(|topic| &topic.partitions);
-    if let Err(refusal) = draft.make_room(asked.map(size)) {
-        return AlterPartitionReassignmentsResponse {
-            error_code: refusal.error,
-            error_message: refusal.message,
-            ..Default::default()
-        };
-    }
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let partitions = topic.partitions.iter().map(|asked| {
@@ -60,28 +52,20 @@ pub(crate) fn reassign(
     }
 }
 
-/// What the change of a partition takes at most: all its replicas, those that it has and those that it shall have.
-fn size(asked: &ReassignablePartition) -> Size {
-    let replicas = asked.replicas.as_ref().map_or(0, Vec::len);
-    Size::record(2 * replicas * (2 * size_of::<NodeId>() + size_of::<Uuid>()))
-}
-
 fn reassign_one(
     draft: &mut Draft<'_>,
     name: &str,
     asked: &ReassignablePartition,
     may_change_factor: bool,
 ) -> Result<(), Refusal> {
-    let topic = draft
-        .image
-        .topics
-        .get(name)
-        .ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    let partition = topic.partitions.get(&asked.partition_index);
-    let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    let number = asked.partition_index;
+    let unknown = |message: String| Refusal::new(ErrorCode::UnknownTopicOrPartition, message);
+    let topic = draft.image.topics.get(name);
+    let topic = topic.ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
+    let partition = topic.partitions.get(&number);
+    let partition = partition.ok_or_else(|| unknown(format!("Unable to find partition {name}:{number}.")))?;
     let election = draft.election(name);
-    let change =
-        |election| Change::of(draft, topic.id, asked.partition_index, election).expect("it was found");
+    let change = |election| Change::of(draft, topic.id, number, election).expect("it was found");
     let change = match &asked.replicas {
         Some(target) => {
             check_replicas(draft, target)?;
@@ -89,9 +73,10 @@ fn reassign_one(
             // A new assignment alone costs no records, whatever the topic allows.
             begin(partition, target, change(Election::Online))
         }
-        None => cancel(partition, election, change(election))?,
+        None => cancel((name, number), partition, election, change(election))?,
     };
     if let Some(record) = change.record() {
+        draft.check_record_limit()?;
         draft.push(record);
     }
     Ok(())
@@ -105,7 +90,7 @@ fn check_factor(partition: &Partition, target: &[NodeId], may_change: bool) -> R
     Err(Refusal::new(
         ErrorCode::InvalidReplicationFactor,
         format!(
-            "The replication factor is changed from {factor} to {}, which the request does not allow.",
+            "The replication factor is changed from {factor} to {}",
             target.len()
         ),
     ))
@@ -128,7 +113,12 @@ fn begin<'a>(partition: &Partition, target: &[NodeId], change: Change<'a>) -> Ch
     change.with_replicas(replicas.into(), adding.into(), removing.into())
 }
 
-fn cancel<'a>(partition: &Partition, election: Election, change: Change<'a>) -> Result<Change<'a>, Refusal> {
+fn cancel<'a>(
+    (name, number): (&str, PartitionId),
+    partition: &Partition,
+    election: Election,
+    change: Change<'a>,
+) -> Result<Change<'a>, Refusal> {
     let lists = partition.reassignment.as_deref();
     let adding = &lists.ok_or(ErrorCode::NoReassignmentInProgress)?.adding;
     let stay =
@@ -138,7 +128,10 @@ fn cancel<'a>(partition: &Partition, election: Election, change: Change<'a>) -> 
         if election != Election::Unclean {
             return Err(Refusal::new(
                 ErrorCode::InvalidReplicaAssignment,
-                "Unable to revert partition assignment: none of the old replicas is in sync.",
+                format!(
+                    "Unable to revert partition assignment for {name}:{number} because it would require an unclean leader \
+                     election."
+                ),
             ));
         }
         // The first, alive or not: if it is not, another is elected, and must recover.

@@ -10,7 +10,7 @@ use kraft_bridge_metadata::records::{
     AclOperation, ClearElrRecord, ConfigRecord, ConfigResource, LeaderRecovery, PartitionRecord,
     ResourceType, TopicRecord,
 };
-use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, ErrorCode,
 };
@@ -20,8 +20,9 @@ use super::names;
 use super::placement::Placement;
 use crate::configs::check_topic;
 use crate::decision::Refusal;
-use crate::distinct::distinct;
-use crate::draft::{Draft, Size};
+use crate::distinct::{DUPLICATE_TOPIC, distinct};
+use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
+use crate::effective::MIN_INSYNC_REPLICAS;
 use crate::mutations::Allowance;
 use crate::partitions;
 use crate::requester::Requester;
@@ -34,23 +35,27 @@ pub(crate) fn create(
     random: &mut fastrand::Rng,
     request: &CreateTopicsRequest,
 ) -> CreateTopicsResponse {
-    let settings = draft.settings;
-    let counts = request.topics.iter().map(|topic| match topic.num_partitions {
-        -1 => settings.partitions,
-        partitions => partitions,
-    });
+    let may_all = requester.could(AclOperation::Create, ResourceType::Cluster, CLUSTER_NAME);
+    let mut named = distinct(&request.topics, |topic| &topic.name, |_| DUPLICATE_TOPIC);
+    for (topic, may) in named.iter_mut().filter(|(_, once)| once.is_ok()) {
+        *may = may_create(requester, may_all, topic);
+    }
+    let allowed = named.iter().filter(|(_, may)| may.is_ok());
+    let counts = allowed.map(|(topic, _)| partition_count(draft, topic));
     // Before any is placed: a number is short, whatever it asks for.
-    if let Err(refusal) = draft.make_room(counts.map(|count| Size::records(count.into()))) {
+    if counts.fold(0, usize::saturating_add) > BATCH_RECORDS_MAX {
+        let refusal = Refusal::new(
+            ErrorCode::PolicyViolation,
+            "Excessively large number of partitions per request.",
+        );
         return CreateTopicsResponse {
             topics: refused_all(request, &refusal),
             ..Default::default()
         };
     }
-    let may_all = requester.could(AclOperation::Create, ResourceType::Cluster, CLUSTER_NAME);
     let mut placement = Placement::new(draft.image.brokers.values(), random);
-    let mut plans = Vec::with_capacity(request.topics.len());
-    for (topic, once) in distinct(&request.topics, |topic| &topic.name) {
-        let may = once.and_then(|()| may_create(requester, may_all, topic));
+    let mut plans = Vec::with_capacity(named.len());
+    for (topic, may) in named {
         let plan = may.and_then(|()| plan(draft, &mut placement, topic));
         // What is only tried counts as well.
         plans.push((
@@ -85,6 +90,16 @@ pub(crate) fn create(
     }
 }
 
+/// Returns the number of partitions that the request specifies for a topic; 0 if that number is invalid.
+fn partition_count(draft: &Draft<'_>, topic: &CreatableTopic) -> usize {
+    let count = match topic.num_partitions {
+        _ if !topic.assignments.is_empty() => return topic.assignments.len(),
+        -1 => draft.settings.partitions,
+        count => count,
+    };
+    usize::try_from(count).unwrap_or(0)
+}
+
 fn refused_all(request: &CreateTopicsRequest, refusal: &Refusal) -> Vec<CreatedTopic> {
     let topics = request.topics.iter();
     topics.map(|topic| refused(topic, refusal.clone())).collect()
@@ -104,7 +119,10 @@ fn may_create(requester: &dyn Requester, may_all: bool, topic: &CreatableTopic) 
     if may_all || requester.may(AclOperation::Create, ResourceType::Topic, &topic.name) {
         Ok(())
     } else {
-        Err(ErrorCode::TopicAuthorizationFailed.into())
+        Err(Refusal::new(
+            ErrorCode::TopicAuthorizationFailed,
+            "Authorization failed.",
+        ))
     }
 }
 
@@ -113,6 +131,8 @@ struct Plan {
     configs: BTreeMap<String, String>,
     /// The replicas of each partition.
     partitions: Vec<NodeIds>,
+    /// True if a `ClearElrRecord` follows the configs.
+    clears_elr: bool,
 }
 
 impl Plan {
@@ -123,7 +143,7 @@ impl Plan {
             .iter()
             .map(|(key, value)| Size::record(name.len() + key.len() + value.len()));
         let partitions = self.partitions.iter().map(|replicas| partition_size(replicas));
-        let others = [Size::record(name.len()); 2];
+        let others = std::iter::repeat_n(Size::record(name.len()), 1 + usize::from(self.clears_elr));
         configs.chain(partitions).chain(others).sum()
     }
 }
@@ -137,21 +157,30 @@ fn plan(draft: &Draft<'_>, placement: &mut Placement, topic: &CreatableTopic) ->
     } else {
         assigned(draft, topic)?
     };
-    Ok(Plan { configs, partitions })
+    Ok(Plan {
+        clears_elr: configs.contains_key(MIN_INSYNC_REPLICAS) && draft.is_elr_enabled(),
+        configs,
+        partitions,
+    })
 }
 
 fn configs(topic: &CreatableTopic) -> Result<BTreeMap<String, String>, Refusal> {
-    let configs = topic.configs.iter().map(|config| match &config.value {
-        Some(value) => {
-            let value = as_controllers_read(&config.name, value.clone());
-            Ok((config.name.clone(), value))
-        }
-        None => Err(Refusal::new(
-            ErrorCode::InvalidConfig,
-            format!("Null value not supported for topic configs: {}", config.name),
-        )),
-    });
-    configs.collect()
+    let mut configs = BTreeMap::new();
+    let mut nulls = Vec::new();
+    for config in &topic.configs {
+        let Some(value) = config.value.clone() else {
+            nulls.push(config.name.as_str());
+            continue;
+        };
+        configs.insert(config.name.clone(), as_controllers_read(&config.name, value));
+    }
+    if nulls.is_empty() {
+        return Ok(configs);
+    }
+    Err(Refusal::new(
+        ErrorCode::InvalidConfig,
+        format!("Null value not supported for topic configs: {}", nulls.join(",")),
+    ))
 }
 
 /// The controller chooses.
@@ -170,47 +199,54 @@ fn place(
             "Replication factor must be larger than 0, or -1 to use the default value.",
         ));
     }
-    let partitions = match topic.num_partitions {
-        -1 => draft.settings.partitions,
-        partitions => partitions,
-    };
-    if partitions < 1 {
+    let partitions = partition_count(draft, topic);
+    if partitions == 0 {
         return Err(Refusal::new(
             ErrorCode::InvalidPartitions,
-            "Number of partitions must be larger than 0.",
+            "Number of partitions was set to an invalid non-positive value.",
         ));
     }
-    let replicas = placement.check(replication_factor)?;
+    let replicas = placement
+        .check(replication_factor, draft.level())
+        .map_err(|cause| {
+            let reason = cause.message.unwrap_or_default();
+            Refusal::new(
+                cause.error,
+                format!("Unable to replicate the partition {replication_factor} time(s): {reason}"),
+            )
+        })?;
     Ok((0..partitions).map(|_| placement.next(replicas)).collect())
 }
 
 /// The request chooses.
 fn assigned(draft: &Draft<'_>, topic: &CreatableTopic) -> Result<Vec<NodeIds>, Refusal> {
-    if topic.replication_factor != -1 || topic.num_partitions != -1 {
+    let counts = [
+        ("replication factor", topic.replication_factor.into()),
+        ("numPartitions", topic.num_partitions),
+    ];
+    if let Some((name, _)) = counts.into_iter().find(|(_, count)| *count != -1) {
         return Err(Refusal::new(
             ErrorCode::InvalidRequest,
-            "A manual partition assignment was specified, but numPartitions or replicationFactor was not set to -1.",
+            format!("A manual partition assignment was specified, but {name} was not set to -1."),
         ));
     }
     let refuse = |why: String| Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, why));
-    let mut sorted: Vec<_> = topic.assignments.iter().collect();
-    sorted.sort_by_key(|partition| partition.partition_index);
-    for (partition, number) in sorted.iter().zip(0..) {
-        if partition.partition_index != PartitionId(number) {
-            return refuse("partitions should be a consecutive 0-based integer sequence".to_owned());
-        }
-        let replicas = &partition.broker_ids;
-        if replicas.len() != sorted[0].broker_ids.len() {
+    let factor = topic.assignments[0].broker_ids.len();
+    let mut partitions: BTreeMap<PartitionId, NodeIds> = BTreeMap::new();
+    for assignment in &topic.assignments {
+        let (number, replicas) = (assignment.partition_index, &assignment.broker_ids);
+        if partitions.contains_key(&number) {
             return refuse(format!(
-                "partition {number} has another number of replicas than partition 0"
+                "Found multiple manual partition assignments for partition {number}"
             ));
         }
-        check_new_replicas(draft, replicas)?;
+        check_new_replicas(draft, number, replicas, factor)?;
+        partitions.insert(number, replicas.iter().copied().collect());
     }
-    Ok(sorted
-        .into_iter()
-        .map(|partition| partition.broker_ids.iter().copied().collect())
-        .collect())
+    if partitions.keys().zip(0..).any(|(number, at)| number.0 != at) {
+        return refuse("partitions should be a consecutive 0-based integer sequence".to_owned());
+    }
+    Ok(partitions.into_values().collect())
 }
 
 /// Whether these brokers, as somebody has chosen them, can be the replicas of a partition.
@@ -219,13 +255,16 @@ pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(
     if replicas.is_empty() {
         return refuse("The manual partition assignment includes an empty replica list.".to_owned());
     }
-    for (at, id) in replicas.iter().enumerate() {
+    // Kafka reports the lowest invalid broker id.
+    let mut sorted = replicas.to_vec();
+    sorted.sort();
+    for (at, id) in sorted.iter().enumerate() {
         if !draft.image.brokers.contains_key(id) {
             return refuse(format!(
                 "The manual partition assignment includes broker {id}, but no such broker is registered."
             ));
         }
-        if replicas[..at].contains(id) {
+        if sorted[..at].last() == Some(id) {
             return refuse(format!(
                 "The manual partition assignment includes the broker {id} more than once."
             ));
@@ -234,16 +273,29 @@ pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(
     Ok(())
 }
 
-/// The same for a partition that is new, and needs a leader.
-pub(crate) fn check_new_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(), Refusal> {
+/// Checks the replicas of a new partition, which needs `factor` replicas and a leader.
+pub(crate) fn check_new_replicas(
+    draft: &Draft<'_>,
+    number: PartitionId,
+    replicas: &[NodeId],
+    factor: usize,
+) -> Result<(), Refusal> {
     check_replicas(draft, replicas)?;
-    match in_service(draft, replicas).next() {
-        Some(_) => Ok(()),
-        None => Err(Refusal::new(
-            ErrorCode::InvalidReplicaAssignment,
-            "All brokers specified in the manual partition assignment are fenced or shutting down.",
-        )),
-    }
+    let reason = if replicas.len() != factor {
+        format!(
+            "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with \
+             previous partitions, which have {factor} replica(s).",
+            replicas.len()
+        )
+    } else if in_service(draft, replicas).next().is_none() {
+        format!(
+            "All brokers specified in the manual partition assignment for partition {number} are fenced or in \
+             controlled shutdown."
+        )
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, reason))
 }
 
 /// Those of the brokers that may be in sync.
@@ -274,7 +326,6 @@ fn write(draft: &mut Draft<'_>, topic: &CreatableTopic, topic_id: Uuid, plan: Pl
         topic_id,
         ..Default::default()
     });
-    let touches_elr = plan.configs.contains_key("min.insync.replicas");
     for (name, value) in plan.configs {
         draft.push(ConfigRecord {
             resource_type: ConfigResource::Topic,
@@ -284,7 +335,7 @@ fn write(draft: &mut Draft<'_>, topic: &CreatableTopic, topic_id: Uuid, plan: Pl
             ..Default::default()
         });
     }
-    if touches_elr && draft.image.features.levels.contains_key(ELR_FEATURE) {
+    if plan.clears_elr {
         draft.push(ClearElrRecord {
             topic_name: topic.name.clone(),
             ..Default::default()

@@ -14,8 +14,8 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use crate::decision::Refusal;
-use crate::distinct::{Named, distinct};
-use crate::draft::{Draft, Size};
+use crate::distinct::{DUPLICATE_TOPIC, Named, distinct};
+use crate::draft::Draft;
 use crate::mutations::Allowance;
 use crate::requester::Requester;
 
@@ -32,14 +32,11 @@ pub(crate) fn delete(
         ..Default::default()
     });
     let asked: Vec<DeletableTopic> = by_name.chain(request.topics.iter().cloned()).collect();
-    if let Err(refusal) = draft.make_room(asked.iter().map(|_| Size::record(0))) {
-        let responses = asked.iter().map(|topic| refused(topic, refusal.clone()));
-        return DeleteTopicsResponse {
-            responses: responses.collect(),
-            ..Default::default()
-        };
-    }
-    let mut named = distinct(&asked, |topic| (&topic.name, topic.topic_id));
+    let duplicate = |topic: &DeletableTopic| match topic.name {
+        Some(_) => DUPLICATE_TOPIC,
+        None => "Duplicate topic id.",
+    };
+    let mut named = distinct(&asked, |topic| (&topic.name, topic.topic_id), duplicate);
     refuse_two_names(draft, requester, &mut named);
     let mut responses = Vec::with_capacity(named.len());
     let mut configs = Vec::new();
@@ -147,6 +144,7 @@ fn delete_one(
     if !may(requester, AclOperation::Delete, &name) {
         return Err(ErrorCode::TopicAuthorizationFailed.into());
     }
+    draft.check_record_limit()?;
     let topic = draft.image.topics.get(&name);
     allowance.take(topic.map_or(0, |topic| topic.partitions.len()))?;
     if mutant!(KeepsDeletedTopics) {

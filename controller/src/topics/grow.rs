@@ -12,8 +12,8 @@ use kraft_bridge_protocol::{NodeIds, PartitionId};
 use super::create::{check_new_replicas, new_partition, partition_size};
 use super::placement::Placement;
 use crate::decision::Refusal;
-use crate::distinct::distinct;
-use crate::draft::{Draft, Size};
+use crate::distinct::{DUPLICATE_TOPIC, distinct};
+use crate::draft::{BATCH_RECORDS_MAX, Draft};
 use crate::mutations::Allowance;
 use crate::requester::Requester;
 
@@ -25,22 +25,30 @@ pub(crate) fn grow(
     random: &mut fastrand::Rng,
     request: &CreatePartitionsRequest,
 ) -> CreatePartitionsResponse {
-    let known = |topic: &GrowingTopic| Some(draft.image.topics.get(&topic.name)?.partitions.len());
-    let more = request.topics.iter().filter_map(|topic| {
-        let known = i64::try_from(known(topic)?).ok()?;
-        Some(Size::records(i64::from(topic.count) - known))
-    });
-    let more: Size = more.sum();
-    // Before any is placed: a number is short, whatever it asks for.
-    if let Err(refusal) = draft.make_room([more].into_iter()) {
+    let mut named = distinct(&request.topics, |topic| &topic.name, |_| DUPLICATE_TOPIC);
+    for (topic, may) in named.iter_mut().filter(|(_, once)| once.is_ok()) {
+        *may = may_grow(requester, topic);
+    }
+    let added = named
+        .iter()
+        .filter(|(_, may)| may.is_ok())
+        .filter_map(|(topic, _)| {
+            let known = draft.image.topics.get(&topic.name)?.partitions.len();
+            usize::try_from(topic.count).ok()?.checked_sub(known)
+        });
+    // Before any is placed: a number is short, whatever it asks for. This is the behaviour of Kafka 4.4.
+    if added.fold(0, usize::saturating_add) > BATCH_RECORDS_MAX {
+        let refusal = Refusal::new(
+            ErrorCode::PolicyViolation,
+            "Excessively large number of additional partitions per request.",
+        );
         return CreatePartitionsResponse {
             results: refused_all(request, &refusal),
             ..Default::default()
         };
     }
-    let mut plans = Vec::with_capacity(request.topics.len());
-    for (topic, once) in distinct(&request.topics, |topic| &topic.name) {
-        let may = once.and_then(|()| may_grow(requester, topic));
+    let mut plans = Vec::with_capacity(named.len());
+    for (topic, may) in named {
         let plan = may.and_then(|()| plan(draft, random, topic));
         plans.push((
             topic,
@@ -131,29 +139,21 @@ fn plan(
     let factor = first.map_or(1, Partition::replication_factor);
     let Some(assignments) = topic.assignments.as_ref().filter(|list| !list.is_empty()) else {
         let mut placement = Placement::new(draft.image.brokers.values(), random);
-        let replicas = placement.check(i16::try_from(factor).unwrap_or(i16::MAX))?;
+        let replicas = placement.check(i16::try_from(factor).unwrap_or(i16::MAX), draft.level())?;
         return Ok((0..more).map(|_| placement.next(replicas)).collect());
     };
     if assignments.len() != more {
         return refuse(
             ErrorCode::InvalidReplicaAssignment,
             format!(
-                "{more} partition(s) are added, but {} assigned",
+                "Attempted to add {more} additional partition(s), but only {} assignment(s) were specified.",
                 assignments.len()
             ),
         );
     }
-    for assigned in assignments {
-        check_new_replicas(draft, &assigned.broker_ids)?;
-        if assigned.broker_ids.len() != factor {
-            return refuse(
-                ErrorCode::InvalidReplicaAssignment,
-                format!(
-                    "a new partition has {} replicas, the others {factor}",
-                    assigned.broker_ids.len()
-                ),
-            );
-        }
+    for (assigned, number) in assignments.iter().zip(now..) {
+        let number = PartitionId(i32::try_from(number).expect("it is below the requested count"));
+        check_new_replicas(draft, number, &assigned.broker_ids, factor)?;
     }
     Ok(assignments
         .iter()

@@ -36,22 +36,21 @@ pub(super) fn check(topics: &Topics, name: &str) -> Result<(), Refusal> {
 
 /// Whether it is a name for topics at all.
 pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
-    let invalid = |message: String| Err(Refusal::new(ErrorCode::InvalidTopicException, message));
-    if name.is_empty() {
-        return invalid("the topic name is empty".to_owned());
-    }
-    if name == "." || name == ".." {
-        return invalid(format!("a topic cannot be called {name:?}"));
-    }
-    if name.len() > LENGTH_MAX {
-        return invalid(format!("the topic name is longer than {LENGTH_MAX} characters"));
-    }
-    if let Some(letter) = name.chars().find(|letter| !is_letter(*letter)) {
-        return invalid(format!(
-            "the topic name holds {letter:?}, which is none of a-z A-Z 0-9 . _ -"
-        ));
-    }
-    Ok(())
+    let reason = if name.is_empty() {
+        "the empty string is not allowed".to_owned()
+    } else if name == "." || name == ".." {
+        format!("'{name}' is not allowed")
+    } else if name.chars().count() > LENGTH_MAX {
+        format!("the length of '{name}' is longer than the max allowed length {LENGTH_MAX}")
+    } else if !name.chars().all(is_letter) {
+        format!("'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(
+        ErrorCode::InvalidTopicException,
+        format!("Topic name is invalid: {reason}"),
+    ))
 }
 
 fn is_letter(letter: char) -> bool {

@@ -14,6 +14,7 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::image::BrokerRegistration;
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{NodeId, NodeIds};
 
@@ -68,17 +69,26 @@ impl Placement {
     }
 
     /// Whether so many replicas can be placed.
-    pub(crate) fn check(&self, replication_factor: i16) -> Result<usize, Refusal> {
+    pub(crate) fn check(&self, replication_factor: i16, level: MetadataVersion) -> Result<usize, Refusal> {
+        let (or_all_cordoned, or_some_cordoned) = match level >= MetadataVersion::CORDONED_DIRECTORIES {
+            true => (
+                ", or have all their log directories cordoned",
+                " or some brokers have all their log directories cordoned",
+            ),
+            false => ("", ""),
+        };
         let refuse = |why: String| Err(Refusal::new(ErrorCode::InvalidReplicationFactor, why));
         let brokers: usize = self.racks.iter().map(Rack::len).sum();
         match usize::try_from(replication_factor) {
             Err(_) | Ok(0) => refuse(format!(
                 "Invalid replication factor {replication_factor}: the replication factor must be positive."
             )),
-            Ok(_) if self.leading.is_empty() => refuse("All brokers are currently fenced.".to_owned()),
+            Ok(_) if self.leading.is_empty() => {
+                refuse(format!("All brokers are currently fenced{or_all_cordoned}."))
+            }
             Ok(replicas) if replicas > brokers => refuse(format!(
                 "The target replication factor of {replicas} cannot be reached because only {brokers} \
-                 broker(s) are registered."
+                 broker(s) are registered{or_some_cordoned}."
             )),
             Ok(replicas) => Ok(replicas),
         }
@@ -179,7 +189,7 @@ mod tests {
             let brokers = brokers(&racks);
             let mut placement = Placement::new(brokers.iter(), &mut fastrand::Rng::with_seed(seed));
             let all = racks.iter().map(|(rack, _)| rack).collect::<BTreeSet<_>>().len();
-            match placement.check(replicas) {
+            match placement.check(replicas, MetadataVersion::UNTOLD) {
                 Err(_) => prop_assert!(
                     racks.iter().all(|(_, fenced)| *fenced) || racks.len() < usize::try_from(replicas).unwrap()
                 ),

@@ -13,6 +13,7 @@ mod elections;
 mod features;
 mod going_back;
 mod histories;
+mod limits;
 mod migration;
 mod partitions;
 mod quotas;
