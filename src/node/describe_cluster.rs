@@ -48,7 +48,7 @@ impl Cluster<'_> {
         if let Err((error_code, message)) = self.check(request, version) {
             return DescribeClusterResponse {
                 error_code,
-                error_message: Some(message.to_owned()),
+                error_message: Some(message),
                 ..Default::default()
             };
         }
@@ -70,29 +70,23 @@ impl Cluster<'_> {
         }
     }
 
-    fn check(&self, request: &DescribeClusterRequest, version: i16) -> Result<(), (ErrorCode, &'static str)> {
+    fn check(&self, request: &DescribeClusterRequest, version: i16) -> Result<(), (ErrorCode, String)> {
         let Some(level) = self.image.features.metadata_version() else {
             let message = "this controller has not heard yet what the quorum has committed";
-            return Err((ErrorCode::LeaderNotAvailable, message));
+            return Err((ErrorCode::LeaderNotAvailable, message.to_owned()));
         };
         if level < MetadataVersion::CONTROLLER_REGISTRATIONS {
-            let message = "controllers are listed from metadata.version 3.7-IV0 on";
-            return Err((ErrorCode::UnsupportedVersion, message));
+            let message =
+                "Direct-to-controller communication is not supported with the current MetadataVersion.";
+            return Err((ErrorCode::UnsupportedVersion, message.to_owned()));
         }
         match request.endpoint_type {
             ENDPOINT_TYPE_CONTROLLER => Ok(()),
-            ENDPOINT_TYPE_BROKER if version < 1 => Err((
-                ErrorCode::InvalidRequest,
-                "a controller is asked from version 1 on",
-            )),
             ENDPOINT_TYPE_BROKER => Err((
-                ErrorCode::MismatchedEndpointType,
-                "this is a listener of controllers, and brokers were asked for",
+                if version < 1 { ErrorCode::InvalidRequest } else { ErrorCode::MismatchedEndpointType },
+                "The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER".to_owned(),
             )),
-            _ => Err((
-                ErrorCode::UnsupportedEndpointType,
-                "there is no such type of endpoint",
-            )),
+            other => Err((ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}"))),
         }
     }
 }

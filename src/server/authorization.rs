@@ -8,7 +8,7 @@ use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};
 
-use super::{Caller, with_error};
+use super::{Caller, with_words};
 
 /// What a caller must be allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +75,16 @@ pub(super) fn need(request: &AnyRequest) -> Need {
 pub(crate) fn refuse(caller: &Caller, request: &AnyRequest) -> Option<AnyResponse> {
     match need(request) {
         Need::OfCluster(operation) if !caller.may(operation, ResourceType::Cluster, CLUSTER_NAME) => {
-            Some(with_error(request, ErrorCode::ClusterAuthorizationFailed))
+            let message = format!(
+                "Request {} needs {} permission.",
+                request.api().name,
+                operation.name().to_uppercase()
+            );
+            Some(with_words(
+                request,
+                ErrorCode::ClusterAuthorizationFailed,
+                Some(&message),
+            ))
         }
         Need::Nothing | Need::OfCluster(_) | Need::OfResources => None,
     }

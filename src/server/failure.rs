@@ -1,5 +1,7 @@
 //! Answers that say nothing but an error, in every place that an API has for one.
 
+use std::collections::BTreeSet;
+
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{self, AnyRequest, AnyResponse, ErrorCode};
 
@@ -8,13 +10,21 @@ pub(crate) fn with_error(request: &AnyRequest, error_code: ErrorCode) -> AnyResp
     with_words(request, error_code, None)
 }
 
-/// The same in words as well, for topics and for resources whose configs were to be changed.
+/// Like [`with_error`], with an error message for the APIs whose clients show one.
 pub(crate) fn with_words(request: &AnyRequest, error_code: ErrorCode, words: Option<&str>) -> AnyResponse {
     use {AnyRequest as Q, AnyResponse as A};
     /// Most answers have one place, for an error of the whole.
     macro_rules! of_the_whole {
-        ($($name:ident ($response:ident)),*) => {
+        ($($name:ident ($response:ident)),*; with message: $($worded:ident ($worded_response:ident)),*) => {
             match request {
+                $( Q::$worded(_) => A::$worded(rpc::$worded_response {
+                    error_code,
+                    error_message: words.map(str::to_owned),
+                    ..Default::default()
+                }), )*
+                Q::AlterPartitionReassignments(request) => {
+                    A::AlterPartitionReassignments(alter_reassignments(request, error_code, words))
+                }
                 $( Q::$name(_) => A::$name(rpc::$response {
                     error_code,
                     ..Default::default()
@@ -39,14 +49,14 @@ pub(crate) fn with_words(request: &AnyRequest, error_code: ErrorCode, words: Opt
                         ..Default::default()
                     })
                 }
-                Q::DescribeConfigs(request) => A::DescribeConfigs(describe_configs(request, error_code)),
-                Q::CreateAcls(request) => A::CreateAcls(create_acls(request, error_code)),
-                Q::DeleteAcls(request) => A::DeleteAcls(delete_acls(request, error_code)),
+                Q::DescribeConfigs(request) => A::DescribeConfigs(describe_configs(request, error_code, words)),
+                Q::CreateAcls(request) => A::CreateAcls(create_acls(request, error_code, words)),
+                Q::DeleteAcls(request) => A::DeleteAcls(delete_acls(request, error_code, words)),
                 Q::AlterClientQuotas(request) => {
                     A::AlterClientQuotas(alter_client_quotas(request, error_code))
                 }
                 Q::AlterUserScramCredentials(request) => {
-                    A::AlterUserScramCredentials(alter_scram(request, error_code))
+                    A::AlterUserScramCredentials(alter_scram(request, error_code, words))
                 }
             }
         };
@@ -61,13 +71,8 @@ pub(crate) fn with_words(request: &AnyRequest, error_code: ErrorCode, words: Opt
         EndQuorumEpoch(EndQuorumEpochResponse),
         DescribeQuorum(DescribeQuorumResponse),
         AlterPartition(AlterPartitionResponse),
-        AlterPartitionReassignments(AlterPartitionReassignmentsResponse),
-        ListPartitionReassignments(ListPartitionReassignmentsResponse),
-        UpdateFeatures(UpdateFeaturesResponse),
         Envelope(EnvelopeResponse),
         FetchSnapshot(FetchSnapshotResponse),
-        DescribeCluster(DescribeClusterResponse),
-        DescribeAcls(DescribeAclsResponse),
         CreateDelegationToken(CreateDelegationTokenResponse),
         RenewDelegationToken(RenewDelegationTokenResponse),
         ExpireDelegationToken(ExpireDelegationTokenResponse),
@@ -83,7 +88,12 @@ pub(crate) fn with_words(request: &AnyRequest, error_code: ErrorCode, words: Opt
         LeaderAndIsr(LeaderAndIsrResponse),
         StopReplica(StopReplicaResponse),
         UpdateMetadata(UpdateMetadataResponse),
-        OnlineMigration(OnlineMigrationResponse)
+        OnlineMigration(OnlineMigrationResponse);
+        with message:
+        ListPartitionReassignments(ListPartitionReassignmentsResponse),
+        UpdateFeatures(UpdateFeaturesResponse),
+        DescribeCluster(DescribeClusterResponse),
+        DescribeAcls(DescribeAclsResponse)
     )
 }
 
@@ -149,6 +159,32 @@ fn create_partitions(
     }
 }
 
+/// Lists every partition: the Java client raises `UnknownServerException` if one is missing, whatever the top-level error is.
+fn alter_reassignments(
+    request: &rpc::AlterPartitionReassignmentsRequest,
+    error_code: ErrorCode,
+    words: Option<&str>,
+) -> rpc::AlterPartitionReassignmentsResponse {
+    let responses = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|partition| rpc::ReassignedPartition {
+            partition_index: partition.partition_index,
+            error_code,
+            ..Default::default()
+        });
+        rpc::ReassignedTopic {
+            name: topic.name.clone(),
+            partitions: partitions.collect(),
+            ..Default::default()
+        }
+    });
+    rpc::AlterPartitionReassignmentsResponse {
+        error_code,
+        error_message: words.map(str::to_owned),
+        responses: responses.collect(),
+        ..Default::default()
+    }
+}
+
 fn elect_leaders(request: &rpc::ElectLeadersRequest, error_code: ErrorCode) -> rpc::ElectLeadersResponse {
     let topics = request.topic_partitions.iter().flatten();
     let results = topics.map(|topic| {
@@ -188,9 +224,11 @@ fn resources<'a>(
 fn describe_configs(
     request: &rpc::DescribeConfigsRequest,
     error_code: ErrorCode,
+    words: Option<&str>,
 ) -> rpc::DescribeConfigsResponse {
     let results = request.resources.iter().map(|resource| rpc::DescribedResource {
         error_code,
+        error_message: words.map(str::to_owned),
         resource_type: resource.resource_type,
         resource_name: resource.resource_name.clone(),
         ..Default::default()
@@ -201,9 +239,14 @@ fn describe_configs(
     }
 }
 
-fn create_acls(request: &rpc::CreateAclsRequest, error_code: ErrorCode) -> rpc::CreateAclsResponse {
+fn create_acls(
+    request: &rpc::CreateAclsRequest,
+    error_code: ErrorCode,
+    words: Option<&str>,
+) -> rpc::CreateAclsResponse {
     let results = request.creations.iter().map(|_| rpc::CreatedAcl {
         error_code,
+        error_message: words.map(str::to_owned),
         ..Default::default()
     });
     rpc::CreateAclsResponse {
@@ -212,9 +255,14 @@ fn create_acls(request: &rpc::CreateAclsRequest, error_code: ErrorCode) -> rpc::
     }
 }
 
-fn delete_acls(request: &rpc::DeleteAclsRequest, error_code: ErrorCode) -> rpc::DeleteAclsResponse {
+fn delete_acls(
+    request: &rpc::DeleteAclsRequest,
+    error_code: ErrorCode,
+    words: Option<&str>,
+) -> rpc::DeleteAclsResponse {
     let filter_results = request.filters.iter().map(|_| rpc::FilteredAcls {
         error_code,
+        error_message: words.map(str::to_owned),
         ..Default::default()
     });
     rpc::DeleteAclsResponse {
@@ -241,14 +289,19 @@ fn alter_client_quotas(
 fn alter_scram(
     request: &rpc::AlterUserScramCredentialsRequest,
     error_code: ErrorCode,
+    words: Option<&str>,
 ) -> rpc::AlterUserScramCredentialsResponse {
     let deleted = request.deletions.iter().map(|one| &one.name);
     let users = deleted.chain(request.upsertions.iter().map(|one| &one.name));
-    let results = users.map(|user| rpc::AlteredUser {
-        user: user.clone(),
-        error_code,
-        ..Default::default()
-    });
+    let results = users
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .map(|user| rpc::AlteredUser {
+            user: user.clone(),
+            error_code,
+            error_message: words.map(str::to_owned),
+            ..Default::default()
+        });
     rpc::AlterUserScramCredentialsResponse {
         results: results.collect(),
         ..Default::default()
@@ -294,6 +347,27 @@ mod tests {
         };
         assert_eq!(envelope.error_code, ERROR);
         assert_eq!(envelope.response_data, None);
+    }
+
+    #[test]
+    fn rejected_reassignment_lists_every_partition() {
+        let request = AnyRequest::AlterPartitionReassignments(rpc::AlterPartitionReassignmentsRequest {
+            topics: vec![rpc::ReassignableTopic {
+                name: "orders".to_owned(),
+                partitions: vec![Default::default(); 2],
+                ..Default::default()
+            }],
+            ..Default::default()
+        });
+        let AnyResponse::AlterPartitionReassignments(response) = with_error(&request, ERROR) else {
+            panic!("wrong API");
+        };
+        let topic = &response.responses[0];
+        let errors: Vec<_> = topic.partitions.iter().map(|one| one.error_code).collect();
+        assert_eq!(
+            (response.error_code, &*topic.name, errors),
+            (ERROR, "orders", vec![ERROR; 2])
+        );
     }
 
     #[test]
