@@ -99,11 +99,16 @@ impl Raft {
     }
 
     /// The voters stand in the log.
-    pub(super) fn check_dynamic(&self) -> Result<(), Refusal> {
+    pub(super) fn check_dynamic(&self, kind: ChangeKind) -> Result<(), Refusal> {
         if self.voters.kraft_version() > 0 {
             return Ok(());
         }
-        let message = "the voters are those of controller.quorum.voters: kraft.version is 0";
+        let change = match kind {
+            ChangeKind::Adding => "adding",
+            ChangeKind::Removing => "removing",
+        };
+        let message =
+            format!("Cluster doesn't support {change} voter because the kraft.version feature is 0");
         Err(Refusal::new(ErrorCode::UnsupportedVersion, message))
     }
 

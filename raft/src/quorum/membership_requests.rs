@@ -49,19 +49,22 @@ impl Raft {
 
     fn begin_adding(&mut self, call: CallId, request: &AddRaftVoterRequest) -> Result<(), Refusal> {
         self.check_may_change(request.cluster_id.as_deref())?;
-        let replica = named_replica(request.voter_id, request.voter_directory_id)?;
+        let replica = named_replica("Add", request.voter_id, request.voter_directory_id)?;
         let Some(endpoint) = self.listener_of(&request.listeners) else {
             return Err(self.lacks_listener(&request.listeners));
         };
         self.check_no_change_pending()?;
-        self.check_dynamic()?;
+        self.check_dynamic(ChangeKind::Adding)?;
         self.check_settled()?;
         if let Some(known) = self.voters.current().get(replica.id) {
-            let (id, directory) = (replica.id, known.directory);
-            let message = match directory == replica.directory {
-                true => format!("node {id} is a voter already"),
-                false => format!("node {id} is a voter with directory {directory}: remove that one first"),
-            };
+            let mut message = format!(
+                "The voter id {} is already part of the set of voters [{}].",
+                replica.id,
+                self.listed_voters()
+            );
+            if known.directory != replica.directory {
+                message += " Remove the voter with the old directory first.";
+            }
             return Err(Refusal::new(ErrorCode::DuplicateVoter, message));
         }
         let question = AnyRequest::ApiVersions(ApiVersionsRequest {
@@ -200,14 +203,17 @@ impl Raft {
 
     fn judge_removal(&self, request: &RemoveRaftVoterRequest) -> Result<ReplicaKey, Refusal> {
         self.check_may_change(request.cluster_id.as_deref())?;
-        let replica = named_replica(request.voter_id, request.voter_directory_id)?;
+        let replica = named_replica("Remove", request.voter_id, request.voter_directory_id)?;
         self.check_no_change_pending()?;
-        self.check_dynamic()?;
+        self.check_dynamic(ChangeKind::Removing)?;
         self.check_settled()?;
         let voters = self.voters.current();
         let (id, directory) = (replica.id, replica.directory);
         if !voters.keys().any(|voter| voter == replica) {
-            let message = format!("node {id} with directory {directory} is no voter");
+            let message = format!(
+                "Cannot remove voter {id} with directory {directory} from the set of voters [{}]",
+                self.listed_voters()
+            );
             return Err(Refusal::new(ErrorCode::VoterNotFound, message));
         }
         if voters.len() == 1 {
@@ -251,7 +257,7 @@ impl Raft {
         self.check_cluster(request.cluster_id.as_deref())
             .map_err(refused)?;
         self.check_leads(request.current_leader_epoch).map_err(refused)?;
-        let replica = named_replica(request.voter_id, request.voter_directory_id)?;
+        let replica = named_replica("Update", request.voter_id, request.voter_directory_id)?;
         let range = &request.kraft_version_feature;
         let range = (range.min_supported_version, range.max_supported_version);
         if self.listener_of(&request.listeners).is_none() {
@@ -262,7 +268,7 @@ impl Raft {
             return Err(Refusal::new(ErrorCode::InvalidRequest, message));
         }
         self.check_no_change_pending()?;
-        let is_dynamic = self.check_dynamic().is_ok();
+        let is_dynamic = self.voters.kraft_version() > 0;
         if is_dynamic {
             self.check_settled()?;
         }
@@ -297,12 +303,26 @@ impl Raft {
     }
 
     fn check_may_change(&self, cluster_id: Option<&str>) -> Result<(), Refusal> {
-        self.check_cluster(cluster_id)
-            .map_err(|error| Refusal::new(error, "the request is for another cluster"))?;
+        self.check_cluster(cluster_id).map_err(|error| {
+            let (given, own) = (cluster_id.unwrap_or_default(), &self.config.cluster_id);
+            Refusal::new(
+                error,
+                format!("The given id \"{given:.64}\" doesn't match the cluster id \"{own}\""),
+            )
+        })?;
         self.check_leads(self.epoch).map_err(|error| Refusal {
             error,
             ..self.not_leader()
         })
+    }
+
+    /// Returns the id and the directory of each voter, for an error message.
+    fn listed_voters(&self) -> String {
+        let keys = self.voters.current().keys();
+        let listed: Vec<String> = keys
+            .map(|key| format!("{} with directory {}", key.id, key.directory))
+            .collect();
+        listed.join(", ")
     }
 
     fn lacks_listener(&self, listeners: &[VoterEndpoint]) -> Refusal {
@@ -315,10 +335,10 @@ impl Raft {
     }
 }
 
-fn named_replica(id: NodeId, directory: Uuid) -> Result<ReplicaKey, Refusal> {
+/// Returns the voter that a request specifies. `operation` begins the error message.
+fn named_replica(operation: &str, id: NodeId, directory: Uuid) -> Result<ReplicaKey, Refusal> {
     if id < NodeId(0) || directory == ANY_DIRECTORY {
-        let message =
-            "a voter is named by its id, which is not negative, and its directory, which is not zero";
+        let message = format!("{operation} voter request didn't include a valid voter");
         return Err(Refusal::new(ErrorCode::InvalidRequest, message));
     }
     Ok(ReplicaKey { id, directory })
