@@ -45,7 +45,7 @@ pub(crate) fn ask(choice: &mut Choice<'_>) -> Vec<Ask> {
 }
 
 /// A heartbeat of a broker that has applied everything, and wants to serve.
-fn serve(id: i32) -> Ask {
+pub(crate) fn serve(id: i32) -> Ask {
     Box::new(move |side| {
         AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
             broker_id: NodeId(id),

@@ -1,13 +1,13 @@
 //! Both sides, asked one thing after the other.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fastrand::Rng;
 use kraft_bridge_protocol::BrokerEpoch;
 
 use crate::asking::{BROKERS, Choice};
 use crate::side::{Caller, Release, Side, versions};
-use crate::{brokers, configs, metadata, outcome, partitions, tokens};
+use crate::{brokers, configs, messages, metadata, outcome, partitions, rejections, tokens};
 
 /// So many are told.
 const DISAGREEMENTS_MAX: usize = 10;
@@ -24,6 +24,8 @@ pub(crate) fn compare(release: &'static Release, seed: u64, requests: u32) {
     tokens::compare(release, &mut both);
     let mut random = Rng::with_seed(seed);
     let mut disagreements = Vec::new();
+    // A message does not affect later requests, so all that differ are reported.
+    let mut wrong_messages = BTreeSet::new();
     let mut asked: BTreeMap<&str, (u32, u32)> = BTreeMap::new();
     let mut next = VecDeque::new();
     for number in 0..requests {
@@ -47,6 +49,7 @@ pub(crate) fn compare(release: &'static Release, seed: u64, requests: u32) {
             (request, outcome::of(&answer), answer)
         });
         let [(request, ours, our_answer), (_, kafkas, kafkas_answer)] = &said;
+        wrong_messages.extend(messages::differences(release, our_answer, kafkas_answer));
         let differences = metadata::differences(both[0].image(), both[1].image());
         if ours != kafkas || !differences.is_empty() {
             disagreements.push(format!(
@@ -63,6 +66,8 @@ pub(crate) fn compare(release: &'static Release, seed: u64, requests: u32) {
         counted.0 += 1;
         counted.1 += u32::from(ours.iter().all(|said| !is_refusal(said)));
     }
+    disagreements.extend(wrong_messages);
+    disagreements.extend(rejections::differences(release, &mut both));
     if !disagreements.is_empty() {
         let kept = both.each_mut().map(Side::keep);
         panic!(

@@ -1,19 +1,22 @@
 //! The active controller, ours and Kafka's, asked the same: a generated sequence of requests, good and bad, goes to both,
-//! and after each the error codes are the same, and the metadata but for what is random.
+//! and after each the error codes and messages are the same, and the metadata but for what is random.
 //!
 //! `cargo test --test differential_long` asks more, of more seeds.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(clippy::print_stdout, reason = "what was asked is told with --nocapture")]
 
+mod admin_client;
 mod administration;
 mod asking;
 mod brokers;
 mod comparison;
 mod configs;
+mod messages;
 mod metadata;
 mod outcome;
 mod partitions;
+mod rejections;
 mod rights;
 mod side;
 mod tokens;

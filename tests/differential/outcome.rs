@@ -151,6 +151,12 @@ pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
             errors.dedup();
             errors.iter().map(ErrorCode::to_string).collect()
         }
+        A::AddRaftVoter(answer) => vec![answer.error_code.to_string()],
+        A::RemoveRaftVoter(answer) => vec![answer.error_code.to_string()],
+        A::DescribeCluster(answer) => vec![answer.error_code.to_string()],
+        A::DescribeConfigs(answer) => each(&answer.results, |resource| {
+            (resource.resource_name.clone(), resource.error_code)
+        }),
         answer => panic!("nothing is known of {answer:?}"),
     }
 }

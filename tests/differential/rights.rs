@@ -14,7 +14,7 @@ use kraft_bridge_protocol::rpc::{
 
 use crate::asking::BROKERS;
 use crate::side::{Caller, POLL, Release, Side, versions};
-use crate::{brokers, metadata};
+use crate::{admin_client, brokers, messages, metadata};
 
 /// Who has no rights may ask these, which log in or lead to it.
 const FREE: [&str; 3] = ["ApiVersions", "SaslHandshake", "SaslAuthenticate"];
@@ -47,6 +47,7 @@ pub(crate) fn compare(release: &'static Release) {
         let answer = kafkas.ask(version, &request);
         assert_eq!(refusal, errors(&answer), "{request:?}: {answer:?}");
     }
+    admin_client::compare(release, [&ours, &kafkas]);
     let differences = metadata::differences(ours.image(), kafkas.image());
     assert_eq!(differences, Vec::<String>::new());
     let image = ours.image();
@@ -96,13 +97,10 @@ fn served(release: &Release, ours: &mut Side) -> BTreeSet<&'static str> {
 
 /// The names of all errors that an answer holds, wherever it does.
 fn errors(answer: &AnyResponse) -> BTreeSet<String> {
-    const FIELD: &str = "error_code: ";
-    let text = format!("{answer:?}");
-    let names = text.match_indices(FIELD).map(|(at, _)| {
-        let name = text[at + FIELD.len()..].chars();
-        name.take_while(|letter| letter.is_alphanumeric()).collect()
-    });
-    names.filter(|name: &String| name != "None").collect()
+    messages::error_counts(answer)
+        .into_keys()
+        .filter(|name| name != "None")
+        .collect()
 }
 
 /// One request of each API, that names something wherever an answer tells errors of things.

@@ -56,6 +56,8 @@ pub(crate) enum Caller {
 /// A controller that runs.
 pub(crate) struct Side {
     pub(crate) name: &'static str,
+    /// Port of the controller listener on the loopback interface.
+    pub(crate) port: u16,
     connection: TcpStream,
     log: File,
     /// Bytes of the log that are read.
@@ -99,6 +101,7 @@ impl Side {
         connection.set_read_timeout(Some(ANSWER)).unwrap();
         let mut side = Side {
             name,
+            port,
             connection,
             log: File::open(segment).unwrap(),
             position: 0,
@@ -128,6 +131,12 @@ impl Side {
 
     /// Asks, and takes in what the controller has written by the time that it answers.
     pub(crate) fn ask(&mut self, version: i16, request: &AnyRequest) -> AnyResponse {
+        let answer = request.decode_response(&self.exchange(version, request).into(), version, 7);
+        answer.unwrap_or_else(|error| panic!("{}: {error}: {request:?}", self.name))
+    }
+
+    /// Like [`Side::ask`], but returns the content of the response frame without decoding it.
+    pub(crate) fn exchange(&mut self, version: i16, request: &AnyRequest) -> Vec<u8> {
         let frame = request.frame(version, 7, Some("differential")).unwrap();
         self.connection.write_all(&frame).unwrap();
         let mut length = [0; 4];
@@ -135,9 +144,8 @@ impl Side {
         read.unwrap_or_else(|error| panic!("{}: {error}: {request:?}\n{}", self.name, self.output()));
         let mut content = vec![0; usize::try_from(i32::from_be_bytes(length)).unwrap()];
         self.connection.read_exact(&mut content).unwrap();
-        let answer = request.decode_response(&content.into(), version, 7);
         self.read_log();
-        answer.unwrap_or_else(|error| panic!("{}: {error}: {request:?}", self.name))
+        content
     }
 
     /// The metadata that the log holds.

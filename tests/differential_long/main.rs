@@ -1,4 +1,5 @@
-//! What `differential` shows, with more requests and more seeds. Takes long, so it has a command of its own:
+//! What `differential` shows, with more requests and more seeds, and the size limits of requests.
+//! Takes long, so it has a command of its own:
 //!
 //! ```text
 //! cargo test --test differential_long
@@ -8,6 +9,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 #![expect(clippy::print_stdout, reason = "what was asked is told with --nocapture")]
 
+#[path = "../differential/admin_client.rs"]
+mod admin_client;
 #[path = "../differential/administration.rs"]
 mod administration;
 #[path = "../differential/asking.rs"]
@@ -18,12 +21,17 @@ mod brokers;
 mod comparison;
 #[path = "../differential/configs.rs"]
 mod configs;
+mod limits;
+#[path = "../differential/messages.rs"]
+mod messages;
 #[path = "../differential/metadata.rs"]
 mod metadata;
 #[path = "../differential/outcome.rs"]
 mod outcome;
 #[path = "../differential/partitions.rs"]
 mod partitions;
+#[path = "../differential/rejections.rs"]
+mod rejections;
 #[path = "../differential/rights.rs"]
 mod rights;
 #[path = "../differential/side.rs"]
@@ -58,4 +66,19 @@ fn both_refuse_the_same_to_who_has_no_rights() {
     for release in [&side::V3_9, &side::V4_3] {
         rights::compare(release);
     }
+}
+
+#[test]
+fn size_limits_match_kafka_3_9() {
+    limits::compare(&side::V3_9);
+}
+
+#[test]
+fn size_limits_match_kafka_4_3() {
+    limits::compare(&side::V4_3);
+}
+
+#[test]
+fn size_limits_match_kafka_4_4() {
+    limits::compare(&limits::V4_4);
 }

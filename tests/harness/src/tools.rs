@@ -73,6 +73,8 @@ pub enum Tool {
     CachedMetadata,
     /// Kafka's admin client at work: `java/Churn.java`.
     Churn,
+    /// The exception of each admin client call that a controller handles: `java/AdminCalls.java`.
+    AdminCalls,
 }
 
 impl Tool {
@@ -130,6 +132,7 @@ impl Tool {
             Tool::Decisions => "Decisions",
             Tool::CachedMetadata => "CachedMetadata",
             Tool::Churn => "Churn",
+            Tool::AdminCalls => "AdminCalls",
         }
     }
 }
@@ -317,6 +320,7 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
     let cache = libs.ancestors().nth(2).context("the cache has no directory")?;
     let sources = [
         "Acknowledged.java",
+        "AdminCalls.java",
         "Batch.java",
         "CachedMetadata.java",
         "Churn.java",
