@@ -19,7 +19,7 @@ use crate::tokens::TokenIds;
 /// Most records of a batch, and so of what is done as a whole.
 pub(crate) const BATCH_RECORDS_MAX: usize = 10_000;
 /// Most bytes of a batch: the 8 MiB of Kafka and of the log, less a margin for the batch header and the last record's header.
-const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024 - 1024;
+const BATCH_BYTES_MAX: usize = kraft_bridge_protocol::batch::BATCH_BYTES_MAX - 1024;
 /// More than all that a record holds besides texts and lists.
 const RECORD_BYTES: usize = 64;
 
