@@ -13,6 +13,8 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::ErrorCode;
 
 use crate::decision::Refusal;
+use crate::delta_boundary::{self, DeltaKind};
+use crate::machine::TRANSACTIONS;
 use crate::settings::Settings;
 use crate::tokens::TokenIds;
 
@@ -56,6 +58,7 @@ pub(crate) struct Draft<'a> {
     batches: Vec<BatchBuilder>,
     /// Bytes that the next batch is expected to take.
     room: usize,
+    delta_kind: DeltaKind,
 }
 
 impl<'a> Draft<'a> {
@@ -69,6 +72,7 @@ impl<'a> Draft<'a> {
             log_end: &mut decided.next_offset,
             batches: Vec::new(),
             room: 0,
+            delta_kind: DeltaKind::default(),
         }
     }
 
@@ -103,10 +107,25 @@ impl<'a> Draft<'a> {
     /// Takes a record in that was not made for this image.
     pub(crate) fn take(&mut self, record: MetadataRecord) -> Result<(), Unfit> {
         let encoded = self.level().encode(&record)?;
+        if self.delta_kind.advance(&record) && self.level() >= TRANSACTIONS {
+            self.push_delta_boundary()?;
+        }
         self.token_ids.take_in(self.settings, &record);
         self.image.replay(record)?;
         self.batch(encoded.len()).push(None, &encoded);
         self.next_offset.0 += 1;
+        Ok(())
+    }
+
+    /// Appends a delta boundary as a batch of its own, and starts the next batch.
+    fn push_delta_boundary(&mut self) -> Result<(), EncodeError> {
+        let mut boundary = BatchBuilder::with_capacity(RECORD_BYTES);
+        for record in delta_boundary::records() {
+            boundary.push(None, &self.level().encode(&record)?);
+            self.next_offset.0 += 1;
+        }
+        self.batches
+            .extend([boundary, BatchBuilder::with_capacity(self.room)]);
         Ok(())
     }
 

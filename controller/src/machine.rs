@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// 3.6-IV1: the first level whose readers know transactions.
-const TRANSACTIONS: MetadataVersion = MetadataVersion(13);
+pub(crate) const TRANSACTIONS: MetadataVersion = MetadataVersion(13);
 /// 3.3-IV1: the first level whose readers know a record that says nothing.
 const NO_OPS: MetadataVersion = MetadataVersion(5);
 

@@ -17,6 +17,7 @@ use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::{Replay, ReplayError};
 use kraft_bridge_metadata::records::MetadataRecord;
@@ -339,6 +340,9 @@ fn push(
     touched: Option<&mut BTreeSet<Scope>>,
 ) -> Result<bool, ReplayingError> {
     let record = decode(offset, bytes)?;
+    if is_delta_boundary(&record, offset, replay) {
+        return take(replay, offset, record).map(|()| false);
+    }
     let touches_acls = matches!(
         record,
         MetadataRecord::AccessControlEntry(_)

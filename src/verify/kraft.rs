@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
@@ -95,7 +96,7 @@ impl Log {
             offset,
             error,
         })?;
-        if !self.scopes.contains(&Scope::All) {
+        if !self.scopes.contains(&Scope::All) && !is_delta_boundary(&record, offset, &self.replay) {
             Scope::add_record(&record, self.replay.image(), &mut self.scopes);
         }
         self.replay

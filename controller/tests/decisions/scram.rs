@@ -1,12 +1,14 @@
 //! Credentials of users.
 
-use kraft_bridge_metadata::records::ScramMechanism;
+use kraft_bridge_metadata::image::{Excerpt, Part};
+use kraft_bridge_metadata::records::{MetadataRecord, ScramMechanism, UserScramCredentialRecord};
+use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{
     AlterUserScramCredentialsRequest, AnyRequest, AnyResponse, ErrorCode, ScramDeletion, ScramUpsertion,
 };
 use kraft_bridge_protocol::wire::Blob;
 
-use crate::bed::{Bed, LEVEL};
+use crate::bed::{Bed, LEVEL, May};
 use crate::migration::copied;
 
 const SHA_256: i8 = 1;
@@ -144,4 +146,77 @@ fn a_credential_that_zookeeper_cannot_hold_is_refused_while_the_cluster_may_go_b
     let results = bed.credentials(vec![], vec![upsertion("."), upsertion("a/b")]);
     let errors: Vec<ErrorCode> = results.into_iter().map(|(_, error)| error).collect();
     assert_eq!(errors, [ErrorCode::UnacceptableCredential, ErrorCode::None]);
+}
+
+/// Returns the record types of each batch.
+fn layout(batches: &[BatchBuilder]) -> Vec<Vec<&'static str>> {
+    let name = |record| MetadataRecord::decode(record).unwrap().0.name();
+    let batches = batches.iter();
+    batches.map(|batch| batch.values().map(name).collect()).collect()
+}
+
+const BOUNDARY: &[&str] = &["BeginTransactionRecord", "EndTransactionRecord"];
+const UPSERT: &str = "UserScramCredentialRecord";
+const REMOVAL: &str = "RemoveUserScramCredentialRecord";
+
+/// Replaces the only user with two others.
+fn replace_user(level: i16) -> Vec<BatchBuilder> {
+    let mut bed = Bed::new(level, &[]);
+    bed.credentials(vec![], vec![upsertion("old")]);
+    let request = AnyRequest::AlterUserScramCredentials(AlterUserScramCredentialsRequest {
+        deletions: vec![deletion("old")],
+        upsertions: vec![upsertion("alice"), upsertion("bob")],
+        ..Default::default()
+    });
+    let decision = bed.controller.handle(bed.time(), &May::Everything, 0, &request);
+    decision.unwrap().batches
+}
+
+#[test]
+fn removals_and_upserts_never_share_a_delta() {
+    assert_eq!(
+        layout(&replace_user(LEVEL)),
+        [BOUNDARY, &[REMOVAL], BOUNDARY, &[UPSERT, UPSERT]]
+    );
+}
+
+#[test]
+fn no_boundary_is_written_before_transactions_exist() {
+    assert_eq!(layout(&replace_user(12)), [[REMOVAL, UPSERT, UPSERT]]);
+}
+
+#[test]
+fn broker_epoch_counts_the_boundary_records() {
+    let mut bed = Bed::new(LEVEL, &[]);
+    bed.credentials(vec![], vec![upsertion("alice")]);
+    let end = bed.end;
+    assert_eq!(bed.join(1).0, end.0);
+}
+
+#[test]
+fn shadow_copy_separates_removals_from_upserts() {
+    let users = |name: &str| {
+        let credential = UserScramCredentialRecord {
+            name: name.to_owned(),
+            ..Default::default()
+        };
+        let mut excerpt = Excerpt::default();
+        excerpt.add(Part::Scram, [credential.into()]).unwrap();
+        excerpt
+    };
+    let mut bed = Bed::awaiting(&[]);
+    let first = bed.controller.copy_ahead(&users("old")).unwrap();
+    let second = bed.controller.copy_ahead(&users("new")).unwrap();
+    assert_eq!(layout(&first), [BOUNDARY, &[UPSERT]]);
+    assert_eq!(layout(&second), [BOUNDARY, &[REMOVAL], BOUNDARY, &[UPSERT]]);
+}
+
+#[test]
+fn finalization_ends_the_delta_of_the_last_upserts() {
+    let mut bed = Bed::awaiting(&[]);
+    bed.controller.copy(&Excerpt::default()).unwrap();
+    assert_eq!(
+        layout(&bed.controller.finalize().unwrap()),
+        [BOUNDARY, &["ZkMigrationStateRecord"]]
+    );
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
@@ -47,7 +48,9 @@ impl Log {
             let Stored::Data(payload) = stored else { continue };
             let bytes = metadata_of(payload).expect("only controllers append");
             let (record, _) = MetadataRecord::decode(bytes).expect("a controller wrote it");
-            Scope::add_change(&record, self.replay.image(), &mut touched);
+            if !is_delta_boundary(&record, Offset(offset), &self.replay) {
+                Scope::add_change(&record, self.replay.image(), &mut touched);
+            }
             let pushed = self.replay.push(Offset(offset), record.clone());
             pushed.expect("a controller decides what goes with its log");
             records.push(record);
