@@ -34,6 +34,7 @@ mod status;
 #[cfg(test)]
 mod testing;
 mod update_features;
+mod workers;
 
 use std::io;
 use std::net::SocketAddr;

@@ -11,9 +11,7 @@ use kraft_bridge_raft::log::Directory;
 use kraft_bridge_raft::names;
 use kraft_bridge_raft::node::{self, Node, NodeError};
 use tokio::runtime::{Builder, Handle};
-use tokio::sync::oneshot::error::RecvError;
 use tokio::sync::{Mutex, oneshot, watch};
-use tokio::task::JoinSet;
 
 use super::admission::Admission;
 use super::answering::Answering;
@@ -25,6 +23,7 @@ use super::outgoing::Outgoing;
 use super::registration::{self, Registration};
 use super::replaying::{Image, Replayer, ReplayingError};
 use super::status::Status;
+use super::workers::Workers;
 use super::{ServeError, bootstrapping, keys, settings};
 use crate::client::Peers;
 use crate::clock::{Clock, wall};
@@ -42,8 +41,8 @@ pub(crate) struct Running {
     leads: watch::Receiver<Option<Epoch>>,
     driving: Driving,
     replaying: Ended<Result<(), ReplayingError>>,
-    /// They end with the node, or by a defect.
-    others: JoinSet<Result<(), RecvError>>,
+    /// Threads that use the caller's runtime; dropping the node joins them.
+    workers: Workers,
     image: Image,
     times: QueueTimes,
     migration: Orders,
@@ -165,10 +164,10 @@ impl Running {
             runtime: Handle::current(),
         };
         let runtime = Builder::new_current_thread().enable_time().build()?;
-        let mut others = JoinSet::new();
-        others.spawn(start_thread("controlling", move || {
-            runtime.block_on(controlling.run(asked));
-        })?);
+        let mut workers = Workers::new();
+        workers.spawn("controlling", move |_, stop| {
+            runtime.block_on(stop.cancels(controlling.run(asked)));
+        })?;
         if let Some(migration) = migration {
             let (parity, compared) = watch::channel(Parity::default());
             let comparing = Comparing {
@@ -200,11 +199,12 @@ impl Running {
                 progress,
                 parity: compared,
             };
-            let runtime = Handle::current();
-            others.spawn(start_thread("migration", move || migrating.run(&runtime))?);
-            let runtime = Handle::current();
-            // Brokers can do without it: nothing but the end of the migration waits for what it finds.
-            drop(start_thread("comparing", move || comparing.run(&runtime))?);
+            workers.spawn("migration", move |runtime, stop| {
+                runtime.block_on(stop.cancels(migrating.run()));
+            })?;
+            // Brokers can do without it: nothing but the end of the migration waits for what it finds. A comparison only reads,
+            // and can take minutes, so the thread has its own runtime and is not joined.
+            drop(start_thread("comparing", comparing.into_task()?)?);
         }
         let mut servers = Vec::new();
         for listener in config.controller_listeners()? {
@@ -219,7 +219,7 @@ impl Running {
             leads,
             driving,
             replaying,
-            others,
+            workers,
             image,
             times,
             migration: orders,
@@ -237,7 +237,7 @@ impl Running {
         tokio::select! {
             driven = &mut self.driving => Ok(driven.map_err(|_| ServeError::Defect)??),
             replayed = &mut self.replaying => Ok(replayed.map_err(|_| ServeError::Defect)??),
-            Some(Ok(Err(_))) = self.others.join_next() => Err(ServeError::Defect),
+            () = self.workers.panicked() => Err(ServeError::Defect),
         }
     }
 

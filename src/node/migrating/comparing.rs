@@ -13,7 +13,7 @@ use kraft_bridge_migration::parity::{Report, Terms, Verdict};
 use kraft_bridge_migration::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
-use tokio::runtime::Handle;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -88,8 +88,13 @@ enum NotCompared {
 }
 
 impl Comparing {
-    /// Runs until the node stops. Must not be called from within an asynchronous runtime: ZooKeeper is read on one of its own.
-    pub(in crate::node) fn run(mut self, runtime: &Handle) {
+    /// Returns the work of a thread that compares until the node stops. It uses no runtime but its own, so it may outlive the node's.
+    pub(in crate::node) fn into_task(self) -> io::Result<impl FnOnce() + Send> {
+        let runtime = Builder::new_current_thread().enable_time().build()?;
+        Ok(move || self.run(&runtime))
+    }
+
+    fn run(mut self, runtime: &Runtime) {
         while self.are_in_step(runtime) {
             let begun = Clock::start();
             let problem = match self.compare() {
@@ -118,7 +123,7 @@ impl Comparing {
     }
 
     /// Waits until this node has written all there is; `false` if it stops before.
-    fn are_in_step(&mut self, runtime: &Handle) -> bool {
+    fn are_in_step(&mut self, runtime: &Runtime) -> bool {
         let in_step = self.progress.wait_for(|progress| progress.driven.is_in_step);
         let are_in_step = runtime.block_on(in_step).is_ok();
         // What was told last stays, also when nobody is left who could tell anything else.
@@ -160,7 +165,6 @@ impl Comparing {
 #[cfg(test)]
 mod tests {
     use kraft_bridge_migration::driver;
-    use tokio::runtime::Runtime;
 
     use super::*;
 
@@ -187,16 +191,17 @@ mod tests {
             progress: told,
             parity,
         };
-        let handle = runtime.handle().clone();
         let log = tempfile::NamedTempFile::new().unwrap();
         let logger = tracing_subscriber::fmt()
             .json()
             .with_writer(log.reopen().unwrap());
-        let run = move || comparing.run(&handle);
+        let run = comparing.into_task().unwrap();
         let thread = std::thread::spawn(|| tracing::subscriber::with_default(logger.finish(), run));
         let failed = compared.wait_for(|parity| parity.problem.is_some());
         runtime.block_on(async { drop(failed.await.unwrap()) });
-        drop(progress);
+        // The thread now waits for the next comparison. As at SIGTERM, the node's runtime may shut down first.
+        drop(runtime);
+        drop((progress, compared));
         thread.join().unwrap();
         let logged = std::fs::read_to_string(log.path()).unwrap();
         assert!(logged.contains(r#""event":"parity_unequal""#), "{logged}");

@@ -19,8 +19,8 @@ use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::driver::{Driver, Host, Refusal, Terms};
 use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
-use tokio::runtime::Handle;
 use tokio::sync::watch;
+use tokio::task::yield_now;
 use tokio::time::timeout;
 
 pub(super) use self::comparing::{Comparing, Parity};
@@ -60,8 +60,8 @@ pub(super) struct Migrating {
 }
 
 impl Migrating {
-    /// Runs until the node stops.
-    pub(super) fn run(self, runtime: &Handle) {
+    /// Runs until the node stops. Cancelling it is safe: the next active controller resumes from the log and ZooKeeper.
+    pub(super) async fn run(self) {
         let mut news = News {
             own: self.terms.own,
             status: self.status.clone(),
@@ -72,7 +72,7 @@ impl Migrating {
         let mut has_handed_over = false;
         while news.leads.has_changed().is_ok() {
             let leads = news.leads();
-            let driven = runtime.block_on(driver.advance(leads));
+            let driven = driver.advance(leads).await;
             let patience = driven.patience;
             let host = driver.host();
             if driven.refusal == Some(Refusal::OtherCluster)
@@ -83,14 +83,14 @@ impl Migrating {
                 // The others may have the right path, and brokers in ZooKeeper mode wait for one that has. If none has it, one goes on
                 // leading the rest.
                 has_handed_over = true;
-                drop(runtime.block_on(host.events.0.send(Event::Resign(epoch))));
+                drop(host.events.0.send(Event::Resign(epoch)).await);
             }
             host.progress.send_replace(Progress {
                 driven,
                 untold: host.telling.untold(),
                 parity: host.parity.borrow().clone(),
             });
-            runtime.block_on(news.wait(patience));
+            news.wait(patience).await;
         }
     }
 
@@ -124,7 +124,8 @@ impl News {
     /// Waits so long, or until another node leads; while this one does, also until something is committed.
     async fn wait(&mut self, patience: Duration) {
         if patience.is_zero() {
-            return;
+            // Allows the thread to be stopped between steps that never wait.
+            return yield_now().await;
         }
         let does_lead = self.leads.borrow().is_some();
         let changed = async {
