@@ -67,6 +67,8 @@ pub struct Progress {
     /// Brokers that have replicas by what ZooKeeper holds; none when the log tells. `None` until ZooKeeper has been read, or if it holds
     /// another cluster.
     pub assigned_brokers: Option<BTreeSet<NodeId>>,
+    /// Brokers under `/brokers/ids`, until KRaft is the source of truth. Empty if ZooKeeper contains another cluster.
+    pub live_brokers: Vec<NodeId>,
     /// How long nothing need be done, unless something is committed or another node leads.
     pub patience: Duration,
 }
@@ -110,6 +112,7 @@ impl<H: Host> Driver<H> {
             obstacles: outlook.obstacles().chain(problem).collect(),
             refusal: outlook.refusal(),
             assigned_brokers: outlook.assigned_brokers.clone(),
+            live_brokers: outlook.live_brokers.clone(),
             patience,
         };
         self.last = Some(outlook);

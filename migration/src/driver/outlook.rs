@@ -17,6 +17,8 @@ pub(super) struct Outlook {
     waiting: Vec<String>,
     /// As in `Progress`.
     pub(super) assigned_brokers: Option<BTreeSet<NodeId>>,
+    /// As in `Progress`.
+    pub(super) live_brokers: Vec<NodeId>,
 }
 
 impl Default for Outlook {
@@ -25,6 +27,7 @@ impl Default for Outlook {
             step: Step::Follow,
             waiting: Vec::new(),
             assigned_brokers: None,
+            live_brokers: Vec::new(),
         }
     }
 }
@@ -71,6 +74,10 @@ impl Outlook {
                 waiting,
                 // Brokers of another cluster, or of none, are not those that ask this one.
                 assigned_brokers: assigned.filter(|_| found == Some(own)),
+                live_brokers: match !is_copied && found == Some(own) {
+                    true => tenure.live_brokers(),
+                    false => Vec::new(),
+                },
             }
         });
         outlook.unwrap_or_default()

@@ -16,6 +16,9 @@ use crate::legacy::LegacyCluster;
 use crate::preflight::blockers_in_content;
 use crate::target::Target;
 
+const NO_CLUSTER: &str = "the active controller's ZooKeeper chroot contains no Kafka cluster (no /cluster/id, no broker); set \
+                          zookeeper.connect in its configuration file to the brokers' value, including the chroot, and restart it";
+
 impl<H: Host> Tenure<H> {
     /// The brokers that have replicas by what ZooKeeper holds, once it has been read.
     pub(in crate::driver) fn assigned_brokers(&self) -> Option<BTreeSet<NodeId>> {
@@ -23,6 +26,15 @@ impl<H: Host> Tenure<H> {
         let partitions = topics.flat_map(|(_, topic)| topic.partitions.values());
         let replicas = partitions.flat_map(|partition| partition.replicas.iter().copied());
         Some(replicas.collect())
+    }
+
+    /// Returns the brokers under `/brokers/ids`; empty until ZooKeeper has been read.
+    pub(in crate::driver) fn live_brokers(&self) -> Vec<NodeId> {
+        let brokers = self
+            .mirror
+            .iter()
+            .flat_map(|mirror| mirror.cluster().brokers.keys());
+        brokers.copied().collect()
     }
 
     /// The cluster that ZooKeeper holds, if it says so.
@@ -42,6 +54,9 @@ impl<H: Host> Tenure<H> {
             return Default::default();
         };
         let cluster = mirror.cluster();
+        if cluster.cluster_id.is_none() && cluster.brokers.is_empty() {
+            return (Awaited::Mending, vec![NO_CLUSTER.to_owned()]);
+        }
         let alive = cluster.brokers.keys().copied().collect();
         let awaited = assigned_brokers
             .difference(&terms.consent.decommissioned)

@@ -187,3 +187,27 @@ fn topic_named_like_the_metadata_log_blocks_the_copy() {
     assert!(blockers.any(|blocker| blocker.contains("reserved-topic-name")));
     assert_eq!(world.text("/migration"), None);
 }
+
+#[test]
+fn chroot_without_a_cluster_is_not_shadowed() {
+    for znodes in ["", "/other-application data"] {
+        let mut driver = Driver::new(Node(World::new(znodes, awaiting(), usize::MAX)));
+        at_once(driver.advance(Some(Epoch(5))));
+        let progress = at_once(driver.advance(Some(Epoch(5))));
+        assert!(!progress.shadows);
+        let obstacles = progress.obstacles.join("; ");
+        assert!(obstacles.contains("contains no Kafka cluster"), "{obstacles}");
+    }
+}
+
+#[test]
+fn shadow_reports_live_brokers_of_its_own_cluster_only() {
+    let znodes = format!(r#"{NEW_TOPIC}/cluster/id {{"version":"1","id":"staging"}}"#);
+    for (own, expected) in [("staging", vec![NodeId(1)]), ("production", Vec::new())] {
+        let mut world = World::new(&znodes, awaiting(), usize::MAX);
+        own.clone_into(&mut Rc::get_mut(&mut world).unwrap().terms.cluster_id);
+        let mut driver = Driver::new(Node(world));
+        at_once(driver.advance(Some(Epoch(5))));
+        assert_eq!(at_once(driver.advance(Some(Epoch(5)))).live_brokers, expected);
+    }
+}
