@@ -1,11 +1,14 @@
 //! `kraft-bridge finalize`
 
 use clap::Args;
-use kraft_bridge_protocol::rpc::MigrationOrder;
+use kraft_bridge_protocol::rpc::{MigrationOrder, MigrationPhase};
 
-use super::order::Order;
+use super::order::{Order, OrderOutput};
 use super::{Outcome, Output};
 use crate::standing::Standing;
+
+const SUCCESS: &str =
+    "The migration is finalized: KRaft is the only source of truth, and rollback is no longer possible.";
 
 /// Show how the migration of a running cluster stands, and end it for good.
 ///
@@ -30,7 +33,10 @@ pub(crate) struct Finalize {
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let standing = Standing::to_end(self.order.give(MigrationOrder::Finalize, self.confirm)?);
-        out.answer(&standing)?;
+        out.answer(&OrderOutput {
+            result: (standing.phase() == MigrationPhase::PostMigration).then_some(SUCCESS),
+            standing: &standing,
+        })?;
         Ok(Outcome::of(&standing.obstacles))
     }
 }

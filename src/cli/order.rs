@@ -1,10 +1,14 @@
 //! What commands share that the controllers of a running migration are told to carry out.
 
+use std::fmt;
+
 use clap::Args;
 use kraft_bridge_protocol::rpc::{MigrationOrder, OnlineMigrationRequest, OnlineMigrationResponse};
+use serde::Serialize;
 
 use super::quorum::QuorumArgs;
 use crate::client::ask_migration;
+use crate::standing::Standing;
 
 /// Who is told, and whether it is meant.
 #[derive(Debug, Args)]
@@ -37,5 +41,24 @@ impl Order {
             &self.quorum.config()?,
             &request,
         )?)
+    }
+}
+
+/// Output of `finalize` and `rollback`.
+#[derive(Serialize)]
+pub(super) struct OrderOutput<'a> {
+    /// Statement that the cluster is in the phase that the command leads to; `None` if it is not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) result: Option<&'static str>,
+    #[serde(flatten)]
+    pub(super) standing: &'a Standing,
+}
+
+impl fmt::Display for OrderOutput<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(result) = self.result {
+            writeln!(f, "{result}")?;
+        }
+        self.standing.fmt(f)
     }
 }

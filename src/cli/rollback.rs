@@ -1,11 +1,13 @@
 //! `kraft-bridge rollback`
 
 use clap::Args;
-use kraft_bridge_protocol::rpc::MigrationOrder;
+use kraft_bridge_protocol::rpc::{MigrationOrder, MigrationPhase};
 
-use super::order::Order;
+use super::order::{Order, OrderOutput};
 use super::{Outcome, Output};
 use crate::standing::Standing;
+
+const SUCCESS: &str = "The migration is rolled back: ZooKeeper is the source of truth.";
 
 /// Take a cluster that is being migrated while it runs back to ZooKeeper.
 ///
@@ -25,7 +27,10 @@ pub(crate) struct Rollback {
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let standing = Standing::to_go_back(self.order.give(MigrationOrder::GoBack, None)?);
-        out.answer(&standing)?;
+        out.answer(&OrderOutput {
+            result: (standing.phase() == MigrationPhase::GoneBack).then_some(SUCCESS),
+            standing: &standing,
+        })?;
         Ok(Outcome::of(&standing.obstacles))
     }
 }

@@ -5,6 +5,7 @@ mod ending;
 mod going_back;
 mod summary;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
@@ -84,15 +85,18 @@ impl Standing {
             },
         };
         let zookeeper_end = Some(response.zookeeper_end).filter(|end| *end >= Offset(0));
+        // In the shadow phase ZooKeeper lists brokers that have not registered with the controllers.
+        let (live, assigned) = (&response.live_zookeeper_brokers, &response.assigned_brokers);
+        let offline = assigned.iter().filter(|id| !live.contains(id));
         Standing {
             state: response.phase,
             log_end: response.log_end,
             zookeeper_end,
             zookeeper_lag: zookeeper_end.map(|end| response.log_end.0.saturating_sub(end.0)),
-            brokers_in_zookeeper_mode: response.zookeeper_brokers,
+            brokers_in_zookeeper_mode: sorted(response.zookeeper_brokers.iter().chain(live).chain(assigned)),
             brokers_not_told_yet: response.untold_brokers,
             brokers_in_kraft_mode: response.kraft_brokers,
-            brokers_out_of_service: response.fenced_brokers,
+            brokers_out_of_service: sorted(response.fenced_brokers.iter().chain(offline)),
             clean_seconds_ago: (response.parity_age_ms >= 0).then_some(response.parity_age_ms / 1000),
             unequal: response.unequal,
             obstacles,
@@ -101,8 +105,16 @@ impl Standing {
         }
     }
 
+    /// Returns the phase that the metadata log is in.
+    pub(crate) fn phase(&self) -> MigrationPhase {
+        self.state
+    }
+
     /// The state, and whether both stores hold the same.
     fn in_one_line(&self) -> String {
+        if self.state == MigrationPhase::PostMigration {
+            return "PostMigration, finalized: ZooKeeper is no longer written".to_owned();
+        }
         let (state, clean) = (self.state.name(), self.last_clean());
         format!("{state}, both stores last found equal: {clean}")
     }
@@ -151,8 +163,13 @@ pub(crate) fn write_way(f: &mut fmt::Formatter<'_>, obstacles: &[String], next: 
     Ok(())
 }
 
+/// Returns the ids in ascending order, without duplicates.
+fn sorted<'a>(ids: impl Iterator<Item = &'a NodeId>) -> Vec<NodeId> {
+    ids.copied().collect::<BTreeSet<_>>().into_iter().collect()
+}
+
 /// These brokers, for people.
-fn list(ids: &[NodeId]) -> String {
+pub(crate) fn list(ids: &[NodeId]) -> String {
     match ids {
         [] => "none".to_owned(),
         ids => ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", "),
@@ -202,6 +219,19 @@ next: move it
             standing.contains("\nout of service             2\n"),
             "{standing}"
         );
+    }
+
+    #[test]
+    fn shadow_phase_lists_brokers_that_only_zookeeper_knows() {
+        let standing = Standing::to_end(OnlineMigrationResponse {
+            phase: MigrationPhase::PreMigration,
+            zookeeper_brokers: vec![NodeId(2)],
+            live_zookeeper_brokers: [1, 2, 4].map(NodeId).into(),
+            assigned_brokers: [1, 2, 3].map(NodeId).into(),
+            ..Default::default()
+        });
+        assert_eq!(standing.brokers_in_zookeeper_mode, [1, 2, 3, 4].map(NodeId));
+        assert_eq!(standing.brokers_out_of_service, [NodeId(3)]);
     }
 
     #[test]

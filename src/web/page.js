@@ -46,9 +46,16 @@
 
   const modes = { zookeeper: "ZooKeeper mode", untold: "ZooKeeper mode, not told everything yet", kraft: "KRaft mode" };
 
-  function showQuestion(id, { obstacles, next = [] }) {
+  // Answers that no longer change, by phase and question.
+  const finalAnswers = {
+    PostMigration: { finalize: "Done: the migration is finalized", rollback: "No:" },
+    GoingBack: { finalize: "No:", rollback: "In progress:" },
+    GoneBack: { finalize: "No:", rollback: "Done: the migration is rolled back" },
+  };
+
+  function showQuestion(id, { state, obstacles, next = [] }) {
     const [answer, list] = byId(id).querySelectorAll(".answer, ul");
-    answer.textContent = obstacles.length === 0 ? "Yes" : "Not yet:";
+    answer.textContent = finalAnswers[state]?.[id] ?? (obstacles.length === 0 ? "Yes" : "Not yet:");
     list.replaceChildren(...[...obstacles, ...next].map((text) => element("li", "", text)));
   }
 

@@ -120,5 +120,18 @@ fn whoever_has_it_open_sees_the_migration_go_on() {
     differs["finalize"]["unequal"] = json!("they differ");
     say(&mut browser, &differs);
     wait_for(&mut browser, "#clean", "3 min ago, and not since");
+
+    let mut finalized = in_dual_write(&[]);
+    for question in ["finalize", "rollback"] {
+        finalized[question]["state"] = json!("PostMigration");
+    }
+    finalized["rollback"]["obstacles"] = json!(["the migration was ended"]);
+    say(&mut browser, &finalized);
+    wait_for(
+        &mut browser,
+        "#finalize .answer",
+        "Done: the migration is finalized",
+    );
+    wait_for(&mut browser, "#rollback .answer", "No:");
     assert!(browser.complaints().is_empty(), "{:?}", browser.complaints());
 }

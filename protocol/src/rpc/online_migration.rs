@@ -80,6 +80,10 @@ crate::messages! {
         speaks_to_zookeeper: bool, since 0;
         /// Whether the log follows ZooKeeper, and nothing but brokers is waited for.
         shadows: bool, since 0, tag 0;
+        /// Brokers under `/brokers/ids`, whether or not they are in migration mode. Empty except in the shadow phase.
+        live_zookeeper_brokers: Vec<NodeId>, since 0, tag 1;
+        /// Brokers that have replicas according to ZooKeeper. Empty except in the shadow phase.
+        assigned_brokers: Vec<NodeId>, since 0, tag 2;
     }
 }
 

@@ -115,10 +115,10 @@ impl Orders {
         settle(progress, end).await
     }
 
-    /// Up to where this node has written the log into ZooKeeper, if it has while it leads.
+    /// Up to where this node has written the log into ZooKeeper, if it has while it leads; `None` once dual write is over.
     pub(in crate::node) fn written(&self) -> Option<Offset> {
-        let progress = self.progress.as_ref()?.borrow();
-        progress.driven.written.map(|end| end.offset)
+        let written = self.progress.as_ref()?.borrow().driven.written?;
+        is_dual_write(self.phase()).then_some(written.offset)
     }
 
     /// How far the migration is.
@@ -149,7 +149,7 @@ impl Orders {
         OnlineMigrationResponse {
             phase,
             log_end: end(published.end),
-            zookeeper_end: end(progress.driven.written),
+            zookeeper_end: end(progress.driven.written.filter(|_| is_dual_write(phase))),
             zookeeper_brokers: brokers(|broker| broker.is_migrating_zk_broker),
             untold_brokers: progress.untold,
             kraft_brokers: brokers(|broker| !broker.is_migrating_zk_broker),
@@ -164,9 +164,16 @@ impl Orders {
             confirmation: Some(confirmation::word(&self.cluster_id, epoch)),
             speaks_to_zookeeper,
             shadows: progress.driven.shadows,
+            live_zookeeper_brokers: progress.driven.live_brokers,
+            assigned_brokers: progress.driven.assigned_brokers.into_iter().flatten().collect(),
             ..Default::default()
         }
     }
+}
+
+/// Returns whether committed records are written to ZooKeeper in this phase. In any other phase ZooKeeper has no lag.
+fn is_dual_write(phase: MigrationPhase) -> bool {
+    matches!(phase, MigrationPhase::Migration | MigrationPhase::GoingBack)
 }
 
 fn millis(age: Duration) -> i64 {
@@ -200,9 +207,11 @@ fn phase(features: &Features) -> MigrationPhase {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_metadata::records::ZkMigrationStateRecord;
     use kraft_bridge_protocol::Epoch;
 
     use super::*;
+    use crate::node::testing::{started, status};
 
     fn at(offset: i64) -> Option<OffsetAndEpoch> {
         Some(OffsetAndEpoch {
@@ -219,6 +228,33 @@ mod tests {
                 ..Default::default()
             },
             ..Default::default()
+        }
+    }
+
+    #[tokio::test]
+    async fn zookeeper_has_no_lag_after_finalization() {
+        let mut leading = status(Some(NodeId(1)));
+        leading.leader.epoch_start = Some(Offset(0));
+        leading.high_watermark = Offset(1);
+        let mut orders = started(watch::channel(leading).1).0.migration;
+        orders.progress = Some(watch::channel(in_step(419)).1);
+        for (state, written) in [
+            (MigrationState::Migration, Some(Offset(419))),
+            (MigrationState::PostMigration, None),
+        ] {
+            let record = ZkMigrationStateRecord {
+                zk_migration_state: state,
+                ..Default::default()
+            };
+            let pushed = orders
+                .image
+                .write()
+                .unwrap()
+                .replay
+                .push(Offset(0), record.into());
+            pushed.unwrap();
+            assert_eq!(orders.written(), written);
+            assert_eq!(orders.tell().zookeeper_end, written.unwrap_or(Offset(-1)));
         }
     }
 
