@@ -1,5 +1,7 @@
 //! `kraft-bridge format`
 
+mod online;
+
 use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -14,21 +16,28 @@ use serde::Serialize;
 
 use super::random_uuid::random_uuid;
 use super::{Outcome, Output};
-use crate::config::{HostPort, KafkaConfig};
+use crate::config::{HostPort, KafkaConfig, zookeeper_login};
 use crate::migrate::{bootstrap_records, check_dynamic_voters, log_dir_paths};
 
 /// Make the directories of a node of a new, empty cluster, as `kafka-storage format` does.
+///
+/// With zookeeper.metadata.migration.enable=true in the file, the cluster id is read from ZooKeeper and the release from the brokers
+/// that are registered there. Values on the command line must agree with them.
 #[derive(Debug, Args)]
 pub(crate) struct Format {
     /// The configuration file that the node will be started with.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// The cluster's id, the same for all of its nodes; `random-uuid` makes one.
+    /// The cluster's id, the same for all of its nodes; `random-uuid` makes one. Required except for an online migration.
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
-    cluster_id: String,
-    /// The oldest Kafka that will run in the cluster.
-    #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
-    release_version: Release,
+    cluster_id: Option<String>,
+    /// The oldest Kafka that will run in the cluster. Default: the newest release; for an online migration, the brokers'
+    /// inter.broker.protocol.version.
+    #[arg(long, value_name = "RELEASE")]
+    release_version: Option<Release>,
+    /// The JAAS file whose Client section authenticates to ZooKeeper, for an online migration.
+    #[arg(long, value_name = "FILE")]
+    zookeeper_jaas: Option<PathBuf>,
     /// This controller is the only voter that the log lists; others can join.
     #[arg(long, group = "voters")]
     standalone: bool,
@@ -90,11 +99,9 @@ struct Directory {
 
 impl Format {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        if self.cluster_id.trim().is_empty() {
-            bail!("--cluster-id is empty: make one with `kraft-bridge random-uuid`");
-        }
         let config = KafkaConfig::load(&self.config)?;
-        self.check_flags(&config)?;
+        let (cluster_id, release) = self.identify(&config)?;
+        self.check_flags(&config, release)?;
         let mut log_dirs = Vec::new();
         for path in log_dir_paths(&config) {
             let id = match self.given_directory_id(&config) {
@@ -103,16 +110,16 @@ impl Format {
             };
             log_dirs.push((path, id));
         }
-        let metadata_version = self.release_version.metadata_version();
+        let metadata_version = release.metadata_version();
         let node = NodeFormat {
             node_id: config.node_id,
-            cluster_id: self.cluster_id.clone(),
+            cluster_id,
             metadata_log_dir: config.metadata_log_dir.clone(),
             voters: self.voters(&config, &log_dirs)?,
             log_dirs,
             beside_topics: false,
             timestamp: crate::clock::now()?,
-            bootstrap: bootstrap_records(metadata_version, self.release_version.default_features()),
+            bootstrap: bootstrap_records(metadata_version, release.default_features()),
         };
         format_empty(&node)?;
         let directories = node.log_dirs.into_iter();
@@ -127,8 +134,22 @@ impl Format {
         Ok(Outcome::Done)
     }
 
+    /// Returns the cluster id and the release to format with.
+    fn identify(&self, config: &KafkaConfig) -> anyhow::Result<(String, Release)> {
+        let login = self.zookeeper_jaas.as_deref().map(zookeeper_login).transpose()?;
+        let given_id = self.cluster_id.as_deref();
+        if let Some(migration) = config.online_migration(login)? {
+            return online::identify(config, migration.zookeeper, given_id, self.release_version);
+        }
+        let id = given_id.context("--cluster-id is missing; create one with `kraft-bridge random-uuid`")?;
+        if id.trim().is_empty() {
+            bail!("--cluster-id is empty: make one with `kraft-bridge random-uuid`");
+        }
+        Ok((id.to_owned(), self.release_version.unwrap_or(Release::NEWEST)))
+    }
+
     /// The same combinations as Kafka's own formatter takes.
-    fn check_flags(&self, config: &KafkaConfig) -> anyhow::Result<()> {
+    fn check_flags(&self, config: &KafkaConfig, release: Release) -> anyhow::Result<()> {
         let file = self.config.display();
         let lists_voters = self.standalone || !self.initial_controllers.is_empty();
         if !config.quorum.is_dynamic() && (lists_voters || self.no_initial_controllers) {
@@ -155,7 +176,7 @@ impl Format {
             );
         }
         if lists_voters {
-            check_dynamic_voters(config, self.release_version)?;
+            check_dynamic_voters(config, release)?;
         }
         if !self.initial_controllers.is_empty() && self.given_directory_id(config).is_none() {
             bail!(

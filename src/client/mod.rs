@@ -15,6 +15,7 @@
 //! a [`LiveQuorum`] knows those that log in and those that fetch, and [`describe_quorum`] those that ask.
 
 mod brokers;
+mod config_values;
 mod connection;
 mod describe;
 mod error;
@@ -32,6 +33,7 @@ pub(crate) mod trust;
 mod uri;
 
 pub(crate) use brokers::BrokerClient;
+pub(crate) use config_values::{ConfigValues, config_values};
 pub(crate) use describe::describe_quorum;
 pub(crate) use error::{ConnectionError, QuorumError, told_by_tls};
 pub(crate) use live::{LiveQuorum, Reading};
