@@ -1,6 +1,7 @@
 //! `kraft-bridge preflight`
 
 mod shadow;
+mod standbys;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -85,7 +86,7 @@ impl Preflight {
     fn shadow(&self, captured: &Captured) -> anyhow::Result<Option<Shadow>> {
         let Some(quorum) = &self.with else { return Ok(None) };
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
-        Shadow::ask(quorum, &config, captured.cluster.cluster_id.as_deref()).map(Some)
+        Shadow::ask(quorum, &config, &captured.cluster).map(Some)
     }
 }
 

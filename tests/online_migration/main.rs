@@ -34,6 +34,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
     let mut cluster = DualWrite::prepare(legacy, LOOKED_AT).unwrap();
     the_shadow_is_equal(&mut cluster);
     preflight_tells_what_the_shadow_waits_for(&cluster);
+    preflight_rejects_one_controller_with_another_chroot(&mut cluster);
     let [first, others @ ..] = &*cluster.legacy.brokers.members.clone() else {
         panic!("there are brokers")
     };
@@ -140,6 +141,30 @@ fn preflight_tells_what_the_shadow_waits_for(cluster: &DualWrite) {
     says(1, BAD);
     znodes.delete(BAD).unwrap();
     says(0, "broker 3");
+}
+
+/// The restarted controller is a standby unless it wins an election; in both cases its chroot is reported.
+fn preflight_rejects_one_controller_with_another_chroot(cluster: &mut DualWrite) {
+    let file = cluster.kraft.controllers[2].config_file.clone();
+    let correct = std::fs::read_to_string(&file).unwrap();
+    let wrong = correct.replace(&cluster.legacy.connect(), &cluster.legacy.zookeeper.address);
+    for (config, expected) in [(wrong, 1), (correct, 0)] {
+        std::fs::write(&file, config).unwrap();
+        let restarted = cluster
+            .kraft
+            .revive_controller(2, Duration::ZERO, serve_openly, "serving");
+        restarted.unwrap();
+        let reported = wait_for(Duration::from_mins(1), || {
+            let (status, report) = ask_of_both(cluster, "preflight", &["--with"]);
+            let names_chroot = report["shadow"]["waitsFor"]
+                .to_string()
+                .contains("has the chroot");
+            (status == expected && names_chroot == (expected == 1))
+                .then_some(())
+                .ok_or_else(|| format!("{report:#}"))
+        });
+        reported.unwrap();
+    }
 }
 
 /// The log does not hold its topics yet: it would take all that it has for strays.

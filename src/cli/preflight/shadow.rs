@@ -4,11 +4,15 @@ use std::fmt;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use serde::Serialize;
 
-use crate::client::{QuorumUri, ask_migration};
+use super::standbys::wrong_chroots;
+use crate::client::{QuorumUri, ask_leader, describe_quorum};
 use crate::config::ClientConfig;
+use crate::standing::list;
 use crate::verify::{Kraft, Source};
 
 /// What they say.
@@ -32,10 +36,12 @@ impl Shadow {
     pub(super) fn ask(
         quorum: &QuorumUri,
         config: &ClientConfig,
-        cluster_id: Option<&str>,
+        cluster: &LegacyCluster,
     ) -> anyhow::Result<Shadow> {
+        let cluster_id = cluster.cluster_id.as_deref();
         let log = Kraft::open(Source::quorum(quorum, config, cluster_id)?, cluster_id)?;
-        let told = ask_migration(quorum, config, &OnlineMigrationRequest::default())?;
+        let status = describe_quorum(quorum, config)?;
+        let told = ask_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
         ensure!(
             told.phase == MigrationPhase::PreMigration,
             "{quorum} waits to take no cluster over, its state is {}: see `kraft-bridge status`",
@@ -43,11 +49,15 @@ impl Shadow {
         );
         let level = log.wanted().replay.image().features.metadata_version();
         let release = level.and_then(Release::of_level);
+        let in_source: Vec<NodeId> = cluster.brokers.keys().copied().collect();
+        let mismatch = mismatch(&in_source, &told.live_zookeeper_brokers).filter(|_| told.shadows);
+        let mut problems = wrong_chroots(&status, config)?;
+        problems.extend(mismatch);
         Ok(Shadow {
             release: release
                 .with_context(|| format!("the log of {quorum} names no release yet: ask again"))?,
-            is_ready: told.shadows,
-            waits_for: told.obstacles,
+            is_ready: told.shadows && problems.is_empty(),
+            waits_for: problems.into_iter().chain(told.obstacles).collect(),
         })
     }
 
@@ -68,5 +78,36 @@ impl Shadow {
             }
         };
         writeln!(f, "{conclusion}")
+    }
+}
+
+/// Describes a difference between the live brokers in the source and those that the active controller finds in its ZooKeeper.
+///
+/// A copy of the cluster's znodes, in another chroot or ensemble, has the right cluster id, but no broker registers there.
+fn mismatch(in_source: &[NodeId], at_controller: &[NodeId]) -> Option<String> {
+    (in_source != at_controller).then(|| {
+        format!(
+            "the live brokers in --from ({}) are not those in the active controller's ZooKeeper ({}); unless a broker has just \
+             started or stopped, set zookeeper.connect in the controllers' configuration files to the brokers' value, including \
+             the chroot",
+            list(in_source),
+            list(at_controller)
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copy_of_the_znodes_without_live_brokers_is_a_mismatch() {
+        let brokers = [NodeId(1), NodeId(2)];
+        assert_eq!(mismatch(&brokers, &brokers), None);
+        let text = mismatch(&brokers, &[]).unwrap();
+        assert!(
+            text.contains("--from (1, 2)") && text.contains("ZooKeeper (none)"),
+            "{text}"
+        );
     }
 }
