@@ -58,6 +58,8 @@ struct PlanAnswer {
     applied: bool,
     /// True for a preview while the broker runs.
     cluster_is_running: bool,
+    /// True for a preview during dual write, which no `--apply` follows.
+    dual_write: bool,
     #[serde(flatten)]
     plan: Plan,
 }
@@ -138,6 +140,7 @@ impl PrepareBroker {
             cluster_id,
             applied,
             cluster_is_running: preview.is_some(),
+            dual_write: preview.is_some_and(|preview| preview.is_dual_write),
             plan,
         })?;
         Ok(if blocked { Outcome::Found } else { Outcome::Done })

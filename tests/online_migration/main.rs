@@ -14,6 +14,7 @@ mod support;
 #[path = "../verify_dual_write/watching.rs"]
 mod watching;
 
+use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, wait_for};
@@ -21,7 +22,7 @@ use serde_json::{Value, json};
 
 use looking::{LOOKED_AT, dual_write_is_shown, events_were_logged, serve_openly};
 use ours::{ask, ask_of_both, finalize, rehearse, the_shadow_is_equal, word_to_finalize};
-use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, verify, verify_finds_equal};
+use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, report, verify, verify_finds_equal};
 use watching::Watching;
 
 #[test]
@@ -39,6 +40,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
         panic!("there are brokers")
     };
     cluster.enlist_broker(first).unwrap();
+    assert_eq!(prepare_broker_blockers(&cluster, first), ["brokers-running"]);
     a_broker_that_changes_over_too_early_keeps_what_it_hosts(&mut cluster, first);
     for broker in others {
         cluster.enlist_broker(broker).unwrap();
@@ -73,6 +75,7 @@ fn a_running_cluster_is_migrated_broker_by_broker() {
     );
     for broker in cluster.legacy.brokers.members.clone() {
         it_cannot_be_ended(&cluster, "have to be restarted in KRaft mode");
+        assert_eq!(prepare_broker_blockers(&cluster, &broker), [""; 0]);
         cluster.move_broker(&broker).unwrap();
         verify_finds_equal(&cluster, DUAL_WRITE);
     }
@@ -165,6 +168,33 @@ fn preflight_rejects_one_controller_with_another_chroot(cluster: &mut DualWrite)
         });
         reported.unwrap();
     }
+}
+
+/// Runs `prepare-broker` as in step 4 of the runbook, checks that its exit code matches its blockers, and returns their codes.
+fn prepare_broker_blockers(cluster: &DualWrite, broker: &Broker) -> Vec<String> {
+    let output = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"))
+        .args([
+            "prepare-broker",
+            "--json",
+            "--from",
+            &ensemble(cluster),
+            "--config",
+        ])
+        .arg(cluster.kraft.config_file(broker))
+        .output()
+        .unwrap();
+    let plan = report(&output);
+    let findings = plan["findings"].as_array().unwrap().iter();
+    let blockers = findings.filter(|finding| finding["severity"] == "blocker");
+    let codes: Vec<String> = blockers
+        .map(|finding| finding["code"].as_str().unwrap().to_owned())
+        .collect();
+    assert_eq!(
+        output.status.code(),
+        Some(i32::from(!codes.is_empty())),
+        "{plan:#}"
+    );
+    codes
 }
 
 /// The log does not hold its topics yet: it would take all that it has for strays.

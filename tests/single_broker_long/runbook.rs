@@ -21,6 +21,10 @@ fn exit_codes_of_the_runbook_are_gates() {
     cluster.wait_for_dual_write();
     let (code, plan) = prepare_broker(&cluster);
     assert!(code == 0 && !plan.to_string().contains("blocker"), "{plan:#}");
+    assert_eq!(
+        (&plan["dualWrite"], &plan["directories"][0]["steps"]),
+        (&json!(true), &json!([]))
+    );
 
     cluster.restart_broker(BRIDGE_RELEASE, Mode::Kraft);
     let result = cluster.finalize()["result"].to_string();

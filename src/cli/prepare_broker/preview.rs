@@ -11,6 +11,8 @@ use crate::broker_dir::{LogDir, Plan};
 pub(super) struct Preview {
     /// True during an online migration. The next step is then a restart in KRaft mode, which `brokers-running` must stop.
     is_online: bool,
+    /// True once an online migration has reached dual write. The broker has then prepared its directories itself.
+    pub(super) is_dual_write: bool,
 }
 
 impl Preview {
@@ -25,11 +27,25 @@ impl Preview {
             Some(migration) => !migration.is_given_back(),
             None => any(|directory| directory.metadata_partition.is_some()),
         };
-        is_running.then_some(Preview { is_online })
+        let is_dual_write = cluster
+            .migration
+            .is_some_and(|migration| migration.log_end().is_some());
+        is_running.then_some(Preview {
+            is_online,
+            is_dual_write,
+        })
     }
 
     /// Turns the blockers that only report running brokers into information.
     pub(super) fn downgrade(self, mut plan: Plan) -> Plan {
+        if self.is_dual_write {
+            // No `--apply` follows, and the broker's metadata log is the current one.
+            plan.directories
+                .iter_mut()
+                .for_each(|directory| directory.steps.clear());
+            let expected = ["broker-running", "metadata-log-left-over"];
+            plan.findings.retain(|finding| !expected.contains(&finding.code));
+        }
         for finding in &mut plan.findings {
             if finding.code == "broker-running" || (finding.code == "brokers-running" && !self.is_online) {
                 finding.severity = Severity::Info;

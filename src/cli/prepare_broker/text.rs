@@ -19,6 +19,10 @@ impl fmt::Display for PlanAnswer {
         let blockers = blockers(&self.plan.findings);
         match () {
             () if blockers > 0 => writeln!(f, "{blockers} blockers: nothing was changed"),
+            () if self.dual_write => writeln!(
+                f,
+                "the cluster is in dual write, so --apply is not needed; next: restart the broker with this file"
+            ),
             () if self.cluster_is_running => writeln!(
                 f,
                 "preview of a running cluster: nothing was changed; --apply needs the broker stopped"
