@@ -56,9 +56,7 @@ pub(super) struct OrderOutput<'a> {
 
 impl fmt::Display for OrderOutput<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(result) = self.result {
-            writeln!(f, "{result}")?;
-        }
-        self.standing.fmt(f)
+        self.standing.fmt(f)?;
+        self.result.map_or(Ok(()), |result| writeln!(f, "{result}"))
     }
 }

@@ -85,6 +85,7 @@ fn a_migration_whose_zookeeper_is_gone_is_ended_by_controllers_that_do_not_speak
         ended.starts_with("state                      PostMigration\n"),
         "{ended}"
     );
+    assert!(ended.contains("\nThe migration is finalized"), "{ended}");
     let tells_of_it = |output: &str| Ok(output.contains(r#""event":"finalized""#));
     node.wait_until(START, tells_of_it).unwrap();
 }
