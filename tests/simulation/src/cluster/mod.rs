@@ -63,7 +63,7 @@ pub enum Happening {
         request: AnyRequest,
     },
     /// An answer arrives; without one the host is not the active controller.
-    Answered(Call, Option<AnyResponse>),
+    Answered(Call, Box<Option<AnyResponse>>),
     /// A broker does what it has to.
     Acts {
         /// Which.
@@ -155,8 +155,8 @@ impl World {
                 self.decide(at, &request, move |world, answer| world.give(call, answer))
             }
             Happening::Answered(call, answer) => self.with_cluster(|world, cluster| match call.who {
-                Who::Broker { index, run } => world.broker_is_answered(cluster, index, run, call.id, answer),
-                Who::Client(index) => world.client_is_answered(cluster, index, call.id, answer),
+                Who::Broker { index, run } => world.broker_is_answered(cluster, index, run, call.id, *answer),
+                Who::Client(index) => world.client_is_answered(cluster, index, call.id, *answer),
             }),
             Happening::Acts { broker, run } => {
                 self.with_cluster(|world, cluster| world.broker_acts(cluster, broker, run))
@@ -212,7 +212,7 @@ impl World {
             return;
         }
         let delay = self.network.delay(&mut self.random);
-        self.after(delay, Event::Cluster(Happening::Answered(call, answer)));
+        self.after(delay, Event::Cluster(Happening::Answered(call, Box::new(answer))));
     }
 }
 
