@@ -26,13 +26,13 @@ impl FileError {
     }
 }
 
-/// Writes a file that must not exist yet, and syncs it. Its directory is not synced.
+/// Writes a file that must not exist yet, with mode 0600, and syncs it. Its directory is not synced.
 ///
 /// # Errors
 ///
 /// [`FileError`]; what was written so far is left for the caller's clean-up.
 pub fn write_new(path: &Path, content: &[u8]) -> Result<(), FileError> {
-    let mut file = File::create_new(path).map_err(FileError::at(path, "create"))?;
+    let mut file = crate::private::create_file(path)?;
     file.write_all(content).map_err(FileError::at(path, "write"))?;
     file.sync_all().map_err(FileError::at(path, "sync"))
 }
@@ -168,7 +168,7 @@ pub fn give_away(file: &Path, path: &Path) -> Result<(), FileError> {
         return Ok(());
     }
     match chown(file, Some(wanted.0), Some(wanted.1)) {
-        // Only the superuser can give a file away, and whoever else may write here may also read here.
+        // Only the superuser can change the owner of a file.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
         given => given.map_err(FileError::at(file, "give to its owner")),
     }
@@ -220,7 +220,7 @@ fn sync_file_system(_: &File) -> io::Result<()> {
 }
 
 /// The directory that holds `path`.
-fn parent(path: &Path) -> &Path {
+pub(crate) fn parent(path: &Path) -> &Path {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),

@@ -18,6 +18,7 @@ pub mod mutants;
 pub mod names;
 pub mod node;
 pub mod observer;
+pub mod private;
 pub mod properties;
 pub mod quorum;
 pub mod quorum_state;

@@ -6,6 +6,7 @@ use std::mem::discriminant;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_raft::durable::{self, FileError};
+use kraft_bridge_raft::private;
 
 use super::journal::FILE_NAME as JOURNAL;
 use super::plan::Plan;
@@ -59,7 +60,8 @@ impl Files for Disk {
     }
 
     fn create_directory(&mut self, path: &Path) -> Result<(), FileError> {
-        fs::create_dir(path).map_err(FileError::at(path, "create"))?;
+        private::create_directory(path)?;
+        private::give_to_parent_owner(path)?;
         durable::sync_parent(path)
     }
 

@@ -8,15 +8,15 @@
 //!
 //! Built in `DIR.kraft-bridge-partial` beside it and renamed, so that it appears whole or not at all.
 
-use std::fs::{self, Permissions};
+use std::fs;
 use std::io;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::durable::{FileError, give_tree, rename, sibling, write_new};
 use kraft_bridge_raft::format::NodeFormat;
+use kraft_bridge_raft::private;
 use kraft_bridge_raft::properties::escape;
 
 use super::unsuited::{brokers, guard};
@@ -54,8 +54,7 @@ impl Generated {
             }
             _ => {}
         }
-        fs::create_dir_all(&partial).map_err(FileError::at(&partial, "create"))?;
-        protect(&partial, &target)?;
+        private::create_directory(&partial)?;
         let text = properties(cluster, broker, &target.join("data"));
         Ok(Generated {
             target,
@@ -112,15 +111,6 @@ impl Drop for Generated {
             tracing::warn!(path = %self.partial.display(), %error, "left behind; the next attempt removes it");
         }
     }
-}
-
-/// Nobody who can't read the target may read what takes its place: there are secrets in it.
-fn protect(partial: &Path, target: &Path) -> Result<(), FileError> {
-    let permissions = match fs::metadata(target) {
-        Ok(metadata) => metadata.permissions(),
-        Err(_) => Permissions::from_mode(0o700),
-    };
-    fs::set_permissions(partial, permissions).map_err(FileError::at(partial, "protect"))
 }
 
 fn refuse_unusable(target: &Path) -> Result<(), FileError> {

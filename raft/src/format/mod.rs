@@ -10,13 +10,12 @@
 //!     partition.metadata, quorum-state
 //! ```
 //!
-//! A directory appears whole or not at all, see `staging.rs`.
+//! A directory appears whole or not at all, see `staging.rs`. Everything that is created is private to its owner.
 //!
 //! Source: what `kafka-storage format` writes (KIP-785, KIP-853), and what a JVM node leaves after it loaded a snapshot.
 
 mod staging;
 
-use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
@@ -27,6 +26,7 @@ use crate::checkpoint::{CheckpointHeader, CheckpointWriter};
 use crate::durable::{FileError, write_new};
 use crate::meta_properties::{MetaProperties, MetaPropertiesError};
 use crate::names;
+use crate::private::{create_directory, create_file};
 use crate::quorum_state::{Form, QuorumState};
 use staging::Staged;
 
@@ -271,18 +271,13 @@ fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch
     Ok(())
 }
 
-fn create_directory(path: &Path) -> Result<(), FormatError> {
-    std::fs::create_dir(path).map_err(FileError::at(path, "create"))?;
-    Ok(())
-}
-
 /// Writes and syncs a checkpoint; returns its number of data records.
 fn write_checkpoint(
     path: &Path,
     header: CheckpointHeader,
     records: &mut dyn Iterator<Item = Vec<u8>>,
 ) -> Result<u64, FormatError> {
-    let file = File::create_new(path).map_err(FileError::at(path, "create"))?;
+    let file = create_file(path)?;
     let write = || -> io::Result<u64> {
         let mut writer = CheckpointWriter::new(BufWriter::with_capacity(1 << 18, file), header)?;
         for record in records {

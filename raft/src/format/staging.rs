@@ -19,6 +19,7 @@ use super::{FormatError, NodeFormat, identity};
 use crate::durable::{FileError, give_tree, rename, sibling, sync_directory, write_new};
 use crate::meta_properties::MetaProperties;
 use crate::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION};
+use crate::private;
 
 const PARTIAL: &str = ".kraft-bridge-partial";
 /// The identity on its last step into place: while it is there, the attempt is not finished.
@@ -99,8 +100,7 @@ impl Staged {
         staging: &Path,
         fill: impl FnOnce(&Path) -> Result<(), FormatError>,
     ) -> Result<(), FormatError> {
-        fs::create_dir_all(staging).map_err(FileError::at(staging, "create"))?;
-        self.protect(staging)?;
+        private::create_directory(staging)?;
         fill(staging)?;
         write_new(&staging.join(META_PROPERTIES), self.identity.encode().as_bytes())?;
         give_tree(staging, &self.target)?;
@@ -123,16 +123,6 @@ impl Staged {
             return Ok(sync_directory(&self.target)?);
         }
         Ok(rename(&aside, &identity)?)
-    }
-
-    /// Nobody who can't read the target may read what takes its place: there are secrets in it.
-    fn protect(&self, staging: &Path) -> Result<(), FormatError> {
-        if self.whole && self.target.exists() {
-            fs::metadata(&self.target)
-                .and_then(|metadata| fs::set_permissions(staging, metadata.permissions()))
-                .map_err(FileError::at(staging, "protect"))?;
-        }
-        Ok(())
     }
 }
 

@@ -15,6 +15,7 @@ use rustix::buffer::spare_capacity;
 use rustix::io::Errno;
 
 use crate::durable::{FileError, sync_directory};
+use crate::private;
 
 /// A directory that holds files and nothing below them.
 pub trait Disk: Debug + Send + Sync {
@@ -137,7 +138,7 @@ pub(super) fn replace(disk: &dyn Disk, name: &str, content: &[u8]) -> Result<(),
 /// Follows a file's name while [`replace`] writes it; a JVM's files bear the same.
 pub(super) const TEMPORARY_SUFFIX: &str = ".tmp";
 
-/// A directory of the file system.
+/// A directory of the file system. New files are private and belong to the owner of the directory.
 #[derive(Debug)]
 pub struct Directory {
     path: PathBuf,
@@ -151,7 +152,8 @@ impl Directory {
     /// [`FileError`].
     pub fn open(path: &Path) -> Result<Directory, FileError> {
         if !path.is_dir() {
-            fs::create_dir_all(path).map_err(FileError::at(path, "create"))?;
+            private::create_directory(path)?;
+            private::give_to_parent_owner(path)?;
             crate::durable::sync_parent(path)?;
         }
         Ok(Directory {
@@ -159,14 +161,9 @@ impl Directory {
         })
     }
 
-    fn file(
-        &self,
-        name: &str,
-        options: &OpenOptions,
-        action: &'static str,
-    ) -> Result<Arc<dyn DiskFile>, FileError> {
+    fn file(&self, name: &str, options: &OpenOptions) -> Result<Arc<dyn DiskFile>, FileError> {
         let path = self.path.join(name);
-        let file = options.open(&path).map_err(FileError::at(&path, action))?;
+        let file = options.open(&path).map_err(FileError::at(&path, "open"))?;
         Ok(Arc::new(RealFile { path, file }))
     }
 }
@@ -193,19 +190,18 @@ impl Disk for Directory {
     }
 
     fn create(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
+        let path = self.path.join(name);
         let mut options = OpenOptions::new();
-        self.file(
-            name,
-            options.read(true).write(true).create(true).truncate(true),
-            "create",
-        )
+        let file = private::open_file(&path, options.read(true).write(true).create(true).truncate(true))?;
+        private::give_to_parent_owner(&path)?;
+        Ok(Arc::new(RealFile { path, file }))
     }
 
     fn open(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
         // A JVM leaves its checkpoints read-only.
-        match self.file(name, OpenOptions::new().read(true).write(true), "open") {
+        match self.file(name, OpenOptions::new().read(true).write(true)) {
             Err(error) if error.source.kind() == io::ErrorKind::PermissionDenied => {
-                self.file(name, OpenOptions::new().read(true), "open")
+                self.file(name, OpenOptions::new().read(true))
             }
             opened => opened,
         }

@@ -88,8 +88,8 @@ impl CaptureFileWriter {
         name.push(".partial");
         let temporary = path.with_file_name(name);
         let mode = match secrets {
-            Secrets::Included => OWNER_ALONE,
-            Secrets::Sealed { .. } | Secrets::LeftOut => EVERYBODY,
+            Secrets::Included | Secrets::Sealed { .. } => OWNER_ALONE,
+            Secrets::LeftOut => EVERYBODY,
         };
         let file = begin(&temporary, mode)?;
         let seal = match secrets {
