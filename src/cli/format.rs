@@ -100,6 +100,7 @@ struct Directory {
 impl Format {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let config = KafkaConfig::load(&self.config)?;
+        config.require_log_dirs()?;
         let (cluster_id, release) = self.identify(&config)?;
         self.check_flags(&config, release)?;
         let mut log_dirs = Vec::new();

@@ -81,6 +81,7 @@ impl PrepareBroker {
             "{}: process.roles has no broker: a controller's directory is made by `migrate`",
             self.config.display()
         );
+        config.require_log_dirs()?;
         let directories = broker_dir::log_dirs(&config)?;
         if self.undo {
             return undo(node_of(&config), directories, out);

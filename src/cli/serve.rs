@@ -46,6 +46,7 @@ pub(crate) struct Serve {
 impl Serve {
     pub(super) fn run(&self, _out: &mut Output) -> anyhow::Result<Outcome> {
         let config = KafkaConfig::load(&self.config)?;
+        config.require_metadata_log_dir()?;
         let login = self.zookeeper_jaas.as_deref().map(zookeeper_login).transpose()?;
         let consent = Consent {
             decommissioned: self.decommissioned.iter().copied().map(NodeId).collect(),

@@ -20,6 +20,7 @@ mod kafka;
 mod key_material;
 mod legacy_broker;
 mod listeners;
+mod log_dirs;
 mod name_rules;
 mod online_migration;
 mod peers;

@@ -8,9 +8,6 @@ use kraft_bridge_protocol::NodeId;
 
 use crate::config::{AUTHORIZER_CLASS, KafkaConfig, LegacyBroker, Mechanism};
 
-/// Without any of them Kafka takes a directory below `/tmp`.
-const LOG_DIRS: [&str; 3] = ["log.dirs", "log.dir", "metadata.log.dir"];
-
 /// Everything about these files that an operator should mend, or agree with, before anything is written.
 pub(crate) fn unsuited(
     configs: &[KafkaConfig],
@@ -79,11 +76,11 @@ fn of_file(config: &KafkaConfig, guard: Option<&str>, brokers: &BTreeSet<NodeId>
             "give the controller a node.id of its own, here and in controller.quorum.voters",
         )
     });
-    let homeless = LOG_DIRS.iter().all(lacks).then(|| {
+    let homeless = config.require_log_dirs().err().map(|error| {
         blocker(
             "log-dirs-missing",
-            "no log.dirs: Kafka would keep the cluster's metadata in /tmp".to_owned(),
-            "name a directory that lasts",
+            error.to_string(),
+            "correct the file: the metadata log contains all credentials, and must survive a reboot",
         )
     });
     let authorizer = config.authorizer().ok().flatten();
