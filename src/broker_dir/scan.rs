@@ -17,7 +17,7 @@ use super::segments::{SegmentFile, Segments};
 use super::step::Change;
 use crate::config::KafkaConfig;
 use crate::data_check::OFFSETS_TOPIC;
-use crate::migrate::log_dir_paths;
+use crate::migrate::{ListedVoters, log_dir_paths};
 
 /// The mark of an orderly stop.
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -44,6 +44,8 @@ pub(crate) struct LogDir {
     pub(crate) replicas: Vec<Replica>,
     /// `__cluster_metadata-0`
     pub(crate) metadata_partition: Option<MetadataPartition>,
+    /// Voters in the metadata log; `None` unless this is the metadata log directory of a controller with dynamic voters.
+    pub(crate) voters: Option<ListedVoters>,
     /// Directories that Kafka does not take for replicas.
     pub(crate) other_directories: Vec<String>,
     /// Names of the files in the directory itself.

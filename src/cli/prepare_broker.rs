@@ -4,6 +4,7 @@ mod listeners;
 mod preview;
 mod text;
 mod threads;
+mod voter;
 
 use std::path::{Path, PathBuf};
 
@@ -115,6 +116,7 @@ impl PrepareBroker {
             Vec::new()
         };
         scan(&mut directories)?;
+        let unchecked_voter = voter::read(config, &mut directories)?;
         let refused = [threads::finding, listeners::finding].map(|of| of(config, &captured.cluster));
         let preview = Preview::new(node.id, &captured.cluster, &directories).filter(|_| !self.apply);
         let policy = config.properties.get(LOG_CLEANUP_POLICY);
@@ -122,6 +124,7 @@ impl PrepareBroker {
         let mut findings = findings_of(captured);
         findings.extend(old_formats);
         findings.extend(refused.into_iter().flatten());
+        findings.extend(unchecked_voter);
         accept(&mut findings, &self.accept);
         let accepts = |code: &str| self.accept.iter().any(|acceptance| acceptance.covers_kind(code));
         let mut plan = Plan::of(&expected, node, &directories)

@@ -12,6 +12,7 @@ mod read_back;
 mod tally;
 mod unsuited;
 mod verified;
+mod voter;
 
 pub(crate) use generated::Generated;
 pub(crate) use nodes::{bootstrap_records, check_dynamic_voters, controllers, log_dir_paths};
@@ -19,3 +20,4 @@ pub(crate) use read_back::read_back;
 pub(crate) use tally::Tally;
 pub(crate) use unsuited::unsuited;
 pub(crate) use verified::verified;
+pub(crate) use voter::{ListedVoters, VoterMismatchError, voter_directory_id};

@@ -14,6 +14,7 @@ use kraft_bridge_raft::format::{NodeFormat, VoterSet};
 use kraft_bridge_raft::meta_properties::{MetaProperties, MetaPropertiesError};
 use kraft_bridge_raft::names::META_PROPERTIES;
 
+use super::voter_directory_id;
 use crate::config::{ConfigError, KafkaConfig};
 
 /// Why the configuration files do not make a quorum.
@@ -197,17 +198,20 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
     log_dir_paths(config)
         .into_iter()
         .map(|path| {
-            let id = match own_directory_id(&path)? {
-                Some(id) => id,
-                None => ids::directory_id(cluster_id, config.node_id, &path.to_string_lossy()),
+            let identity = read_identity(&path)?;
+            let id = if config.quorum.is_dynamic() && path == config.metadata_log_dir {
+                voter_directory_id(cluster_id, config.node_id, identity.as_ref())
+            } else {
+                let existing = identity.and_then(|identity| identity.directory_id);
+                existing.unwrap_or_else(|| ids::directory_id(cluster_id, config.node_id, &path.to_string_lossy()))
             };
             Ok((path, id))
         })
         .collect()
 }
 
-/// The id that a broker's directory has already, from Kafka 3.7 on.
-fn own_directory_id(log_dir: &Path) -> Result<Option<Uuid>, NodeError> {
+/// Reads the `meta.properties` of a directory; `None` if there is none.
+fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeError> {
     let path = log_dir.join(META_PROPERTIES);
     let identity = match fs::read(&path) {
         Ok(content) => {
@@ -217,7 +221,7 @@ fn own_directory_id(log_dir: &Path) -> Result<Option<Uuid>, NodeError> {
         Err(error) => Err(error.to_string()),
     };
     match identity {
-        Ok(identity) => Ok(identity.directory_id),
+        Ok(identity) => Ok(Some(identity)),
         Err(problem) => Err(NodeError::Identity { path, problem }),
     }
 }

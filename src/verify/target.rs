@@ -13,6 +13,7 @@ use kraft_bridge_raft::reader::{BatchFile, Place, ReadError};
 use super::kraft::Log;
 use crate::client::QuorumError;
 use crate::config::{ConfigError, KafkaConfig};
+use crate::migrate::{ListedVoters, VoterMismatchError};
 use crate::progress;
 
 /// What `migrate --output` puts beside the log directory.
@@ -48,6 +49,14 @@ pub(crate) enum TargetError {
     /// The directory is no log.
     #[error(transparent)]
     Directory(#[from] LogDirError),
+    /// The directory is not the one that the log lists for its node.
+    #[error("{}: {error}: {}", path.display(), VoterMismatchError::REMEDY)]
+    Voter {
+        /// The directory.
+        path: PathBuf,
+        /// The two ids.
+        error: VoterMismatchError,
+    },
     /// A file is damaged, cut off or missing.
     #[error(transparent)]
     Read(#[from] ReadError),
@@ -126,7 +135,15 @@ impl Target {
             Target::Directory(path) => {
                 let directory = LogDir::open(path)?;
                 let mut bar = FilesBar::new(directory.files());
-                log.end = directory.for_each(|place, entry| log.push(bar.at(place), entry))?;
+                let mut voters = ListedVoters::default();
+                log.end = directory.for_each(|place, entry| {
+                    voters.replay(&entry);
+                    log.push(bar.at(place), entry)
+                })?;
+                if let Some(Err(error)) = directory.identity.as_ref().map(|identity| voters.check(identity)) {
+                    let path = path.clone();
+                    return Err(TargetError::Voter { path, error });
+                }
                 log.cluster_id = directory.identity.and_then(|identity| identity.cluster_id);
             }
             Target::Checkpoint(path) => {

@@ -53,6 +53,11 @@ pub fn directory_id(cluster_id: &str, node: NodeId, log_dir: &str) -> Uuid {
     )
 }
 
+/// Returns the id of a dynamic voter's metadata log directory. It does not depend on the path, which differs between hosts.
+pub fn voter_directory_id(cluster_id: &str, node: NodeId) -> Uuid {
+    derive("voter", &[cluster_id.as_bytes(), &node.0.to_be_bytes()])
+}
+
 /// Incarnation id of a broker's placeholder registration, replaced when the broker itself registers.
 pub fn incarnation_id(cluster_id: &str, broker: NodeId) -> Uuid {
     derive("incarnation", &[cluster_id.as_bytes(), &broker.0.to_be_bytes()])

@@ -11,6 +11,7 @@ use super::Findings;
 use crate::broker_dir::Node;
 use crate::broker_dir::scan::LogDir;
 use crate::broker_dir::step::Step;
+use crate::migrate::{VoterMismatchError, voter_directory_id};
 
 /// Why a directory's identity may not be touched.
 struct Refusal {
@@ -58,10 +59,7 @@ fn wanted(cluster_id: &str, node: Node, directory: &LogDir) -> Result<(Uuid, Opt
     if let Some(found) = &found {
         check_owner(cluster_id, node, found)?;
     }
-    let directory_id = found
-        .as_ref()
-        .and_then(|found| found.directory_id)
-        .unwrap_or_else(|| ids::directory_id(cluster_id, node.id, &directory.path.to_string_lossy()));
+    let directory_id = directory_id(cluster_id, node, directory, found.as_ref())?;
     let wanted = MetaProperties {
         version: 1,
         node_id: Some(node.id),
@@ -71,6 +69,29 @@ fn wanted(cluster_id: &str, node: Node, directory: &LogDir) -> Result<(Uuid, Opt
     let step = (found.as_ref() != Some(&wanted))
         .then(|| Step::write(META_PROPERTIES, directory.identity.as_deref(), wanted.encode()));
     Ok((directory_id, step))
+}
+
+/// Chooses the `directory.id`. That of a dynamic voter's metadata log directory must equal the one in the voter record.
+fn directory_id(
+    cluster_id: &str,
+    node: Node,
+    directory: &LogDir,
+    found: Option<&MetaProperties>,
+) -> Result<Uuid, Refusal> {
+    let Some(voters) = &directory.voters else {
+        let existing = found.and_then(|found| found.directory_id);
+        let derived = || ids::directory_id(cluster_id, node.id, &directory.path.to_string_lossy());
+        return Ok(existing.unwrap_or_else(derived));
+    };
+    if let Some(found) = found {
+        voters.check(found).map_err(|error| Refusal {
+            code: "voter-directory-id-differs",
+            problem: error.to_string(),
+            action: VoterMismatchError::REMEDY,
+        })?;
+    }
+    let listed = voters.directory_id(node.id);
+    Ok(listed.unwrap_or_else(|| voter_directory_id(cluster_id, node.id, found)))
 }
 
 fn read(directory: &LogDir) -> Result<Option<MetaProperties>, Refusal> {

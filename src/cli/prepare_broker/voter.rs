@@ -1,0 +1,37 @@
+//! Reads the voter record of a combined node whose quorum has dynamic voters.
+
+use anyhow::Context;
+use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_raft::names::METADATA_PARTITION;
+
+use crate::broker_dir::LogDir;
+use crate::config::KafkaConfig;
+use crate::migrate::ListedVoters;
+
+/// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter record to check against.
+pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::Result<Option<Finding>> {
+    let is_dynamic_voter = config.roles.controller && config.quorum.is_dynamic();
+    let mut stopped = directories.iter_mut().filter(|directory| !directory.in_use);
+    let Some(directory) = stopped.find(|directory| is_dynamic_voter && directory.is_metadata) else {
+        return Ok(None);
+    };
+    let voters = match directory.metadata_partition {
+        Some(_) => ListedVoters::read(&directory.path).context("cannot read the voters of the metadata log")?,
+        None => ListedVoters::default(),
+    };
+    let is_listed = voters.directory_id(config.node_id).is_some();
+    directory.voters = Some(voters);
+    Ok((!is_listed).then(|| Finding {
+        severity: Severity::Warning,
+        path: directory.path.join(METADATA_PARTITION).display().to_string(),
+        code: "voter-not-checked",
+        problem: format!(
+            "no metadata log here lists node {} as a voter, so its directory.id was not checked",
+            config.node_id
+        ),
+        action: format!(
+            "if the node is one of the first voters, run `migrate` with its --config, or copy {METADATA_PARTITION} and \
+             bootstrap.checkpoint from the host where `migrate` ran. Then run prepare-broker again"
+        ),
+    }))
+}
