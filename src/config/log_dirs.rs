@@ -14,7 +14,10 @@ impl KafkaConfig {
     /// [`ConfigError`] if neither `log.dirs` nor `log.dir` is set, or if a key that Kafka would use is empty.
     pub(crate) fn require_log_dirs(&self) -> Result<(), ConfigError> {
         let file = &self.properties;
-        let Some(key) = [LOG_DIRS, LOG_DIR].into_iter().find(|key| file.get(key).is_some()) else {
+        let Some(key) = [LOG_DIRS, LOG_DIR]
+            .into_iter()
+            .find(|key| file.get(key).is_some())
+        else {
             return Err(file.missing(
                 LOG_DIRS,
                 "Kafka would use a temporary directory that other users can read; set log.dirs to a persistent directory",

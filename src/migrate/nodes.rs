@@ -203,7 +203,8 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
                 voter_directory_id(cluster_id, config.node_id, identity.as_ref())
             } else {
                 let existing = identity.and_then(|identity| identity.directory_id);
-                existing.unwrap_or_else(|| ids::directory_id(cluster_id, config.node_id, &path.to_string_lossy()))
+                existing
+                    .unwrap_or_else(|| ids::directory_id(cluster_id, config.node_id, &path.to_string_lossy()))
             };
             Ok((path, id))
         })

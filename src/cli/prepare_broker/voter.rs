@@ -16,7 +16,9 @@ pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::
         return Ok(None);
     };
     let voters = match directory.metadata_partition {
-        Some(_) => ListedVoters::read(&directory.path).context("cannot read the voters of the metadata log")?,
+        Some(_) => {
+            ListedVoters::read(&directory.path).context("cannot read the voters of the metadata log")?
+        }
         None => ListedVoters::default(),
     };
     let is_listed = voters.directory_id(config.node_id).is_some();
