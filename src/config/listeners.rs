@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use kraft_bridge_migration::legacy::SecurityProtocol;
+use kraft_bridge_migration::legacy::{SecurityProtocol, protocol_of_listener_name};
 
 use super::{ConfigError, HostPort, Properties};
 
-const LISTENERS: &str = "listeners";
+pub(super) const LISTENERS: &str = "listeners";
 const ADVERTISED: &str = "advertised.listeners";
 const CONTROLLER_NAMES: &str = "controller.listener.names";
-const SECURITY_MAP: &str = "listener.security.protocol.map";
+pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
 
 /// One listener, `NAME://host:port`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -140,7 +140,10 @@ impl Listeners {
             if !self.security.contains_key(name) {
                 return Err(properties.invalid(
                     SECURITY_MAP,
-                    format!("listener {name} has no security protocol: add {name}:PLAINTEXT, or what it is"),
+                    format!(
+                        "listener {name} has no security protocol: {}",
+                        protocol_advice(name, name)
+                    ),
                 ));
             }
         }
@@ -181,7 +184,10 @@ fn controller_names(properties: &Properties) -> Result<Vec<String>, ConfigError>
     }
 }
 
-fn listener_list(properties: &Properties, key: &'static str) -> Result<Vec<Listener>, ConfigError> {
+pub(super) fn listener_list(
+    properties: &Properties,
+    key: &'static str,
+) -> Result<Vec<Listener>, ConfigError> {
     let mut listeners: Vec<Listener> = Vec::new();
     for entry in properties.list(key)? {
         let listener = parse_listener(entry).ok_or_else(|| {
@@ -234,10 +240,14 @@ fn security_map(
             .split_once(':')
             .and_then(|(name, protocol)| Some((name.trim(), parse_protocol(protocol.trim())?)))
             .ok_or_else(|| {
-                properties.invalid(
-                    SECURITY_MAP,
-                    format!("{entry:?} is not of the form NAME:PROTOCOL"),
-                )
+                let problem = match entry.split_once(':') {
+                    Some((name, protocol)) => format!(
+                        "{entry:?} has no security protocol of Apache Kafka: {}",
+                        protocol_advice(name.trim(), protocol.trim())
+                    ),
+                    None => format!("{entry:?} is not of the form NAME:PROTOCOL"),
+                };
+                properties.invalid(SECURITY_MAP, problem)
             })?;
         map.insert(name.to_uppercase(), protocol);
     }
@@ -257,6 +267,14 @@ fn security_map(
         }
     }
     Ok(map)
+}
+
+/// Returns advice for a listener's map entry. Suggests a protocol only if `hint` implies one: a guess could disable authentication.
+fn protocol_advice(listener: &str, hint: &str) -> String {
+    match protocol_of_listener_name(hint) {
+        Some(protocol) => format!("use the entry {listener}:{protocol}"),
+        None => format!("map {listener} to the protocol that its clients use"),
+    }
 }
 
 const PROTOCOLS: [(&str, SecurityProtocol); 4] = [
@@ -295,6 +313,25 @@ mod tests {
             .iter()
             .map(|at| format!("{} {} {}", at.name, at.host, at.port))
             .collect())
+    }
+
+    #[test]
+    fn protocol_is_suggested_only_if_the_name_implies_it() {
+        for (name, entry, advice) in [
+            ("PLAINTEXTSASL", "", "use the entry PLAINTEXTSASL:SASL_PLAINTEXT"),
+            ("A", ",A:PLAINTEXTSASL", "use the entry A:SASL_PLAINTEXT"),
+            ("SASL_SSL", "", "use the entry SASL_SSL:SASL_SSL"),
+            (
+                "EXTERNAL",
+                "",
+                "map EXTERNAL to the protocol that its clients use",
+            ),
+        ] {
+            let text =
+                format!("controller.listener.names=C\nlisteners={name}://:9092\n{SECURITY_MAP}=C:SSL{entry}");
+            let error = decode(&text).unwrap_err().to_string();
+            assert!(error.ends_with(advice), "{error}");
+        }
     }
 
     #[test]

@@ -57,33 +57,62 @@ fn decode_endpoints(
 ) -> BTreeMap<String, Endpoint> {
     let mut listeners = BTreeMap::new();
     for endpoint in endpoints.as_array().into_iter().flatten() {
-        let decoded = endpoint.as_str().and_then(|text| {
-            let (name, address) = text.split_once("://")?;
-            let protocol = object
-                .get("listener_security_protocol_map")
-                .and_then(|map| map.get(name)?.as_str())
-                .unwrap_or(name);
-            let (host, port) = address.rsplit_once(':')?;
-            let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
-            let endpoint = Endpoint {
-                host,
-                port: port.parse().ok()?,
-                security_protocol: security_protocol(protocol)?,
-            };
-            Some((name.to_owned(), endpoint))
-        });
-        match decoded {
-            Some((name, endpoint)) => {
-                listeners.insert(name, endpoint);
+        match decode_endpoint(endpoint, object) {
+            Ok((name, endpoint)) => {
+                listeners.insert(name.to_owned(), endpoint);
             }
-            None => notes.warning(
+            Err(problem) => notes.warning(
                 "odd-endpoint",
-                format!("{endpoint} is no endpoint of the form LISTENER://host:port"),
+                problem,
                 "not carried; brokers register their listeners anew",
             ),
         }
     }
     listeners
+}
+
+/// Returns the listener's name and endpoint, or the problem.
+fn decode_endpoint<'a>(
+    endpoint: &'a Value,
+    object: &Map<String, Value>,
+) -> Result<(&'a str, Endpoint), String> {
+    let parts = endpoint.as_str().and_then(|text| {
+        let (name, address) = text.split_once("://")?;
+        let (host, port) = address.rsplit_once(':')?;
+        Some((name, host, port.parse().ok()?))
+    });
+    let (name, host, port) =
+        parts.ok_or_else(|| format!("{endpoint} is no endpoint of the form LISTENER://host:port"))?;
+    let protocol = object
+        .get("listener_security_protocol_map")
+        .and_then(|map| map.get(name)?.as_str())
+        .unwrap_or(name);
+    let security_protocol = security_protocol(protocol).ok_or_else(|| {
+        let hint = protocol_of_listener_name(protocol)
+            .map(|known| format!(": Apache Kafka calls {protocol} {known}"));
+        format!(
+            "no security protocol is known for listener {name}{}",
+            hint.unwrap_or_default()
+        )
+    })?;
+    let endpoint = Endpoint {
+        host: host.trim_start_matches('[').trim_end_matches(']').to_owned(),
+        port,
+        security_protocol,
+    };
+    Ok((name, endpoint))
+}
+
+/// Returns Apache Kafka's name for the security protocol that a listener is named after; `None` for any other name.
+pub fn protocol_of_listener_name(name: &str) -> Option<&'static str> {
+    match name.to_uppercase().as_str() {
+        "PLAINTEXT" => Some("PLAINTEXT"),
+        "SSL" => Some("SSL"),
+        "SASL_SSL" => Some("SASL_SSL"),
+        // The second is the name in Hortonworks Data Platform.
+        "SASL_PLAINTEXT" | "PLAINTEXTSASL" => Some("SASL_PLAINTEXT"),
+        _ => None,
+    }
 }
 
 /// Version 1: one plaintext listener.

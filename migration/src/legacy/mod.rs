@@ -23,7 +23,7 @@ pub(crate) mod topics;
 mod tests;
 
 pub use acls::{Acl, AclOperation, AclPermission, PatternType, ResourcePattern, ResourceType};
-pub use brokers::{Broker, Endpoint, SecurityProtocol};
+pub use brokers::{Broker, Endpoint, SecurityProtocol, protocol_of_listener_name};
 pub use cluster::{ControllerZnode, LegacyCluster, MigrationZnode, PendingReassignment};
 pub use configs::ConfigMap;
 pub use consumers::ConsumerOffset;
