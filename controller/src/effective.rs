@@ -102,6 +102,13 @@ pub fn inherited_keys() -> impl Iterator<Item = &'static str> {
     INHERITED.iter().map(|(_, key, _)| *key)
 }
 
+/// Returns the topic config whose default this broker config sets, in the same unit.
+pub fn inheriting_topic_config(broker_key: &str) -> Option<&'static str> {
+    let mut rows = INHERITED.iter();
+    let row = rows.find(|(_, key, unit)| *key == broker_key && matches!(unit, Same));
+    row.map(|(topic_key, _, _)| *topic_key)
+}
+
 impl Unit {
     fn to_topics(self, value: &str) -> Cow<'_, str> {
         let millis: i64 = match self {

@@ -50,11 +50,14 @@ mod topics;
 
 pub use acls::describe_acls;
 pub use brokers::unchanged_by;
-pub use configs::{KnownConfigs, group_limit_keys, is_taken_by_brokers, is_untold_by_brokers};
+pub use configs::{
+    KnownConfigs, group_limit_keys, is_broker_config, is_taken_by_brokers, is_topic_config,
+    is_untold_by_brokers,
+};
 pub use decision::Decision;
 pub use delta_boundary::is_delta_boundary;
 pub use draft::Unfit;
-pub use effective::inherited_keys;
+pub use effective::{inherited_keys, inheriting_topic_config};
 pub use features::Quorum;
 pub use going_back::NotGoneBack;
 pub use machine::Controller;

@@ -22,7 +22,7 @@ use super::kafka::log_dirs;
 use super::zookeeper::{Owner, acl_store, connect_options, without_tls};
 use super::{ConfigError, Properties};
 
-const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+pub(crate) const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 const DELETE_TOPIC_ENABLE: &str = "delete.topic.enable";
 
 /// The configuration of one broker in ZooKeeper mode.
@@ -54,6 +54,8 @@ pub(crate) struct LegacyBroker {
     pub(crate) inter_broker_protocol_version: Option<String>,
     /// The file.
     pub(crate) path: PathBuf,
+    /// Every key of the file.
+    pub(crate) properties: Properties,
 }
 
 impl LegacyBroker {
@@ -117,6 +119,7 @@ impl LegacyBroker {
                 .plain("inter.broker.protocol.version")?
                 .map(str::to_owned),
             path: properties.path().to_owned(),
+            properties: properties.clone(),
         })
     }
 
@@ -145,7 +148,10 @@ impl LegacyBroker {
 
     /// What preflight looks at beside the cluster that was read.
     pub(crate) fn facts(&self, read: &Summary) -> BrokerFacts {
+        let configs = self.properties.under("");
+        let configs = configs.map(|(key, value)| (key.to_owned(), value.to_owned()));
         BrokerFacts {
+            configs: Secret(configs.collect()),
             file: self.path.display().to_string(),
             broker: self.broker_id,
             log_dirs: self.log_dirs.len(),

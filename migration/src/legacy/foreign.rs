@@ -42,13 +42,42 @@ impl Foreign {
         for path in &self.paths {
             *counts.entry(subtree(path)).or_default() += 1;
         }
-        counts.into_iter().map(|(path, count)| Finding {
-            severity: Severity::Info,
-            problem: format!("{count} znodes here are not Kafka's"),
-            path,
-            code: "foreign-znodes",
-            action: "not carried".to_owned(),
+        counts.into_iter().map(|(path, count)| {
+            // Kafka and its distributions create empty parents for features that are not in use.
+            let children = count - u64::from(self.paths.contains(&path));
+            if children > 0 && is_of_vendor(&path) {
+                return vendor_finding(path, children);
+            }
+            Finding {
+                severity: Severity::Info,
+                problem: format!("{count} znodes here are not Kafka's"),
+                path,
+                code: "foreign-znodes",
+                action: "not carried".to_owned(),
+            }
         })
+    }
+}
+
+/// Subtrees in which other distributions of Kafka store their features, by prefix.
+const VENDOR_SUBTREES: [&str; 4] = ["/config/", "/cluster_link", "/cluster-link", "/confluent"];
+
+fn is_of_vendor(subtree: &str) -> bool {
+    VENDOR_SUBTREES.iter().any(|prefix| subtree.starts_with(prefix))
+}
+
+fn vendor_finding(path: String, children: u64) -> Finding {
+    let effect = if path.contains("link") {
+        "they may define cluster links, whose mirror topics would stop receiving records and become writable"
+    } else {
+        "they may configure a feature of another Kafka distribution"
+    };
+    Finding {
+        severity: Severity::Warning,
+        code: "vendor-znodes",
+        problem: format!("Apache Kafka does not read the znodes below this one ({children}): {effect}"),
+        path,
+        action: "not migrated: replace the feature before the migration, if it is in use".to_owned(),
     }
 }
 
@@ -90,7 +119,7 @@ mod tests {
     #[test]
     fn what_goes_takes_all_below_it_along_and_nothing_beside_it() {
         let mut foreign = Foreign::default();
-        for path in ["/storm", "/storm/a", "/storm/a/b", "/storm-2", "/config/mine/x"] {
+        for path in ["/storm", "/storm/a", "/storm/a/b", "/storm-2", "/admin/mine/x"] {
             foreign.insert(path);
         }
         assert!(foreign.remove("/storm"));
@@ -98,7 +127,7 @@ mod tests {
         assert_eq!(
             problems(&foreign),
             [
-                "/config/mine 1 znodes here are not Kafka's",
+                "/admin/mine 1 znodes here are not Kafka's",
                 "/storm-2 1 znodes here are not Kafka's"
             ]
         );

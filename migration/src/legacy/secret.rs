@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// Bytes or text that print as `[redacted]`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Secret<T>(pub T);
 
 impl<T> fmt::Debug for Secret<T> {

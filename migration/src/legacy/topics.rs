@@ -108,6 +108,9 @@ struct TopicPayload<'a> {
     adding_replicas: Assignment<'a>,
     #[serde(borrow, default)]
     removing_replicas: Assignment<'a>,
+    /// Replicas that Confluent Server keeps out of the ISR.
+    #[serde(borrow, default, skip_serializing)]
+    observers: Option<Assignment<'a>>,
 }
 
 type Assignment<'a> = BTreeMap<Cow<'a, str>, Vec<i32>>;
@@ -146,6 +149,18 @@ pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, notes: &
         return;
     };
     topic.id = payload.topic_id.and_then(|text| topic_id(&text, notes));
+    if payload
+        .observers
+        .iter()
+        .flatten()
+        .any(|(_, brokers)| !brokers.is_empty())
+    {
+        notes.warning(
+            "vendor-observers",
+            "the topic has observers, which Apache Kafka does not support: they will join the ISR, and acks=all will wait for them",
+            "migrated as ordinary replicas: reassign the partitions to remove observers that must not be in the ISR",
+        );
+    }
     for (partition, replicas) in payload.partitions {
         if let Some(entry) = partition_of(topic, &partition, notes) {
             entry.replicas = nodes(replicas);

@@ -6,11 +6,12 @@ use crate::legacy::{PatternType, ResourcePattern, ResourceType};
 
 const ROOT: &str = "/kafka-acl";
 /// The authorizers that keep their ACLs in ZooKeeper.
-const WITH_ZOOKEEPER: [&str; 2] = [
+pub const ZOOKEEPER_AUTHORIZERS: [&str; 2] = [
     "kafka.security.authorizer.AclAuthorizer",
     "kafka.security.auth.SimpleAclAuthorizer",
 ];
-const IN_KRAFT: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/// Kafka's authorizer in KRaft mode.
+pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// The only name that a cluster resource has.
 const CLUSTER_NAME: &str = "kafka-cluster";
 /// KRaft's authorizer looks for this one after all names that begin as the one it is asked about.
@@ -50,7 +51,7 @@ fn store(preflight: &Preflight<'_>, findings: &mut Findings) {
             "the cluster has ACLs, but the file names no authorizer that asks them".to_owned(),
             "carried, and asked as soon as a new configuration file names an authorizer",
         ),
-        (Some(class), None) if !WITH_ZOOKEEPER.contains(&class.as_str()) && class != IN_KRAFT => findings.warning(
+        (Some(class), None) if !ZOOKEEPER_AUTHORIZERS.contains(&class.as_str()) && class != STANDARD_AUTHORIZER => findings.warning(
             "custom-authorizer",
             &broker.file,
             format!("{class} is no authorizer of Kafka's: its rules are not in ZooKeeper, or not as Kafka keeps them"),

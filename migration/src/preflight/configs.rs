@@ -1,6 +1,6 @@
 //! Dynamic configs: what the release does not know, what belongs to nobody, what applies to the whole cluster.
 
-use kraft_bridge_controller::is_taken_by_brokers;
+use kraft_bridge_controller::{inheriting_topic_config, is_taken_by_brokers};
 
 use super::findings::{Findings, few};
 use crate::legacy::LegacyCluster;
@@ -17,9 +17,7 @@ const LISTENERS: [&str; 3] = [
 pub(super) fn check(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     of_topics(cluster, target, findings);
     listeners(cluster, findings);
-    if target.release.is_at_least_4() {
-        ignored_by_brokers(cluster, target, findings);
-    }
+    ignored_by_brokers(cluster, target, findings);
     if target.eligible_leader_replicas() {
         min_insync_replicas(cluster, target, findings);
     }
@@ -73,17 +71,20 @@ fn of_topics(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) 
     }
 }
 
-/// What topics inherit goes by the topics' own names with `log.` before them. Of dynamic configs that 4.0 has removed, and of values
-/// that it takes no more, a broker says no more than a line in its log.
+/// Returns whether brokers of Kafka 4 ignore this dynamic default for topics, because its key was removed or its value is invalid.
+pub(super) fn is_ignored_by_brokers(key: &str, value: &str, target: &Target) -> bool {
+    let topic_key = inheriting_topic_config(key).filter(|_| target.release.is_at_least_4());
+    topic_key.is_some_and(|key| {
+        !target.knows_topic_config(key) || !is_taken_by_brokers(key, value, target.metadata_version())
+    })
+}
+
+/// Reports the dynamic configs that brokers ignore, with only one line in their log.
 fn ignored_by_brokers(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
-    let is_ignored = |name: &str, value: &str| {
-        let of_topics = name.strip_prefix("log.");
-        of_topics.is_some_and(|name| {
-            !target.knows_topic_config(name) || !is_taken_by_brokers(name, value, target.metadata_version())
-        })
-    };
     for (broker, configs) in &cluster.broker_configs {
-        let ignored = configs.iter().filter(|(name, value)| is_ignored(name, value));
+        let ignored = configs
+            .iter()
+            .filter(|(name, value)| is_ignored_by_brokers(name, value, target));
         let ignored: Vec<String> = ignored.map(|(name, value)| format!("{name}={value}")).collect();
         if !ignored.is_empty() {
             let broker = broker.map_or_else(|| "<default>".to_owned(), |id| id.to_string());

@@ -12,8 +12,10 @@
 mod acls;
 mod brokers;
 mod cluster;
+mod config_sets;
 mod configs;
 mod findings;
+mod kafka_4;
 mod leftovers;
 mod lengths;
 mod must_return;
@@ -22,14 +24,16 @@ mod quotas;
 mod tokens;
 mod topics;
 mod totals;
+mod vendor;
 
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use crate::capture::Summary;
 use crate::finding::{Finding, Severity};
-use crate::legacy::{LegacyCluster, Topic};
+use crate::legacy::{ConfigMap, LegacyCluster, Secret, Topic};
 use crate::target::Target;
 
+pub use acls::{STANDARD_AUTHORIZER, ZOOKEEPER_AUTHORIZERS};
 use findings::Findings;
 pub use must_return::MustReturn;
 pub use totals::{NotCarried, Totals};
@@ -56,6 +60,8 @@ pub struct Preflight<'a> {
 pub struct BrokerFacts {
     /// The file, for findings about it.
     pub file: String,
+    /// Every key and value of the file.
+    pub configs: Secret<ConfigMap>,
     /// `broker.id`, if the file has one.
     pub broker: Option<NodeId>,
     /// Number of log directories.
@@ -96,6 +102,21 @@ const OF_STOPPING: [&str; 3] = [
 ];
 
 impl Report {
+    /// Turns the blocker about running brokers into a warning: a preflight check is meant to run before they are stopped.
+    pub fn before_stopping(mut self) -> Report {
+        let running = self
+            .findings
+            .iter_mut()
+            .filter(|finding| finding.code == "brokers-running");
+        for finding in running {
+            finding.severity = Severity::Warning;
+            finding.action = "stop all brokers before you capture the cluster for `migrate`, which rejects this source. If \
+                              they are stopped already, the source is out of date"
+                .to_owned();
+        }
+        self
+    }
+
     /// What is left of it for a cluster that is migrated while it runs.
     pub fn without_stopping(mut self) -> Report {
         self.findings
@@ -116,6 +137,8 @@ impl Preflight<'_> {
         acls::check(self, &mut findings);
         tokens::check(self, &mut findings);
         leftovers::check(self, &mut findings);
+        vendor::check(self, &mut findings);
+        kafka_4::check(self, &mut findings);
         Report {
             findings: findings.sorted(),
             must_return: must_return::must_return(self),

@@ -139,7 +139,7 @@ pub fn znode(bytes: &[u8]) -> Outcome {
     decoder.znode(&znode).unwrap();
     let (_cluster, findings) = decoder.finish();
     for finding in &findings {
-        let is_here = finding.path == path || finding.code == "foreign-znodes";
+        let is_here = finding.path == path || ["foreign-znodes", "vendor-znodes"].contains(&finding.code);
         assert!(is_here, "{path}: {finding}");
     }
     let mut decoder = Decoder::new();

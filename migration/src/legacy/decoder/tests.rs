@@ -462,7 +462,7 @@ fn foreign_znodes_are_counted_by_subtree() {
     let (_, findings) = decode(&[
         ("/storm", ""),
         ("/storm/a", ""),
-        ("/config/mine/x", ""),
+        ("/admin/mine/x", ""),
         ("/zookeeper/quota", ""),
     ]);
     let found: Vec<_> = findings
@@ -472,7 +472,7 @@ fn foreign_znodes_are_counted_by_subtree() {
     assert_eq!(
         found,
         [
-            ("/config/mine", "1 znodes here are not Kafka's"),
+            ("/admin/mine", "1 znodes here are not Kafka's"),
             ("/storm", "2 znodes here are not Kafka's")
         ]
     );

@@ -4,6 +4,7 @@ mod cluster;
 mod partitions;
 mod security;
 mod topics;
+mod vendor;
 
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;

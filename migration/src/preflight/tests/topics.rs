@@ -194,7 +194,7 @@ fn with_eligible_leader_replicas_min_insync_replicas_is_the_clusters_alone() {
 
 #[test]
 fn a_config_value_that_no_record_holds_is_a_blocker() {
-    let value = |length| format!(r#"{{"config":{{"k":"{}"}}}}"#, "x".repeat(length));
+    let value = |length| format!(r#"{{"config":{{"metric.reporters":"{}"}}}}"#, "x".repeat(length));
     let path = "/config/brokers/<default>";
     assert_eq!(codes(&[(path, &value(32_767))]), []);
     assert_eq!(

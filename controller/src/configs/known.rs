@@ -1,0 +1,33 @@
+//! Which config keys a release of Apache Kafka defines.
+
+use kraft_bridge_metadata::release::Release;
+
+use super::broker::{THROTTLES, broker_configs, of_all_listeners};
+use super::topic_configs;
+
+/// Keys of topics and brokers that are in the tables of 3.9, with the release that introduced them.
+const INTRODUCED: [(&str, Release); 5] = [
+    ("compression.gzip.level", Release::V3_8),
+    ("compression.lz4.level", Release::V3_8),
+    ("compression.zstd.level", Release::V3_8),
+    ("remote.log.copy.disable", Release::V3_9),
+    ("remote.log.delete.on.disable", Release::V3_9),
+];
+
+/// Returns whether the release defines this topic config.
+pub fn is_topic_config(key: &str, release: Release) -> bool {
+    !is_newer(key, release) && topic_configs(release.is_at_least_4()).any(|(name, _, _)| name == key)
+}
+
+/// Returns whether the release defines this broker config, with or without a listener prefix.
+pub fn is_broker_config(key: &str, release: Release) -> bool {
+    let configs = broker_configs(release.is_at_least_4());
+    let key = of_all_listeners(configs, key).unwrap_or(key);
+    !is_newer(key, release) && (configs.contains_key(key) || THROTTLES.contains(&key))
+}
+
+fn is_newer(key: &str, release: Release) -> bool {
+    INTRODUCED
+        .iter()
+        .any(|(name, since)| *name == key && release < *since)
+}

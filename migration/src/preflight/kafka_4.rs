@@ -1,0 +1,82 @@
+//! What works with Kafka 3.9 and fails with Kafka 4.
+
+use std::collections::BTreeSet;
+
+use kraft_bridge_controller::{inheriting_topic_config, is_taken_by_brokers};
+use kraft_bridge_metadata::release::Release;
+
+use super::Preflight;
+use super::config_sets::{ConfigSet, Origin, config_sets};
+use super::findings::{Findings, few};
+
+pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
+    let release = preflight.target.release;
+    for set in config_sets(preflight) {
+        rejected_values(&set, release, findings);
+    }
+    if release.is_at_least_4() {
+        scram_clients(preflight, findings);
+    }
+}
+
+/// Reports values that only Kafka 4 rejects. With a 4.x target, `configs` reports those of topics and dynamic broker configs.
+fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Findings) {
+    let is_rejected = |key: &str, value: &str| {
+        let key = match set.origin {
+            Origin::Topic(_) => Some(key),
+            Origin::Brokers(_) | Origin::File(_) => inheriting_topic_config(key),
+        };
+        let accepts = |release: Release| {
+            key.is_none_or(|key| is_taken_by_brokers(key, value, release.metadata_version()))
+        };
+        accepts(Release::V3_9) && !accepts(Release::NEWEST)
+    };
+    let rejected = set.configs.iter().filter(|(key, value)| is_rejected(key, value));
+    let rejected: Vec<String> = rejected.map(|(key, value)| format!("{key}={value}")).collect();
+    if rejected.is_empty() {
+        return;
+    }
+    let problem = format!(
+        "Kafka {} rejects {} of {}",
+        Release::NEWEST,
+        few(&rejected),
+        set.origin
+    );
+    if !release.is_at_least_4() {
+        findings.warning(
+            "config-blocks-upgrade",
+            set.path(),
+            format!("{problem}, although Kafka {release} accepts it"),
+            "change the value before you upgrade a broker to 4.x",
+        );
+    } else if matches!(set.origin, Origin::File(_)) {
+        findings.warning(
+            "file-config-rejected",
+            set.path(),
+            problem,
+            "use another value in the new configuration files",
+        );
+    }
+}
+
+/// Reports SCRAM users, whose clients may stop working. Source: pull request 4895 of librdkafka.
+fn scram_clients(preflight: &Preflight<'_>, findings: &mut Findings) {
+    let users: BTreeSet<&str> = preflight
+        .cluster
+        .scram
+        .keys()
+        .map(|(user, _)| user.as_str())
+        .collect();
+    if !users.is_empty() {
+        findings.warning(
+            "scram-with-old-librdkafka",
+            "/config/users",
+            format!(
+                "clients that use librdkafka before 2.6.1 (such as kcat and confluent-kafka) fail SCRAM authentication with Kafka 4: \
+                 they get \"invalid credentials\" for a correct password. SCRAM users: {}",
+                few(&Vec::from_iter(users))
+            ),
+            "upgrade such clients to librdkafka 2.6.1 or later first, or migrate with --release-version 3.9 and run 3.9 brokers",
+        );
+    }
+}

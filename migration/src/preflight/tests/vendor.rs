@@ -1,0 +1,206 @@
+//! Vendor features, unknown configs, and what fails only with Kafka 4.
+
+use super::*;
+use crate::legacy::Secret;
+
+const TOPIC: &str = "/config/topics/t";
+const ALL_BROKERS: &str = "/config/brokers/<default>";
+const FILE: &str = "server.properties";
+
+fn healthy() -> Given {
+    partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#)
+}
+
+/// Returns a cluster with one config at a znode or in the broker's file.
+fn configured(place: &'static str, key: &str, value: &str) -> Given {
+    let mut given = healthy();
+    if place == FILE {
+        return given.broker(BrokerFacts {
+            configs: Secret([(key.to_owned(), value.to_owned())].into()),
+            ..BrokerFacts::default()
+        });
+    }
+    given
+        .znodes
+        .push((place, format!(r#"{{"config":{{"{key}":"{value}"}}}}"#)));
+    given
+}
+
+#[test]
+fn vendor_feature_is_reported_and_counted_wherever_it_is_enabled() {
+    let tiered = (Blocker, "vendor-tiered-storage");
+    let placement = (Warning, "vendor-replica-placement");
+    for (place, key, value, expected) in [
+        (TOPIC, "confluent.tier.enable", "true", tiered),
+        (ALL_BROKERS, "confluent.tier.enable", " TRUE", tiered),
+        ("/config/brokers/1", "confluent.tier.feature", "true", tiered),
+        (FILE, "confluent.tier.feature", "true", tiered),
+        (TOPIC, "confluent.tier.enable", "false", (Info, "unknown-config")),
+        (TOPIC, "confluent.placement.constraints", "{}", placement),
+        (FILE, "confluent.log.placement.constraints", "{}", placement),
+        (
+            TOPIC,
+            "confluent.value.schema.validation",
+            "true",
+            (Warning, "vendor-schema-validation"),
+        ),
+        (
+            FILE,
+            "confluent.cluster.link.enable",
+            "true",
+            (Warning, "vendor-cluster-linking"),
+        ),
+    ] {
+        let given = configured(place, key, value);
+        let report = given.report();
+        assert_eq!(given.codes(), [expected], "{key} at {place}");
+        assert_eq!(report.findings[0].path, place);
+        let counted = (
+            report.not_carried.topic_configs,
+            report.not_carried.broker_configs,
+        );
+        assert_eq!(
+            counted,
+            if place == TOPIC { (1, 0) } else { (0, 1) },
+            "{key} at {place}"
+        );
+    }
+}
+
+#[test]
+fn unknown_config_is_reported_without_its_value() {
+    for place in [TOPIC, ALL_BROKERS, FILE] {
+        let given = configured(place, "example.token", "hush");
+        assert_eq!(given.codes(), [(Warning, "unknown-config")], "{place}");
+        let finding = given.report().findings[0].to_string();
+        assert!(
+            finding.contains("example.token") && !finding.contains("hush"),
+            "{finding}"
+        );
+    }
+}
+
+#[test]
+fn config_is_unknown_only_to_releases_without_it() {
+    for (place, key, release) in [
+        (TOPIC, "compression.zstd.level", Release::V3_7),
+        (FILE, "leader.imbalance.per.broker.percentage", Release::V4_3),
+    ] {
+        let given = configured(place, key, "3");
+        assert_eq!(given.codes(), [], "{key}");
+        assert!(
+            given
+                .release(release)
+                .codes()
+                .contains(&(Warning, "unknown-config")),
+            "{key}"
+        );
+    }
+}
+
+#[test]
+fn configs_of_apache_kafka_are_not_reported() {
+    for (place, key) in [
+        (TOPIC, "retention.ms"),
+        (ALL_BROKERS, "leader.replication.throttled.rate"),
+        (FILE, "listener.name.inside.plain.sasl.jaas.config"),
+        (FILE, "super.users"),
+        (FILE, "zookeeper.connect"),
+    ] {
+        let report = configured(place, key, "1").release(Release::V4_3).report();
+        assert!(
+            report.findings.iter().all(|finding| finding.severity == Info),
+            "{key}"
+        );
+        assert_eq!(report.not_carried, NotCarried::default(), "{key}");
+    }
+}
+
+#[test]
+fn vendor_znodes_are_counted_unless_only_their_parent_exists() {
+    for parent in [
+        "/config/cluster-links",
+        "/config/client-metrics",
+        "/cluster_links",
+    ] {
+        assert_eq!(codes(&[(parent, "")]), [(Info, "foreign-znodes")], "{parent}");
+    }
+    for link in ["/config/cluster-links/a", "/cluster_links/a"] {
+        let given = given(&[(link, "{}")]);
+        assert_eq!(given.codes(), [(Warning, "vendor-znodes")], "{link}");
+        assert_eq!(given.report().not_carried.other, 1);
+    }
+}
+
+#[test]
+fn observers_in_the_topic_znode_are_reported() {
+    let with = |observers: &str| {
+        let mut given = healthy();
+        given.znodes[1].1 = given.znodes[1]
+            .1
+            .replacen('{', &format!(r#"{{"observers":{observers},"#), 1);
+        (given.codes(), given.report().not_carried.other)
+    };
+    assert_eq!(with(r#"{"0":[1]}"#), (vec![(Warning, "vendor-observers")], 1));
+    assert_eq!(with(r#"{"0":[]}"#), (vec![], 0));
+    assert_eq!(with("null"), (vec![], 0));
+}
+
+#[test]
+fn tier_state_topic_is_a_warning() {
+    let found = codes(&[(
+        "/brokers/topics/_confluent-tier-state",
+        r#"{"partitions":{"0":[1]}}"#,
+    )]);
+    assert!(found.contains(&(Warning, "vendor-tier-state-topic")), "{found:?}");
+}
+
+#[test]
+fn unknown_quota_is_counted_as_not_migrated() {
+    let given = configured("/config/users/alice", "example_rate", "1");
+    assert_eq!(given.report().not_carried.other, 1);
+}
+
+#[test]
+fn value_that_kafka_4_rejects_is_a_warning_for_3_9() {
+    for (place, key) in [
+        (TOPIC, "segment.bytes"),
+        (ALL_BROKERS, "log.segment.bytes"),
+        (FILE, "log.segment.bytes"),
+    ] {
+        assert_eq!(
+            configured(place, key, "1000").codes(),
+            [(Warning, "config-blocks-upgrade")],
+            "{place}"
+        );
+        assert_eq!(configured(place, key, "1048576").codes(), [], "{place}");
+    }
+    let to_4 = configured(FILE, "log.segment.bytes", "1000").release(Release::V4_3);
+    assert!(to_4.codes().contains(&(Warning, "file-config-rejected")));
+}
+
+#[test]
+fn scram_users_are_a_warning_for_kafka_4_only() {
+    let credential = "salt=c2FsdA==,stored_key=a2V5,server_key=a2V5,iterations=4096";
+    let given = configured("/config/users/alice", "SCRAM-SHA-256", credential);
+    assert_eq!(given.codes(), []);
+    let found = given.release(Release::V4_0).codes();
+    assert!(
+        found.contains(&(Warning, "scram-with-old-librdkafka")),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn registration_with_an_unknown_protocol_says_so() {
+    let broker = r#"{"version":2,"endpoints":["PLAINTEXTSASL://h:6667"]}"#;
+    let findings = given(&[("/brokers/ids/1", broker)]).report().findings;
+    let finding = findings
+        .iter()
+        .find(|finding| finding.code == "odd-endpoint")
+        .unwrap();
+    assert_eq!(
+        finding.problem,
+        "no security protocol is known for listener PLAINTEXTSASL: Apache Kafka calls PLAINTEXTSASL SASL_PLAINTEXT"
+    );
+}
