@@ -24,6 +24,7 @@ use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, Disk, Expected, LogDir, Node, Plan, Undo};
 use crate::config::KafkaConfig;
 use crate::lock::Lock;
+use crate::migrate::weakened_security;
 
 /// Show, and with --apply make, what a broker's log directories need before it starts in KRaft mode.
 ///
@@ -118,11 +119,13 @@ impl PrepareBroker {
         scan(&mut directories)?;
         let unchecked_voter = voter::read(config, &mut directories)?;
         let refused = [threads::finding, listeners::finding].map(|of| of(config, &captured.cluster));
+        let weakened = weakened_security(config, &captured.cluster, captured.legacy_broker.as_ref());
         let preview = Preview::new(node.id, &captured.cluster, &directories).filter(|_| !self.apply);
         let policy = config.properties.get(LOG_CLEANUP_POLICY);
         let old_formats = old_formats::findings(&captured.cluster, node.id, policy, &directories);
         let mut findings = findings_of(captured);
         findings.extend(old_formats);
+        findings.extend(weakened);
         findings.extend(refused.into_iter().flatten());
         findings.extend(unchecked_voter);
         accept(&mut findings, &self.accept);

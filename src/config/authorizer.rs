@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::authorizer::{AclIndex, Authorizer, Mode};
+use kraft_bridge_migration::preflight::STANDARD_AUTHORIZER as STANDARD;
 
 use super::{ConfigError, KafkaConfig};
 
-/// Kafka's authorizer in KRaft mode.
-const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 pub(crate) const CLASS: &str = "authorizer.class.name";
 
 /// What the file says of the authorizer.
@@ -78,7 +77,7 @@ impl KafkaConfig {
 }
 
 /// The principals of `super.users`, which stand between semicolons.
-fn super_users(text: &str) -> BTreeSet<String> {
+pub(crate) fn super_users(text: &str) -> BTreeSet<String> {
     text.split(';')
         .map(|user| user.trim().to_owned())
         .filter(|user| !user.is_empty())

@@ -25,11 +25,12 @@ mod name_rules;
 mod online_migration;
 mod peers;
 mod properties;
+mod protection;
 mod providers;
 mod quorum;
 mod zookeeper;
 
-pub(crate) use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS};
+pub(crate) use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
 pub(crate) use client::{ClientConfig, ClientTls, Login, Mechanism};
 #[cfg(test)]
 pub(crate) use controller_listener::Limits;
@@ -37,8 +38,9 @@ pub(crate) use controller_listener::{ClientAuth, ListenerConfig, SaslConfig, Ser
 pub(crate) use error::ConfigError;
 pub(crate) use jaas::zookeeper_login;
 pub(crate) use kafka::{KafkaConfig, log_dirs};
-pub(crate) use legacy_broker::LegacyBroker;
+pub(crate) use legacy_broker::{ALLOW_EVERYONE, LegacyBroker};
 pub(crate) use listeners::{Endpoint, Listeners};
 pub(crate) use online_migration::OnlineMigration;
 pub(crate) use properties::{Properties, listener_prefix};
+pub(crate) use protection::{ProtectedListener, Protection, legacy_listeners};
 pub(crate) use quorum::{HostPort, Quorum};

@@ -25,7 +25,7 @@ fn trimmed(value: &str) -> &str {
 }
 
 /// The keys and values of one file.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Properties {
     path: PathBuf,
     values: BTreeMap<String, String>,

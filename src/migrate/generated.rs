@@ -19,7 +19,8 @@ use kraft_bridge_raft::format::NodeFormat;
 use kraft_bridge_raft::private;
 use kraft_bridge_raft::properties::escape;
 
-use super::unsuited::{brokers, guard};
+use super::security::guard;
+use super::unsuited::brokers;
 use crate::config::{ConfigError, KafkaConfig, LegacyBroker, Properties};
 
 /// Node id of the controller, unless a broker has it.

@@ -9,6 +9,7 @@
 mod generated;
 mod nodes;
 mod read_back;
+mod security;
 mod tally;
 mod unsuited;
 mod verified;
@@ -17,6 +18,7 @@ mod voter;
 pub(crate) use generated::Generated;
 pub(crate) use nodes::{bootstrap_records, check_dynamic_voters, controllers, log_dir_paths};
 pub(crate) use read_back::read_back;
+pub(crate) use security::weakened_security;
 pub(crate) use tally::Tally;
 pub(crate) use unsuited::unsuited;
 pub(crate) use verified::verified;

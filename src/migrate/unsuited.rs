@@ -6,7 +6,8 @@ use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
-use crate::config::{AUTHORIZER_CLASS, KafkaConfig, LegacyBroker, Mechanism};
+use super::weakened_security;
+use crate::config::{KafkaConfig, LegacyBroker, Mechanism};
 
 /// Everything about these files that an operator should mend, or agree with, before anything is written.
 pub(crate) fn unsuited(
@@ -14,8 +15,14 @@ pub(crate) fn unsuited(
     cluster: &LegacyCluster,
     broker: Option<&LegacyBroker>,
 ) -> Vec<Finding> {
-    let (guard, brokers) = (guard(cluster, broker), brokers(cluster));
-    let of_file = |config| of_file(config, guard.as_deref(), &brokers);
+    let brokers = brokers(cluster);
+    let of_file = |config| {
+        [
+            weakened_security(config, cluster, broker),
+            of_file(config, &brokers),
+        ]
+        .concat()
+    };
     let mut findings: Vec<Finding> = configs.iter().flat_map(of_file).collect();
     findings.extend(configs.first().and_then(|config| apart(config, configs.len())));
     findings
@@ -38,18 +45,7 @@ fn apart(config: &KafkaConfig, given: usize) -> Option<Finding> {
     })
 }
 
-/// What says that not everybody may do everything in this cluster; `None` if nothing does. An authorizer may keep its rules
-/// elsewhere, or have none but the super users.
-pub(super) fn guard(cluster: &LegacyCluster, broker: Option<&LegacyBroker>) -> Option<String> {
-    if !cluster.acls.is_empty() {
-        return Some("the cluster has ACLs".to_owned());
-    }
-    let authorizer = broker?.authorizer.as_ref()?;
-    Some(format!("the old brokers ask {authorizer}"))
-}
-
-fn of_file(config: &KafkaConfig, guard: Option<&str>, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
-    let lacks = |key: &&str| config.properties.get(key).is_none();
+fn of_file(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
     let blocker = |code, problem: String, action: &str| Finding {
         severity: Severity::Blocker,
         path: config.properties.path().display().to_string(),
@@ -57,14 +53,6 @@ fn of_file(config: &KafkaConfig, guard: Option<&str>, brokers: &BTreeSet<NodeId>
         problem,
         action: action.to_owned(),
     };
-    let unguarded = guard.filter(|_| lacks(&AUTHORIZER_CLASS)).map(|guard| {
-        blocker(
-            "controller-without-authorizer",
-            format!("{guard}, and this controller would let everybody do everything"),
-            "give it an authorizer.class.name and super.users as the brokers will have them, or an empty authorizer.class.name if \
-             the brokers have none",
-        )
-    });
     let taken = !config.roles.broker && brokers.contains(&config.node_id);
     let taken = taken.then(|| {
         blocker(
@@ -83,16 +71,6 @@ fn of_file(config: &KafkaConfig, guard: Option<&str>, brokers: &BTreeSet<NodeId>
             "correct the file: the metadata log contains all credentials, and must survive a reboot",
         )
     });
-    let authorizer = config.authorizer().ok().flatten();
-    let open = authorizer.is_some_and(|authorizer| authorizer.trusts_anybody());
-    let open = open.then(|| Finding {
-        severity: Severity::Warning,
-        ..blocker(
-            "anonymous-super-user",
-            "super.users names User:ANONYMOUS: whoever reaches a listener that asks for no login may do everything".to_owned(),
-            "let the controllers' listener authenticate brokers and controllers, and name these instead",
-        )
-    });
     let login = config.peers().ok().and_then(|peers| peers.login);
     let by_scram = login.is_some_and(|login| login.mechanism != Mechanism::Plain);
     let quorum = &config.quorum;
@@ -106,10 +84,7 @@ fn of_file(config: &KafkaConfig, guard: Option<&str>, brokers: &BTreeSet<NodeId>
             "let them log in by certificate, or by sasl.mechanism.controller.protocol=PLAIN",
         )
     });
-    [unguarded, taken, homeless, open, locked_out]
-        .into_iter()
-        .flatten()
-        .collect()
+    [taken, homeless, locked_out].into_iter().flatten().collect()
 }
 
 /// Every broker that is there or has replicas.
@@ -174,6 +149,8 @@ mod tests {
             ]
         );
         let standard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+        let lenient = format!("{suited}{standard}\nallow.everyone.if.no.acl.found=true");
+        assert_eq!(codes(&lenient, &cluster(), None), ["allow-everyone-not-compared"]);
         let open = format!("{suited}{standard}\nsuper.users=User:ANONYMOUS");
         assert_eq!(codes(&open, &cluster(), None), ["anonymous-super-user"]);
         let by_scram = format!(

@@ -151,6 +151,30 @@ fn the_plan_is_shown_and_nothing_is_touched() {
 }
 
 #[test]
+fn file_that_enforces_no_acls_blocks_apply() {
+    let machine = Machine::new();
+    let acl = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read","host":"*"}]}"#;
+    fs::remove_file(machine.path("cluster.capture")).unwrap();
+    machine.capture(&[("/kafka-acl/Topic/orders", acl)], None);
+    let config = machine.text("server.properties");
+    for (line, code) in [
+        ("", "[broker-without-authorizer]"),
+        (
+            "authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer",
+            "[zookeeper-authorizer]",
+        ),
+    ] {
+        machine.write("server.properties", &format!("{config}{line}"));
+        let before = tree(machine.root.path());
+
+        let (plan, _) = printed(machine.prepare(&["--apply"]), 1);
+
+        assert!(plan.contains(code), "{plan}");
+        assert_eq!(tree(machine.root.path()), before);
+    }
+}
+
+#[test]
 fn apply_makes_what_kraft_mode_needs_and_undo_restores_every_byte() {
     let machine = Machine::new();
     let before = tree(machine.root.path());
