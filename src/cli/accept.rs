@@ -1,22 +1,12 @@
 //! `--accept`: blockers that an operator goes on in spite of, by kind or znode by znode.
 
+mod codes;
+
 use std::str::FromStr;
 
 use kraft_bridge_migration::finding::{Finding, Severity};
 
-/// Kinds that no one can go on in spite of: no Kafka starts from a log without a cluster id, or with such topics or texts.
-const NEVER: [&str; 8] = [
-    "reserved-topic-name",
-    "no-cluster-id",
-    "duplicate-topic-id",
-    "duplicate-replica",
-    "negative-broker-id",
-    "partition-without-replicas",
-    "topic-config-refused",
-    "config-value-too-long",
-];
-/// Kinds that leave out whatever stands there, and so are accepted for one znode at a time.
-const ONE_BY_ONE: [&str; 2] = ["undecodable", "unreadable"];
+use codes::Policy;
 
 /// What is accepted: `CODE`, or `CODE@/znode`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,20 +24,24 @@ impl FromStr for Acceptance {
             Some((code, path)) => (code, Some(path)),
             None => (text, None),
         };
-        if NEVER.contains(&code) {
-            return Err("this can't be accepted: no Kafka could start from such a log".to_owned());
-        }
-        if ONE_BY_ONE.contains(&code) {
-            match path {
-                None => return Err(format!("name each znode that may be left out: {code}@/path")),
-                Some(path) if holds_leader_epochs(path) => {
-                    return Err(
-                        "partitions can't be carried without their leader epochs: restore the znode, or let it be read"
-                            .to_owned(),
-                    );
-                }
-                Some(_) => {}
+        let policy = codes::policy(code).ok_or_else(|| {
+            format!(
+                "unknown blocker code {code:?}; valid codes: {}",
+                codes::acceptable().join(", ")
+            )
+        })?;
+        match (policy, path) {
+            (Policy::Never(reason), _) => return Err(format!("{code} cannot be accepted: {reason}")),
+            (Policy::PerZnode, None) => {
+                return Err(format!("name each znode that may be left out: {code}@/path"));
             }
+            (Policy::PerZnode, Some(path)) if holds_leader_epochs(path) => {
+                return Err(
+                    "partitions can't be carried without their leader epochs: restore the znode, or let it be read"
+                        .to_owned(),
+                );
+            }
+            _ => {}
         }
         Ok(Acceptance {
             code: code.to_owned(),
@@ -77,15 +71,20 @@ impl Acceptance {
     }
 }
 
-/// Takes the accepted blockers down to warnings.
+/// Turns the accepted blockers into warnings, which keep their remedy.
 pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
     for finding in findings {
         let covered = accepted.iter().any(|acceptance| acceptance.covers(finding));
         if covered && finding.severity == Severity::Blocker {
             finding.severity = Severity::Warning;
+            let effect = match codes::policy(finding.code) {
+                Some(Policy::PerZnode) => "what cannot be read there is not migrated",
+                _ => "the problem remains",
+            };
             finding.action = format!(
-                "accepted with --accept {}: what can be carried is carried, the rest is left out",
-                finding.code
+                "accepted with --accept {}, and {effect}. Otherwise: {}",
+                finding.code,
+                finding.action.trim_start_matches("refused: ")
             );
         }
     }
@@ -101,7 +100,7 @@ mod tests {
             path: path.to_owned(),
             code,
             problem: "odd".to_owned(),
-            action: "refused".to_owned(),
+            action: "refused: fix it".to_owned(),
         }
     }
 
@@ -124,6 +123,16 @@ mod tests {
         assert_eq!(
             left("undecodable@/config/users/b"),
             ["/brokers/ids", "/config/users/a"]
+        );
+    }
+
+    #[test]
+    fn accepted_finding_keeps_its_remedy() {
+        let mut findings = [blocker("/brokers/ids", "brokers-running")];
+        accept(&mut findings, &["brokers-running".parse().unwrap()]);
+        assert_eq!(
+            findings[0].action,
+            "accepted with --accept brokers-running, and the problem remains. Otherwise: fix it"
         );
     }
 

@@ -3,6 +3,7 @@
 mod shadow;
 mod standbys;
 
+use std::cmp::Reverse;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -14,6 +15,7 @@ use kraft_bridge_migration::target::Target;
 use serde::Serialize;
 
 use self::shadow::Shadow;
+use super::accept::{Acceptance, accept};
 use super::capture::SummaryText;
 use super::findings::{FindingsText, blockers};
 use super::source::{Captured, SourceArgs};
@@ -22,6 +24,8 @@ use crate::client::QuorumUri;
 use crate::config::ClientConfig;
 
 /// Look at a cluster and say what stands in the way of migrating it, what is not carried, and which brokers must return.
+///
+/// Exit status 0: no blockers; 1: blockers. Running brokers are not a blocker here, but they are for `migrate`.
 ///
 /// With --with the cluster is one that is to be migrated while it runs: its brokers are not in the way, the release is that of the
 /// controllers' log, and they say what they wait for.
@@ -38,6 +42,9 @@ pub(crate) struct Preflight {
     /// Kafka's client properties, for a quorum that wants TLS or a login.
     #[arg(long, value_name = "FILE", requires = "with")]
     command_config: Option<PathBuf>,
+    /// Treat blockers with this code (the word in brackets) as warnings, everywhere or at one znode; can be repeated.
+    #[arg(long, value_name = "CODE[@ZNODE]")]
+    accept: Vec<Acceptance>,
 }
 
 #[derive(Serialize)]
@@ -47,6 +54,8 @@ struct Answer {
     release: &'static str,
     metadata_version: &'static str,
     blockers: usize,
+    /// Blockers that `--accept` turned into warnings.
+    accepted: usize,
     #[serde(flatten)]
     report: Report,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,10 +75,13 @@ impl Preflight {
                 .as_ref()
                 .map(|broker| broker.min_insync_replicas),
         };
-        let report = match shadow {
+        let mut report = match shadow {
             Some(_) => report(&captured, &target).without_stopping(),
-            None => report(&captured, &target),
+            None => report(&captured, &target).before_stopping(),
         };
+        let found = blockers(&report.findings);
+        accept(&mut report.findings, &self.accept);
+        report.findings.sort_by_key(|finding| Reverse(finding.severity));
         let blockers = blockers(&report.findings);
         let is_clear = blockers == 0 && shadow.as_ref().is_none_or(|shadow| shadow.is_ready);
         out.answer(&Answer {
@@ -77,6 +89,7 @@ impl Preflight {
             release: target.release.name(),
             metadata_version: target.metadata_version().name(),
             blockers,
+            accepted: found - blockers,
             report,
             shadow,
         })?;
@@ -121,28 +134,28 @@ impl fmt::Display for Answer {
         if let Some(shadow) = &self.shadow {
             return shadow.conclude(f, self.blockers);
         }
-        let running = findings
-            .iter()
-            .filter(|finding| finding.code == "brokers-running")
-            .count();
         let (release, level) = (self.release, self.metadata_version);
-        if self.blockers == 0 {
-            writeln!(
-                f,
-                "nothing stands in the way of Kafka {release} (metadata.version {level}); next: migrate"
-            )
-        } else if self.blockers == running {
-            writeln!(
-                f,
-                "nothing but the running brokers stands in the way of Kafka {release} (metadata.version {level}); \
-                 next: stop them, then migrate"
-            )
-        } else {
-            writeln!(
+        if self.blockers > 0 {
+            return writeln!(
                 f,
                 "blockers in the way of Kafka {release}: {}; next: mend them, then preflight again",
                 self.blockers
+            );
+        }
+        let target = format!("Kafka {release} (metadata.version {level})");
+        let is_running = findings.iter().any(|finding| finding.code == "brokers-running");
+        let (verdict, flags) = match (self.accepted, is_running) {
+            (0, false) => ("nothing stands in the way of", ""),
+            (0, true) => ("no blockers for", ""),
+            _ => ("only accepted blockers for", " with the same --accept"),
+        };
+        if is_running {
+            writeln!(
+                f,
+                "{verdict} {target}, but brokers are still running; next: stop them, then migrate{flags}"
             )
+        } else {
+            writeln!(f, "{verdict} {target}; next: migrate{flags}")
         }
     }
 }
@@ -222,6 +235,7 @@ impl fmt::Display for NotCarriedText<'_> {
                 (not_carried.consumer_offsets, "offsets of old consumers"),
                 (not_carried.requests, "requests"),
                 (not_carried.features, "features"),
+                (not_carried.other, "other items"),
             ],
         )
     }

@@ -1,14 +1,11 @@
 //! `preflight`: what an operator reads before anything is written.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use kraft_bridge_migration::capture::file::Secrets;
-use kraft_bridge_migration::capture::{CaptureFileWriter, Summary, ZnodeSink};
-use kraft_bridge_migration::znode::{Stat, Znode};
 use serde_json::Value;
 
-use crate::support::{PROGRAM, data_directory, kraft_bridge, run_unread};
+use crate::support::{PROGRAM, capture, data_directory, kraft_bridge, run_unread};
 
 /// A password that Kafka encoded, with its secret and its clear text.
 fn encoded_password() -> [&'static str; 3] {
@@ -16,25 +13,6 @@ fn encoded_password() -> [&'static str; 3] {
         .lines()
         .next();
     line.unwrap().split('\t').collect::<Vec<_>>().try_into().unwrap()
-}
-
-/// A capture of a cluster with an id and these znodes.
-fn capture(dir: &Path, znodes: &[(&str, &str)]) -> PathBuf {
-    let file = dir.join("cluster.capture");
-    let mut writer = CaptureFileWriter::create(&file, Secrets::Included).unwrap();
-    let id = ("/cluster/id", r#"{"version":"1","id":"my-cluster"}"#);
-    for (path, data) in std::iter::once(&id).chain(znodes) {
-        let (data, stat) = (data.as_bytes(), Stat::default());
-        writer.znode(&Znode { path, data, stat }).unwrap();
-    }
-    let summary = Summary {
-        source: "made up".to_owned(),
-        chroot: "/".to_owned(),
-        consistent_cut: true,
-        ..Summary::default()
-    };
-    writer.finish(&summary).unwrap();
-    file
 }
 
 /// Exit status and output of `preflight` from a source, with these further arguments.
@@ -60,11 +38,10 @@ fn blockers_come_first_and_the_last_line_says_what_is_next() {
     let (code, text) = preflight(&data_directory(), &[]);
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(code, Some(1));
-    assert!(lines[1].starts_with("BLOCKER: /brokers/ids [brokers-running] brokers are running: 1"));
-    assert!(lines[2].starts_with("BLOCKER: /brokers/topics/topic-9 [undecodable]"));
+    assert!(lines[1].starts_with("BLOCKER: /brokers/topics/topic-9 [undecodable]"));
     assert_eq!(
         lines[lines.len() - 1],
-        "blockers in the way of Kafka 4.3: 2; next: mend them, then preflight again"
+        "blockers in the way of Kafka 4.3: 1; next: mend them, then preflight again"
     );
 }
 
@@ -73,7 +50,7 @@ fn json_has_every_finding_and_the_brokers_that_must_return() {
     let (code, text) = preflight(&data_directory(), &["--json"]);
     let answer: Value = serde_json::from_str(&text).unwrap();
     assert_eq!(code, Some(1));
-    assert_eq!(answer["blockers"], 2);
+    assert_eq!(answer["blockers"], 1);
     assert_eq!(answer["mustReturn"][0]["broker"], 2);
     assert_eq!(answer["mustReturn"][0]["partitions"], 8);
     assert_eq!(answer["totals"]["topics"], 11);
@@ -114,8 +91,40 @@ fn running_brokers_alone_mean_stop_them_and_go_on() {
     let broker = r#"{"version":1,"host":"h","port":9092,"jmx_port":-1,"timestamp":"1"}"#;
     let file = capture(dir.path(), &[("/brokers/ids/1", broker)]);
     let (code, text) = preflight(&file, &[]);
-    assert_eq!(code, Some(1));
-    assert!(text.ends_with("next: stop them, then migrate\n"), "{text}");
+    assert_eq!(code, Some(0));
+    assert!(!text.contains("BLOCKER"), "{text}");
+    assert!(
+        text.ends_with("brokers are still running; next: stop them, then migrate\n"),
+        "{text}"
+    );
+}
+
+#[test]
+fn accepted_blocker_exits_0_and_is_named_in_the_last_line() {
+    let (code, text) = preflight(
+        &data_directory(),
+        &["--accept", "undecodable@/brokers/topics/topic-9"],
+    );
+    assert_eq!(code, Some(0));
+    assert!(!text.contains("BLOCKER"), "{text}");
+    assert!(text.contains("not carried: topics 1, "), "{text}");
+    assert!(text.ends_with("then migrate with the same --accept\n"), "{text}");
+}
+
+#[test]
+fn unknown_code_is_an_error_in_every_command() {
+    for command in ["preflight", "migrate", "prepare-broker"] {
+        let assert = kraft_bridge()
+            .args([command, "--accept", "brokers-runing"])
+            .assert()
+            .code(2);
+        let error = String::from_utf8_lossy(&assert.get_output().stderr);
+        assert!(
+            error.contains(r#"unknown blocker code "brokers-runing""#),
+            "{error}"
+        );
+        assert!(error.contains("brokers-running, "), "{error}");
+    }
 }
 
 #[test]

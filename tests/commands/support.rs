@@ -4,10 +4,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{self, Stdio};
 
 use assert_cmd::Command;
+use kraft_bridge_migration::capture::file::Secrets;
+use kraft_bridge_migration::capture::{CaptureFileWriter, Summary, ZnodeSink};
+use kraft_bridge_migration::znode::{Stat, Znode};
 
 /// Where the program is, for those that kill it.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
@@ -28,6 +32,25 @@ pub(crate) fn run_unread(command: &mut process::Command) -> process::Output {
 /// A real ZooKeeper's data directory with a small cluster of Kafka's in it, and one topic that is damaged.
 pub(crate) fn data_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/zookeeper/3.9.4")
+}
+
+/// A capture of a cluster with an id and these znodes.
+pub(crate) fn capture(dir: &Path, znodes: &[(&str, &str)]) -> PathBuf {
+    let file = dir.join("cluster.capture");
+    let mut writer = CaptureFileWriter::create(&file, Secrets::Included).unwrap();
+    let id = ("/cluster/id", r#"{"version":"1","id":"my-cluster"}"#);
+    for (path, data) in std::iter::once(&id).chain(znodes) {
+        let (data, stat) = (data.as_bytes(), Stat::default());
+        writer.znode(&Znode { path, data, stat }).unwrap();
+    }
+    let summary = Summary {
+        source: "made up".to_owned(),
+        chroot: "/".to_owned(),
+        consistent_cut: true,
+        ..Summary::default()
+    };
+    writer.finish(&summary).unwrap();
+    file
 }
 
 /// A sealed capture of [`data_directory`], and the file with its passphrase.
@@ -108,4 +131,17 @@ pub(crate) fn names(dir: &Path) -> Vec<String> {
         .collect();
     names.sort();
     names
+}
+
+/// Asserts that a file has mode 0600, or that a directory has mode 0700 and everything in it is private and has the same owner.
+pub(crate) fn assert_private(path: &Path) {
+    let metadata = fs::metadata(path).unwrap();
+    let expected = if metadata.is_dir() { 0o700 } else { 0o600 };
+    assert_eq!(metadata.mode() & 0o777, expected, "{}", path.display());
+    if metadata.is_dir() {
+        for entry in fs::read_dir(path).unwrap().map(Result::unwrap) {
+            assert_eq!(entry.metadata().unwrap().uid(), metadata.uid(), "{entry:?}");
+            assert_private(&entry.path());
+        }
+    }
 }
