@@ -5,6 +5,7 @@
 mod acl_store;
 mod bench;
 mod canaries;
+mod combined_voters;
 mod crash;
 mod crash_capture;
 mod dump;
@@ -14,6 +15,7 @@ mod full_disk;
 mod migrate;
 mod preflight;
 mod prepare_broker;
+mod private_files;
 mod record_offsets;
 mod serve;
 mod support;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::{free_port, pause};
 
-use crate::support::{PROGRAM, controller, controller_with, get, kraft_bridge};
+use crate::support::{PROGRAM, assert_private, controller, controller_with, get, kraft_bridge};
 
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
 /// Longest wait for the node to lead itself.
@@ -78,6 +78,7 @@ fn metrics_tell_how_the_node_stands() {
         );
         let elsewhere = get(metrics, "/elsewhere").unwrap();
         assert!(elsewhere.starts_with("HTTP/1.1 404 "), "{elsewhere}");
+        assert_private(&dir.path().join(own.to_string()).join("__cluster_metadata-0"));
         return;
     }
     panic!("it does not lead within {LEADS:?}");
