@@ -136,6 +136,9 @@ mod tests {
         "kafka-cluster",
         "kebab-case",
         "not-a-replica",
+        "old-format-compacted",
+        "old-format-retention",
+        "old-format-time-search",
         "password-not-encoded",
         "remote-log-index-cache",
         "state-without-assignment",
@@ -181,7 +184,10 @@ mod tests {
             &code,
             r#"(?:warning\(|info\(|Severity::(?:Warning|Info),)[^";]*"([a-z0-9.-]+)""#,
         );
-        let unclassified = kebab_case.difference(&harmless);
+        let is_file_name = |literal: &&String| literal.ends_with("-checkpoint");
+        let unclassified = kebab_case
+            .difference(&harmless)
+            .filter(|literal| !is_file_name(literal));
 
         let candidates = unclassified.chain(&blockers).map(String::as_str);
         let missing: BTreeSet<&str> = candidates
