@@ -11,10 +11,15 @@ use crate::migrate::ListedVoters;
 /// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter record to check against.
 pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::Result<Option<Finding>> {
     let is_dynamic_voter = config.roles.controller && config.quorum.is_dynamic();
-    let mut stopped = directories.iter_mut().filter(|directory| !directory.in_use);
-    let Some(directory) = stopped.find(|directory| is_dynamic_voter && directory.is_metadata) else {
+    let mut directories = directories.iter_mut();
+    let Some(directory) = directories.find(|directory| is_dynamic_voter && directory.is_metadata) else {
         return Ok(None);
     };
+    if directory.in_use {
+        // A running node may be appending to its log, and --apply is blocked.
+        directory.voters = Some(ListedVoters::default());
+        return Ok(None);
+    }
     let voters = match directory.metadata_partition {
         Some(_) => {
             ListedVoters::read(&directory.path).context("cannot read the voters of the metadata log")?
