@@ -45,7 +45,7 @@ mod undo;
 pub(crate) use apply::{Disk, apply};
 pub(crate) use expected::Expected;
 pub(crate) use journal::ASIDE_PREFIX;
-pub(crate) use offsets::replica_offsets;
+pub(crate) use offsets::{epoch_end_offset, replica_offsets};
 pub(crate) use plan::{DirectoryPlan, Plan};
 pub(crate) use scan::{HIGH_WATERMARKS, LogDir, log_dirs};
 pub(crate) use step::{Change, Step};

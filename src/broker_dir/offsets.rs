@@ -13,13 +13,14 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-use kraft_bridge_protocol::{Offset, PartitionId, Timestamp};
+use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::durable::FileError;
+use kraft_bridge_raft::names::LEADER_EPOCHS;
 
 use super::groups::GroupReplay;
 use super::records::{self, RecordError};
 use super::replica_name::Form;
-use super::scan::{HIGH_WATERMARKS, LogDir, Replica, file_names, read};
+use super::scan::{HIGH_WATERMARKS, LogDir, Replica, file_names, leader_epochs, read};
 use super::segments::{Header, PREFIX_BYTES, SegmentFile};
 use crate::data_check::{GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
@@ -71,6 +72,24 @@ pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>,
             offsets(&directory.path.join(&replica.directory), replica, checkpointed)
         })
         .collect()
+}
+
+/// Returns the exclusive end of the records up to `epoch` in the replica directory `name`; 0 if it does not exist.
+///
+/// # Errors
+///
+/// [`FileError`] if its leader epoch checkpoint cannot be read.
+pub(crate) fn epoch_end_offset(
+    directory: &LogDir,
+    name: &str,
+    epoch: LeaderEpoch,
+) -> Result<Offset, FileError> {
+    let log_end = directory
+        .replica(name)
+        .and_then(|replica| replica.segments.end_offset);
+    let checkpoint = read(&directory.path.join(name).join(LEADER_EPOCHS))?.unwrap_or_default();
+    let later = leader_epochs(&checkpoint).filter(|(later, _)| *later > epoch);
+    Ok(later.fold(log_end.unwrap_or_default(), |end, (_, start)| end.min(start)))
 }
 
 fn offsets(

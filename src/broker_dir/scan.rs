@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::{LeaderEpoch, Timestamp};
+use kraft_bridge_protocol::{LeaderEpoch, Offset, Timestamp};
 use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
 use kraft_bridge_raft::names::{LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA};
 use serde::Deserialize;
@@ -184,6 +184,14 @@ impl LogDir {
         journaled.is_some_and(|journaled| journaled.journal.restored_after_epoch == Some(self.broker_epoch()))
     }
 
+    /// Returns the replica with this directory name.
+    pub(crate) fn replica(&self, directory: &str) -> Option<&Replica> {
+        let found = self
+            .replicas
+            .binary_search_by(|replica| replica.directory.as_str().cmp(directory));
+        self.replicas.get(found.ok()?)
+    }
+
     fn add_directory(&mut self, directory: String) -> Result<(), ScanError> {
         let path = self.path.join(&directory);
         if directory == METADATA_PARTITION {
@@ -289,12 +297,17 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
     }
 }
 
-/// The last epoch in a `leader-epoch-checkpoint`: its version, the number of entries, then an epoch and its first offset
-/// in each line.
+/// Returns each epoch in a `leader-epoch-checkpoint` with its first offset. They follow a version and a count.
+pub(super) fn leader_epochs(content: &[u8]) -> impl Iterator<Item = (LeaderEpoch, Offset)> {
+    let entries = std::str::from_utf8(content).unwrap_or_default().lines().skip(2);
+    entries.filter_map(|entry| {
+        let mut fields = entry.split_whitespace();
+        Some((fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
+    })
+}
+
 fn last_leader_epoch(content: &[u8]) -> Option<LeaderEpoch> {
-    let entries = std::str::from_utf8(content).ok()?.lines().skip(2);
-    let epochs = entries.filter_map(|entry| entry.split_whitespace().next()?.parse().ok());
-    epochs.max().map(LeaderEpoch)
+    leader_epochs(content).map(|(epoch, _)| epoch).max()
 }
 
 /// Returns the sorted names in a replica directory; none if a running broker has just removed it.

@@ -2,6 +2,7 @@
 
 mod listeners;
 mod preview;
+mod restored;
 mod text;
 mod threads;
 mod voter;
@@ -46,8 +47,11 @@ pub(crate) struct PrepareBroker {
     /// Restore what an earlier --apply changed.
     #[arg(long, conflicts_with = "from")]
     undo: bool,
-    /// Go on in spite of blockers of this kind (the word in brackets): those that `migrate` accepted,
-    /// replica-in-sync-missing, only-replica-missing and source-out-of-date. Can be given again.
+    /// After -stray directories were restored: only check that every replica has all committed records, according to these
+    /// files of `record-offsets`, or a directory of them.
+    #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = ["apply", "undo"])]
+    check_offsets: Vec<PathBuf>,
+    /// Continue despite blockers with this code (the word in brackets), including those that `migrate` accepted. Repeatable.
     #[arg(long, value_name = "CODE[@ZNODE]", conflicts_with = "undo")]
     accept: Vec<Acceptance>,
 }
@@ -84,7 +88,7 @@ impl PrepareBroker {
             self.config.display()
         );
         config.require_log_dirs()?;
-        let directories = broker_dir::log_dirs(&config)?;
+        let mut directories = broker_dir::log_dirs(&config)?;
         if self.undo {
             return undo(node_of(&config), directories, out);
         }
@@ -93,6 +97,17 @@ impl PrepareBroker {
             .as_ref()
             .context("--from is missing: the cluster that the broker belongs to")?;
         let captured = source.read()?;
+        if !self.check_offsets.is_empty() {
+            look_at_locks(&mut directories)?;
+            scan(&mut directories)?;
+            return restored::check(
+                config.node_id,
+                &directories,
+                &captured.cluster,
+                &self.check_offsets,
+                out,
+            );
+        }
         self.prepare(&config, directories, captured, out)
     }
 

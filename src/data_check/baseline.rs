@@ -1,50 +1,51 @@
 //! The cluster's committed data at shutdown, derived from ZooKeeper's ISRs and the brokers' recordings.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
 use super::OFFSETS_TOPIC;
-use super::recording::{BrokerOffsets, GroupOffsets, ReplicaOffsets};
+use super::recording::{BrokerOffsets, GroupOffsets, Recordings, ReplicaOffsets};
 
 /// A topic and a partition number.
-pub(super) type TopicPartition = (String, PartitionId);
+pub(crate) type TopicPartition = (String, PartitionId);
 
 /// Expected state of every migrated partition and consumer group.
 #[derive(Debug, Default)]
-pub(super) struct Baseline {
+pub(crate) struct Baseline {
     pub(super) cluster_id: Option<String>,
-    pub(super) partitions: BTreeMap<TopicPartition, PartitionBaseline>,
+    pub(crate) partitions: BTreeMap<TopicPartition, PartitionBaseline>,
     pub(super) groups: BTreeMap<String, GroupBaseline>,
 }
 
 /// A partition at shutdown.
 #[derive(Clone, Debug)]
-pub(super) struct PartitionBaseline {
+pub(crate) struct PartitionBaseline {
     /// Last leader epoch in ZooKeeper.
-    pub(super) leader_epoch: LeaderEpoch,
-    pub(super) replicas: Vec<NodeId>,
+    pub(crate) leader_epoch: LeaderEpoch,
+    pub(crate) replicas: Vec<NodeId>,
     pub(super) isr: Vec<NodeId>,
     pub(super) log_start_offset: Offset,
     /// Exclusive end of the committed records.
-    pub(super) committed_end_offset: Offset,
+    pub(crate) committed_end_offset: Offset,
     /// Highest log end offset of any recorded replica.
     pub(super) log_end_offset: Offset,
     /// Timestamp of the oldest batch, if every in-sync replica recorded one.
     pub(super) oldest_timestamp: Option<Timestamp>,
     /// Reason why the offsets above may be too low.
-    pub(super) gap: Option<BaselineGap>,
+    pub(crate) gap: Option<BaselineGap>,
 }
 
 /// Reason why a partition's recorded offsets are incomplete.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum BaselineGap {
-    /// This in-sync broker has no recording.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum BaselineGap {
+    #[error("there is no offsets file of broker {0}, which was in the ISR")]
     NotRecorded(NodeId),
-    /// No in-sync broker had a directory for the partition.
+    #[error("no broker in the ISR recorded a replica")]
     NoReplica,
-    /// This broker's replica has a later leader epoch than ZooKeeper.
+    #[error("broker {0} recorded a later leader epoch than --from contains")]
     LaterEpoch(NodeId),
 }
 
@@ -61,6 +62,17 @@ pub(super) struct GroupBaseline {
 type Replicas<'a> = BTreeMap<NodeId, &'a ReplicaOffsets>;
 
 impl Baseline {
+    /// Reads the files of `record-offsets` at `paths`, and combines them with `source`.
+    ///
+    /// # Errors
+    ///
+    /// If a file is invalid or belongs to another cluster.
+    pub(crate) fn read(source: &LegacyCluster, paths: &[PathBuf]) -> anyhow::Result<Baseline> {
+        let recordings = Recordings::read(paths)?;
+        recordings.check_cluster(source.cluster_id.as_deref())?;
+        Ok(Baseline::new(source, &recordings.brokers))
+    }
+
     /// Combines the partitions that `source` migrates with their recorded replicas.
     pub(super) fn new(source: &LegacyCluster, brokers: &BTreeMap<NodeId, BrokerOffsets>) -> Baseline {
         let mut recorded: BTreeMap<(&str, PartitionId), Replicas<'_>> = BTreeMap::new();
@@ -155,6 +167,11 @@ impl PartitionBaseline {
                 .or(has_no_replica.then_some(BaselineGap::NoReplica)),
             isr,
         }
+    }
+
+    /// Returns the ISR as `[1, 2]`.
+    pub(crate) fn isr_text(&self) -> String {
+        format!("{:?}", Vec::from_iter(self.isr.iter().map(|broker| broker.0)))
     }
 
     /// Returns the in-sync replica that has every committed record and the fewest others.

@@ -34,9 +34,9 @@ use kraft_bridge_raft::endpoint::Endpoint;
 use crate::client::BrokerClient;
 use crate::clock;
 use crate::config::{ClientConfig, HostPort};
-use baseline::Baseline;
 use recording::Recordings;
 
+pub(crate) use baseline::{Baseline, PartitionBaseline};
 pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets};
 
 /// The topic that stores committed offsets.

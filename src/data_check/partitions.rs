@@ -26,8 +26,8 @@ impl PartitionCheck<'_> {
             }
             Err(error) => Err(error),
             Ok(LivePartition { leader: None, .. }) => {
-                let isr = list(&self.expected.isr);
-                found.push(Rule::NoLeader.with(format!("no leader; its ISR at shutdown was [{isr}]")));
+                let isr = self.expected.isr_text();
+                found.push(Rule::NoLeader.with(format!("no leader; its ISR at shutdown was {isr}")));
                 Ok(false)
             }
             Ok(partition) => {
@@ -118,18 +118,10 @@ impl PartitionCheck<'_> {
 }
 
 fn baseline_gap(gap: BaselineGap) -> Observation {
-    match gap {
-        BaselineGap::NotRecorded(broker) => Rule::NotRecorded.with(format!(
-            "--offsets has no file of broker {broker}, which was in the ISR"
-        )),
-        BaselineGap::NoReplica => Rule::ReplicaNotRecorded.with("no broker in the ISR recorded a replica"),
-        BaselineGap::LaterEpoch(broker) => Rule::RecordedLater.with(format!(
-            "broker {broker} recorded a later leader epoch than --from contains"
-        )),
-    }
-}
-
-fn list(brokers: &[NodeId]) -> String {
-    let brokers: Vec<String> = brokers.iter().map(NodeId::to_string).collect();
-    brokers.join(", ")
+    let rule = match gap {
+        BaselineGap::NotRecorded(_) => Rule::NotRecorded,
+        BaselineGap::NoReplica => Rule::ReplicaNotRecorded,
+        BaselineGap::LaterEpoch(_) => Rule::RecordedLater,
+    };
+    rule.with(gap.to_string())
 }

@@ -84,10 +84,10 @@ impl Recordings {
     pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<Recordings> {
         let mut recordings = Recordings::default();
         for path in paths {
-            for file in files(path).with_context(|| format!("--offsets {}", path.display()))? {
+            for file in files(path).with_context(|| path.display().to_string())? {
                 recordings
                     .add(&file)
-                    .with_context(|| format!("--offsets {}", file.display()))?;
+                    .with_context(|| file.display().to_string())?;
             }
         }
         recordings.evidence.sort_by_key(|recording| recording.broker_id);
@@ -123,7 +123,7 @@ impl Recordings {
                 && found != expected
             {
                 bail!(
-                    "--offsets: the file of broker {broker_id} belongs to cluster {found}, but --from is cluster {expected}"
+                    "the offsets file of broker {broker_id} belongs to cluster {found}, but --from is cluster {expected}"
                 );
             }
         }

@@ -186,23 +186,37 @@ impl Cluster {
         }
     }
 
+    /// Runs `prepare-broker --check-offsets`, asserts its exit status, and returns its output.
+    pub(crate) fn check_offsets(&self, id: usize, status: i32) -> String {
+        let config = format!("--config=new-{id}.properties");
+        self.run(&["prepare-broker", &config, "--check-offsets=offsets"], status)
+    }
+
     /// Runs `verify` with the data check, asserts its exit status, and returns its output.
     pub(crate) fn verify(&self, status: i32) -> String {
-        let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
-        command
-            .current_dir(&self.dir)
-            .args(["verify", "--offsets=offsets"]);
-        command.arg(format!("--from=zk://{}", self.zookeeper.address));
-        command.arg(format!("--with=kafka://{}", self.address(0)));
-        command.args(["--bootstrap-server", &self.address(1)]);
-        String::from_utf8(command.assert().code(status).get_output().stdout.clone()).unwrap()
+        let (quorum, broker) = (format!("--with=kafka://{}", self.address(0)), self.address(1));
+        self.run(
+            &[
+                "verify",
+                &quorum,
+                "--offsets=offsets",
+                "--bootstrap-server",
+                &broker,
+            ],
+            status,
+        )
     }
 
     fn kraft_bridge(&self, arguments: &[&str], config: &str) -> String {
+        self.run(&[arguments, &["--config", config]].concat(), 0)
+    }
+
+    /// Runs a command with ZooKeeper as its source, asserts its exit status, and returns its output.
+    fn run(&self, arguments: &[&str], status: i32) -> String {
         let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
-        command.args(arguments).arg("--config").arg(self.path(config));
+        command.current_dir(&self.dir).args(arguments);
         command.args(["--from", &format!("zk://{}", self.zookeeper.address)]);
-        String::from_utf8(command.assert().success().get_output().stdout.clone()).unwrap()
+        String::from_utf8(command.assert().code(status).get_output().stdout.clone()).unwrap()
     }
 
     /// Runs commands of `Witness.java` in one JVM, and returns the output of the last one.

@@ -29,6 +29,7 @@ fn restored_strays_serve_all_messages() {
     let before = cluster.witness(&["produce out-of-sync 40 100 40", "contents"]);
     assert_eq!(records(&before, "o"), 3000);
     cluster.stop(&[2]);
+    cluster.record_offsets();
     cluster.migrate();
 
     cluster.start(&[1, 2]);
@@ -49,13 +50,22 @@ fn restored_strays_serve_all_messages() {
         );
         assert!(cluster.prepare(id, &[]).ends_with("nothing to do\n"));
     }
+    let incomplete = cluster.check_offsets(1, 1);
+    let expected = "out-of-sync-0 [replica-incomplete] the records from before the migration end at offset 60 here, but 100";
+    assert!(
+        incomplete.contains(expected) && incomplete.contains("1 of 4 replicas"),
+        "{incomplete}"
+    );
+    cluster.check_offsets(2, 0);
     replace_with_copy(
         &cluster.path("data/1/out-of-sync-0"),
         &cluster.path("data/2/out-of-sync-0"),
     );
+    cluster.check_offsets(1, 0);
     cluster.start(&[1, 2]);
 
     assert_eq!(cluster.witness(&["await 2 120 isr", "contents"]), before);
+    cluster.verify(0);
     for broker in cluster.brokers.values() {
         assert!(!broker.output().unwrap().contains("Truncating to offset 0"));
     }

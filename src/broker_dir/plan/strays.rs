@@ -154,9 +154,9 @@ impl Restoration<'_> {
             &path,
             "stray-restored",
             format!("{problem}; this replica {was} when the old cluster stopped"),
-            "--apply restores it. Keep all brokers stopped until every broker of the partition has reported its log end \
-             offset. If one reports a lower offset or none, replace its directory with a copy of a restored one that was in sync: the \
-             new cluster may elect the shorter replica, and the others would truncate to match it",
+            "--apply restores it. Before any broker starts, run prepare-broker with --check-offsets on each: the new cluster may \
+             elect a shorter replica, and the others would truncate to match it. Without the files of record-offsets, compare the \
+             log end offsets by hand, and replace each shorter replica with a copy of one that was in sync",
         );
     }
 }

@@ -64,6 +64,11 @@ pub(super) const BLOCKERS: &[(&str, Policy)] = &[
     ("quota-of-no-address", Anywhere),
     ("reassignment-half-done", Anywhere),
     ("replica-in-sync-missing", Anywhere),
+    ("replica-incomplete", INVALID_DIRECTORY),
+    (
+        "replica-not-checked",
+        Never("--check-offsets needs the recorded offsets"),
+    ),
     ("replica-twice", INVALID_DIRECTORY),
     (
         "reserved-topic-name",
@@ -72,6 +77,7 @@ pub(super) const BLOCKERS: &[(&str, Policy)] = &[
     ("secret-left-out", Anywhere),
     ("several-log-dirs", Anywhere),
     ("source-out-of-date", Anywhere),
+    ("state-without-assignment", Anywhere),
     ("topic-config-refused", INVALID_LOG),
     ("topic-id-differs", INVALID_DIRECTORY),
     ("topic-id-without-source", INVALID_DIRECTORY),
@@ -141,7 +147,6 @@ mod tests {
         "old-format-time-search",
         "password-not-encoded",
         "remote-log-index-cache",
-        "state-without-assignment",
         "tokens-need-their-key",
         "topic-unknown",
         "unknown-config",
@@ -189,10 +194,9 @@ mod tests {
             .difference(&harmless)
             .filter(|literal| !is_file_name(literal));
 
-        let candidates = unclassified.chain(&blockers).map(String::as_str);
-        let missing: BTreeSet<&str> = candidates
-            .filter(|code| policy(code).is_none() && !NOT_BLOCKERS.contains(code))
-            .collect();
+        let candidates = unclassified.filter(|code| !NOT_BLOCKERS.contains(&code.as_str()));
+        let candidates = candidates.chain(&blockers);
+        let missing: BTreeSet<&String> = candidates.filter(|code| policy(code).is_none()).collect();
         assert!(missing.is_empty(), "add to BLOCKERS or NOT_BLOCKERS: {missing:?}");
         for (listed, _) in BLOCKERS {
             assert!(

@@ -30,7 +30,8 @@ impl fmt::Display for PlanAnswer {
             () if self.plan.is_empty() => writeln!(f, "nothing to do"),
             () if self.applied && self.plan.restores_strays => writeln!(
                 f,
-                "done; run this on every other broker before any broker starts, and keep the controllers as they are"
+                "done; keep the controllers as they are. Before any broker starts, run this on every other broker, and then \
+                 prepare-broker --check-offsets on all of them"
             ),
             () if self.applied => writeln!(f, "done; --undo restores what was there"),
             () => writeln!(f, "nothing was changed yet: --apply does it"),

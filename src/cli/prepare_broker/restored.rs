@@ -1,0 +1,109 @@
+//! `--check-offsets`: whether a stopped broker's replicas contain every record that was committed at the shutdown.
+//!
+//! After a start with empty replicas, the new cluster counts all of them as in sync. It may then elect a restored replica
+//! that had fallen behind, and the complete ones would truncate to match it.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use anyhow::ensure;
+use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::{NodeId, Offset};
+use serde::Serialize;
+
+use crate::broker_dir::{LogDir, epoch_end_offset};
+use crate::cli::findings::FindingsText;
+use crate::cli::{Outcome, Output};
+use crate::data_check::{Baseline, PartitionBaseline};
+use crate::report::counted;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct CheckOffsetsOutput {
+    node_id: NodeId,
+    replicas: u64,
+    findings: Vec<Finding>,
+}
+
+/// Compares the replicas in the scanned `directories` with the files of `record-offsets`.
+pub(super) fn check(
+    node_id: NodeId,
+    directories: &[LogDir],
+    source: &LegacyCluster,
+    offsets: &[PathBuf],
+    out: &mut Output,
+) -> anyhow::Result<Outcome> {
+    ensure!(
+        directories.iter().all(|directory| !directory.in_use),
+        "broker {node_id} is running; stop it, or check the live cluster with `kraft-bridge verify --offsets`"
+    );
+    let baseline = Baseline::read(source, offsets)?;
+    let mut output = CheckOffsetsOutput {
+        node_id,
+        replicas: 0,
+        findings: Vec::new(),
+    };
+    let partitions = baseline.partitions.iter();
+    for ((topic, partition), expected) in partitions.filter(|(_, it)| it.replicas.contains(&node_id)) {
+        let name = format!("{topic}-{partition}");
+        let directory = directories
+            .iter()
+            .find(|directory| directory.replica(&name).is_some());
+        let end_offset = directory.map(|directory| epoch_end_offset(directory, &name, expected.leader_epoch));
+        let end_offset = end_offset.transpose()?.unwrap_or_default();
+        let path = directory.map_or(PathBuf::from(&name), |directory| directory.path.join(&name));
+        output.replicas += 1;
+        output.findings.extend(finding(path, end_offset, expected));
+    }
+    out.answer(&output)?;
+    Ok(if output.findings.is_empty() {
+        Outcome::Done
+    } else {
+        Outcome::Found
+    })
+}
+
+fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> Option<Finding> {
+    let (committed, isr) = (expected.committed_end_offset, expected.isr_text());
+    let (code, problem, action) = match expected.gap {
+        _ if end_offset < committed => (
+            "replica-incomplete",
+            format!(
+                "the records from before the migration end at offset {end_offset} here, but {committed} was committed"
+            ),
+            format!(
+                "before any broker starts, move this directory out of the log directory, and copy the partition's directory \
+                 from a broker on which it passes this check. The ISR at shutdown was {isr}"
+            ),
+        ),
+        Some(gap) => (
+            "replica-not-checked",
+            gap.to_string(),
+            "pass the files that `kraft-bridge record-offsets` wrote on all brokers after the last shutdown"
+                .to_owned(),
+        ),
+        None => return None,
+    };
+    Some(Finding {
+        severity: Severity::Blocker,
+        path: path.display().to_string(),
+        code,
+        problem,
+        action,
+    })
+}
+
+impl fmt::Display for CheckOffsetsOutput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", FindingsText(&self.findings))?;
+        let (broker, replicas) = (self.node_id, counted(self.replicas, "replica", "replicas"));
+        match self.findings.len() {
+            0 => writeln!(f, "broker {broker}: no committed record is missing in {replicas}"),
+            failed => writeln!(
+                f,
+                "broker {broker}: {failed} of {replicas} failed the check; do not start any broker yet"
+            ),
+        }
+    }
+}
