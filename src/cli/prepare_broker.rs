@@ -3,6 +3,7 @@
 mod listeners;
 mod preview;
 mod restored;
+mod retention;
 mod text;
 mod threads;
 mod voter;
@@ -135,12 +136,15 @@ impl PrepareBroker {
         let unchecked_voter = voter::read(config, &mut directories)?;
         let refused = [threads::finding, listeners::finding].map(|of| of(config, &captured.cluster));
         let weakened = weakened_security(config, &captured.cluster, captured.legacy_broker.as_ref());
+        let old = captured.legacy_broker.as_ref();
+        let retention = old.and_then(|old| retention::finding(config, &old.properties, &captured.cluster));
         let preview = Preview::new(node.id, &captured.cluster, &directories).filter(|_| !self.apply);
         let policy = config.properties.get(LOG_CLEANUP_POLICY);
         let old_formats = old_formats::findings(&captured.cluster, node.id, policy, &directories);
         let mut findings = findings_of(captured);
         findings.extend(old_formats);
         findings.extend(weakened);
+        findings.extend(retention);
         findings.extend(refused.into_iter().flatten());
         findings.extend(unchecked_voter);
         accept(&mut findings, &self.accept);

@@ -74,6 +74,7 @@ pub(super) const BLOCKERS: &[(&str, Policy)] = &[
         "reserved-topic-name",
         Never("brokers could not start with this topic"),
     ),
+    ("retention-reduced", Anywhere),
     ("secret-left-out", Anywhere),
     ("several-log-dirs", Anywhere),
     ("source-out-of-date", Anywhere),
