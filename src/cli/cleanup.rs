@@ -20,6 +20,8 @@ use crate::report::Visible;
 use crate::standing::write_way;
 use crate::verify::{Kraft, Source};
 
+const NO_CLUSTER: &str = "--from contains no znode of Kafka; check the chroot, unless an earlier cleanup has already deleted the cluster";
+
 /// Show what a migrated cluster has left in ZooKeeper, and delete it for good.
 ///
 /// Only znodes that Kafka makes are deleted: what other programs keep beside them stays, and is listed. So does what was never
@@ -105,6 +107,8 @@ impl Cleanup {
         answer.others = inventory.others().map(str::to_owned).collect();
         if !units.is_empty() {
             answer.obstacles = self.obstacles(inventory.cluster(), image);
+        } else if answer.unmigrated.is_empty() {
+            answer.obstacles.push(NO_CLUSTER.to_owned());
         }
         if !units.is_empty() && answer.obstacles.is_empty() {
             match self.apply {
@@ -126,8 +130,8 @@ impl Cleanup {
     /// What has to be done before the cluster's znodes can go.
     fn obstacles(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<String> {
         let Some((cluster_id, image)) = cluster.cluster_id.as_deref().zip(image) else {
-            let unknown =
-                "/cluster/id is missing, so that nobody can tell whose znodes these are: delete them by hand";
+            let unknown = "/cluster/id is missing, so these znodes may belong to another cluster; check the chroot. If an \
+                 earlier cleanup kept them, delete them with `deleteall` in zookeeper-shell.sh";
             return vec![unknown.to_owned()];
         };
         let unfinished = unfinished(image, cluster);
@@ -136,7 +140,8 @@ impl Cleanup {
             .iter()
             .map(ToString::to_string)
             .collect();
-        let running = (!brokers.is_empty())
+        // Before the migration has ended, brokers in ZooKeeper mode are expected and must keep running.
+        let running = (unfinished.is_none() && !brokers.is_empty())
             .then(|| format!("brokers {} run in ZooKeeper mode: stop them", brokers.join(", ")));
         let wrong = self.confirm.as_deref().filter(|word| *word != cluster_id);
         let wrong = wrong.map(|word| format!("--confirm {word}: the cluster's id is {cluster_id}"));
@@ -184,8 +189,8 @@ fn next(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
         format!("delete them with --apply --confirm {cluster_id}"),
     ];
     if has_unmigrated {
-        let unmigrated =
-            "review the znodes that were never migrated; if no program uses them, add --delete-unmigrated";
+        let unmigrated = "review the znodes that were never migrated. If no program uses them, add --delete-unmigrated now: \
+             after --apply they can only be deleted by hand";
         next.insert(0, unmigrated.to_owned());
     }
     if !cluster.acls.is_empty() {

@@ -36,7 +36,10 @@ impl Offsets {
         let cluster = &captured.cluster;
         let wanted = |offset: &&ConsumerOffset| self.group.is_empty() || self.group.contains(&offset.group);
         let offsets = cluster.consumer_offsets.iter().filter(wanted).cloned();
-        let (offsets, left_out): (Vec<_>, Vec<_>) = offsets.partition(|offset| is_migrated(cluster, offset));
+        // `cleanup` deletes the cluster id and the topics, and keeps the offsets.
+        let is_cleaned_up = cluster.cluster_id.is_none() && cluster.topics.is_empty();
+        let (offsets, left_out): (Vec<_>, Vec<_>) =
+            offsets.partition(|offset| is_cleaned_up || is_migrated(cluster, offset));
         if let Some(first) = left_out.first() {
             tracing::warn!(
                 "{} offsets are left out: their partitions are not in the migrated cluster, such as {}-{}",
