@@ -1,7 +1,7 @@
 //! `kraft-bridge prepare-broker`
 
 mod listeners;
-mod preview;
+mod phase;
 mod restored;
 mod retention;
 mod text;
@@ -18,7 +18,7 @@ use kraft_bridge_migration::preflight::persistent_znodes;
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
-use self::preview::Preview;
+use self::phase::{MIGRATION_UNDER_WAY, Phase};
 use super::accept::{Acceptance, accept};
 use super::source::{Captured, SourceArgs};
 use super::{Outcome, Output};
@@ -48,6 +48,9 @@ pub(crate) struct PrepareBroker {
     /// Restore what an earlier --apply changed.
     #[arg(long, conflicts_with = "from")]
     undo: bool,
+    /// Check a broker's file during an online migration: it is then a blocker if dual write has not started.
+    #[arg(long, conflicts_with_all = ["apply", "undo", "check_offsets"])]
+    online: bool,
     /// After -stray directories were restored: only check that every replica has all committed records, according to these
     /// files of `record-offsets`, or a directory of them.
     #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = ["apply", "undo"])]
@@ -65,7 +68,7 @@ struct PlanAnswer {
     applied: bool,
     /// True for a preview while the broker runs.
     cluster_is_running: bool,
-    /// True for a preview during dual write, which no `--apply` follows.
+    /// True once an online migration has reached dual write, so that no `--apply` follows.
     dual_write: bool,
     #[serde(flatten)]
     plan: Plan,
@@ -133,28 +136,25 @@ impl PrepareBroker {
             Vec::new()
         };
         scan(&mut directories)?;
-        let unchecked_voter = voter::read(config, &mut directories)?;
-        let refused = [threads::finding, listeners::finding].map(|of| of(config, &captured.cluster));
-        let weakened = weakened_security(config, &captured.cluster, captured.legacy_broker.as_ref());
-        let old = captured.legacy_broker.as_ref();
-        let retention = old.and_then(|old| retention::finding(config, &old.properties, &captured.cluster));
-        let preview = Preview::new(node.id, &captured.cluster, &directories).filter(|_| !self.apply);
-        let policy = config.properties.get(LOG_CLEANUP_POLICY);
-        let old_formats = old_formats::findings(&captured.cluster, node.id, policy, &directories);
-        let mut findings = findings_of(captured);
-        findings.extend(old_formats);
-        findings.extend(weakened);
-        findings.extend(retention);
-        findings.extend(refused.into_iter().flatten());
-        findings.extend(unchecked_voter);
-        accept(&mut findings, &self.accept);
         let accepts = |code: &str| self.accept.iter().any(|acceptance| acceptance.covers_kind(code));
-        let mut plan = Plan::of(&expected, node, &directories)
+        let phase = Phase::new(
+            node.id,
+            &captured.cluster,
+            &directories,
+            accepts(MIGRATION_UNDER_WAY),
+        );
+        let mut findings = Vec::from_iter(voter::read(config, &mut directories)?);
+        findings.extend(config_findings(config, &captured, &directories));
+        findings.extend(findings_of(captured));
+        accept(&mut findings, &self.accept);
+        let plan = Plan::of(&expected, node, &directories)
             .accepting(accepts)
             .with_findings(findings);
-        if let Some(preview) = preview {
-            plan = preview.downgrade(plan);
-        }
+        let plan = match self.apply {
+            true => phase.guard_apply(plan),
+            false => phase.preview(plan, self.online),
+        };
+        let dual_write = phase.is_dual_write && !plan.restores_strays;
         let blocked = plan.is_blocked();
         let applied = self.apply && !blocked;
         if applied {
@@ -165,12 +165,35 @@ impl PrepareBroker {
             node_id: node.id,
             cluster_id,
             applied,
-            cluster_is_running: preview.is_some(),
-            dual_write: preview.is_some_and(|preview| preview.is_dual_write),
+            cluster_is_running: phase.is_running && !self.apply,
+            dual_write,
             plan,
         })?;
         Ok(if blocked { Outcome::Found } else { Outcome::Done })
     }
+}
+
+/// Checks the new file against the old one, the dynamic configs and the message formats on disk.
+fn config_findings(config: &KafkaConfig, captured: &Captured, directories: &[LogDir]) -> Vec<Finding> {
+    let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
+    let policy = config.properties.get(LOG_CLEANUP_POLICY);
+    let mut findings = old_formats::findings(cluster, config.node_id, policy, directories);
+    findings.extend(weakened_security(config, cluster, old));
+    findings.extend(threads::finding(config, cluster));
+    findings.extend(listeners::finding(config, cluster));
+    findings.extend(match old {
+        Some(old) => retention::finding(config, &old.properties, cluster),
+        None => Some(Finding {
+            severity: Severity::Warning,
+            path: config.properties.path().display().to_string(),
+            code: "old-config-missing",
+            problem:
+                "its listeners, authentication and retention were not compared with the broker's old file"
+                    .to_owned(),
+            action: "pass the old file with --old-config".to_owned(),
+        }),
+    });
+    findings
 }
 
 fn node_of(config: &KafkaConfig) -> Node {

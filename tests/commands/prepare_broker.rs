@@ -337,6 +337,11 @@ fn preview_of_a_running_cluster_reports_old_formats_without_a_blocker() {
         assert!(preview.contains(line), "{line} is missing in {preview}");
     }
     printed(machine.prepare(&["--apply"]), 1);
+    let (online, _) = printed(machine.prepare(&["--online"]), 1);
+    assert!(
+        online.contains("[dual-write-not-started]") && online.contains("[old-config-missing]"),
+        "{online}"
+    );
 
     // A broker in migration mode has a metadata log, and must not restart in KRaft mode yet.
     machine.write("a/__cluster_metadata-0/quorum-state", "{}");
@@ -361,6 +366,40 @@ fn no_broker_is_to_start_in_kraft_mode_while_the_cluster_is_in_zookeeper_alone()
         let (answer, _) = printed(machine.prepare(&[]), code);
         assert_eq!(answer.contains("[brokers-running]"), code == 1, "{answer}");
     }
+}
+
+#[test]
+fn stopped_broker_is_not_modified_during_dual_write() {
+    let machine = Machine::new();
+    let migration = r#"{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":700,"kraft_metadata_epoch":4}"#;
+    let controller = r#"{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":4}"#;
+    fs::remove_file(machine.path("cluster.capture")).unwrap();
+    machine.capture(&[("/controller", controller), ("/migration", migration)], None);
+    let before = tree(machine.root.path());
+
+    let (preview, _) = printed(machine.prepare(&["--online"]), 0);
+    let (blocked, _) = printed(machine.prepare(&["--apply"]), 1);
+
+    assert!(preview.contains("--apply is not needed"), "{preview}");
+    assert!(blocked.contains("[kafka-migration-under-way]"), "{blocked}");
+    assert_eq!(tree(machine.root.path()), before);
+    printed(
+        machine.prepare(&["--apply", "--accept=kafka-migration-under-way"]),
+        0,
+    );
+    assert!(machine.text("a/meta.properties").contains("version=1"));
+}
+
+#[test]
+fn shorter_retention_than_in_the_old_file_is_a_blocker() {
+    let machine = Machine::new();
+    machine.write("old.properties", "zookeeper.connect=zk\nlog.retention.hours=-1");
+    let old = format!("--old-config={}", machine.path("old.properties").display());
+
+    let (blocked, _) = printed(machine.prepare(&[&old]), 1);
+
+    assert!(blocked.contains("[retention-reduced]"), "{blocked}");
+    printed(machine.prepare(&[&old, "--accept=retention-reduced"]), 0);
 }
 
 /// Nobody could tell whether the broker would refuse them. Passwords are no matter.

@@ -41,7 +41,7 @@ fn exit_codes_of_the_runbook_are_gates() {
 fn prepare_broker(cluster: &Cluster) -> (i32, Value) {
     let (source, config) = (cluster.connect("/kafka"), cluster.broker_config(Mode::Kraft));
     run(&format!(
-        "prepare-broker --from zk://{source} --config {}",
+        "prepare-broker --online --from zk://{source} --config {}",
         config.display()
     ))
 }

@@ -35,6 +35,10 @@ pub(super) const BLOCKERS: &[(&str, Policy)] = &[
     ("deletion-marker-ignored", Anywhere),
     ("directory-id-reserved", INVALID_DIRECTORY),
     ("directory-id-twice", INVALID_DIRECTORY),
+    (
+        "dual-write-not-started",
+        Never("a broker in KRaft mode would get no metadata"),
+    ),
     ("duplicate-replica", INVALID_LOG),
     ("duplicate-topic-id", INVALID_LOG),
     ("dynamic-listener-configs", Anywhere),

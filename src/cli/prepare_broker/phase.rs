@@ -1,23 +1,33 @@
-//! A run without `--apply` while the broker runs. That the cluster runs is then expected, and not a blocker.
+//! The phase of the migration in which the command runs, which decides what is expected and what is a blocker.
 
-use kraft_bridge_migration::finding::Severity;
+use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
 use crate::broker_dir::{LogDir, Plan};
 
-/// A read-only look at a running broker.
+/// Code of the blocker that an operator accepts to abandon an online migration for an offline one.
+pub(super) const MIGRATION_UNDER_WAY: &str = "kafka-migration-under-way";
+
+/// State of the broker and of its cluster.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Preview {
+pub(super) struct Phase {
+    /// True if this broker runs.
+    pub(super) is_running: bool,
     /// True during an online migration. The next step is then a restart in KRaft mode, which `brokers-running` must stop.
     is_online: bool,
     /// True once an online migration has reached dual write. The broker has then prepared its directories itself.
     pub(super) is_dual_write: bool,
 }
 
-impl Preview {
-    /// Returns `None` if broker `node` is stopped.
-    pub(super) fn new(node: NodeId, cluster: &LegacyCluster, directories: &[LogDir]) -> Option<Preview> {
+impl Phase {
+    /// Determines the phase for broker `node`. `is_abandoned` is true if [`MIGRATION_UNDER_WAY`] was accepted.
+    pub(super) fn new(
+        node: NodeId,
+        cluster: &LegacyCluster,
+        directories: &[LogDir],
+        is_abandoned: bool,
+    ) -> Phase {
         let any = |test: fn(&LogDir) -> bool| directories.iter().any(test);
         // The lock is not visible on every shared file system.
         let is_running = any(|directory| directory.in_use)
@@ -27,18 +37,21 @@ impl Preview {
             Some(migration) => !migration.is_given_back(),
             None => any(|directory| directory.metadata_partition.is_some()),
         };
-        let is_dual_write = cluster
-            .migration
-            .is_some_and(|migration| migration.log_end().is_some());
-        is_running.then_some(Preview {
+        // A rollback by Kafka's own procedure can leave `/migration` behind, but it always deletes `/controller`.
+        let was_copied = cluster.migration.is_some_and(|znode| znode.log_end().is_some());
+        let has_kraft_controller = cluster
+            .controller
+            .is_some_and(|znode| znode.kraft_epoch.is_some());
+        Phase {
+            is_running,
             is_online,
-            is_dual_write,
-        })
+            is_dual_write: was_copied && has_kraft_controller && !is_abandoned,
+        }
     }
 
-    /// Turns the blockers that only report running brokers into information.
-    pub(super) fn downgrade(self, mut plan: Plan) -> Plan {
-        if self.is_dual_write {
+    /// Adapts a plan that is only shown. With `requires_dual_write`, any earlier phase is a blocker.
+    pub(super) fn preview(self, mut plan: Plan, requires_dual_write: bool) -> Plan {
+        if self.is_dual_write && !plan.restores_strays {
             // No `--apply` follows, and the broker's metadata log is the current one.
             plan.directories
                 .iter_mut()
@@ -46,7 +59,7 @@ impl Preview {
             let expected = ["broker-running", "metadata-log-left-over"];
             plan.findings.retain(|finding| !expected.contains(&finding.code));
         }
-        for finding in &mut plan.findings {
+        for finding in plan.findings.iter_mut().filter(|_| self.is_running) {
             if finding.code == "broker-running" || (finding.code == "brokers-running" && !self.is_online) {
                 finding.severity = Severity::Info;
                 "expected in a preview; --apply needs the broker stopped, and for an offline migration a source that was \
@@ -54,7 +67,26 @@ impl Preview {
                     .clone_into(&mut finding.action);
             }
         }
-        // Sorts the findings again.
-        plan.with_findings([])
+        plan.with_findings((requires_dual_write && !self.is_dual_write).then(|| Finding {
+            severity: Severity::Blocker,
+            path: "/migration".to_owned(),
+            code: "dual-write-not-started",
+            problem: "no KRaft controller has taken over this cluster".to_owned(),
+            action: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the state Migration".to_owned(),
+        }))
+    }
+
+    /// Blocks a plan that would rewrite the directories of a broker in an online migration.
+    pub(super) fn guard_apply(self, plan: Plan) -> Plan {
+        let is_blocked = self.is_dual_write && !plan.restores_strays;
+        plan.with_findings(is_blocked.then(|| Finding {
+            severity: Severity::Blocker,
+            path: "/migration".to_owned(),
+            code: MIGRATION_UNDER_WAY,
+            problem: "an online migration has reached dual write; --apply would set the broker's metadata log aside and \
+                      prevent a rollback"
+                .to_owned(),
+            action: "start the broker with its new file, without --apply. Accept this only if `migrate` accepted it".to_owned(),
+        }))
     }
 }

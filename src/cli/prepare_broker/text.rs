@@ -21,7 +21,8 @@ impl fmt::Display for PlanAnswer {
             () if blockers > 0 => writeln!(f, "{blockers} blockers: nothing was changed"),
             () if self.dual_write => writeln!(
                 f,
-                "the cluster is in dual write, so --apply is not needed; next: restart the broker with this file"
+                "the online migration has reached dual write, so --apply is not needed; start the broker with this file \
+                 unless it already uses it"
             ),
             () if self.cluster_is_running => writeln!(
                 f,
