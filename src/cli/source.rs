@@ -226,6 +226,12 @@ impl SourceArgs {
         if path.is_dir() {
             return Ok(Form::DataDirectory);
         }
+        std::fs::metadata(path).with_context(|| {
+            format!(
+                "--from {} (for an ensemble, use zk://host:2181/chroot)",
+                self.from
+            )
+        })?;
         if CaptureFile::is_one(path)? {
             return Ok(Form::CaptureFile);
         }
@@ -240,7 +246,7 @@ impl SourceArgs {
         }
         bail!(
             "--from {}: is neither a ZooKeeper data directory, a ZooKeeper snapshot, a file made by `kraft-bridge capture`, \
-             a broker's server.properties nor of the form zk://host1:2181,host2:2181/chroot",
+             a broker's configuration file named *.properties nor of the form zk://host1:2181,host2:2181/chroot",
             self.from
         )
     }

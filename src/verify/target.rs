@@ -36,7 +36,7 @@ pub(crate) enum TargetError {
     /// It is none of the forms.
     #[error(
         "{}: is neither a metadata log directory (metadata.log.dir, or __cluster_metadata-0 in it), a \
-         checkpoint or segment of one, nor a controller's configuration file",
+         checkpoint or segment of one, nor a controller's configuration file named *.properties",
         path.display()
     )]
     Form {
