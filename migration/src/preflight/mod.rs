@@ -139,11 +139,12 @@ impl Preflight<'_> {
         leftovers::check(self, &mut findings);
         vendor::check(self, &mut findings);
         kafka_4::check(self, &mut findings);
+        let findings = findings.sorted();
         Report {
-            findings: findings.sorted(),
             must_return: must_return::must_return(self),
             totals: totals::totals(self),
-            not_carried: totals::not_carried(self),
+            not_carried: totals::not_carried(self, &findings),
+            findings,
         }
     }
 

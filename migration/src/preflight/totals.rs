@@ -4,12 +4,14 @@ use super::Preflight;
 use super::config_sets::{Origin, config_sets};
 use super::configs::is_ignored_by_brokers;
 use super::vendor::unknown_configs;
+use crate::finding::Finding;
 use crate::legacy::IGNORED_QUOTA;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 
-/// Codes of the decoder's findings that each stand for something that is not migrated and has no count of its own.
-const OTHER_OMISSIONS: [&str; 18] = [
+/// Codes of the findings that each stand for something that is not migrated and has no count of its own.
+const OTHER_OMISSIONS: [&str; 19] = [
     "acl-on-name-with-slash",
+    "custom-authorizer",
     IGNORED_QUOTA,
     "no-broker-id",
     "odd-consumer-offset",
@@ -65,7 +67,7 @@ pub struct NotCarried {
     pub requests: usize,
     /// Features finalized in ZooKeeper mode.
     pub features: usize,
-    /// Anything else in ZooKeeper that a finding reports as not migrated, such as vendor znodes or unknown quotas.
+    /// Anything else that a finding reports as not migrated, such as vendor znodes or unknown quotas.
     pub other: usize,
 }
 
@@ -84,7 +86,7 @@ pub(super) fn totals(preflight: &Preflight<'_>) -> Totals {
     }
 }
 
-pub(super) fn not_carried(preflight: &Preflight<'_>) -> NotCarried {
+pub(super) fn not_carried(preflight: &Preflight<'_>, findings: &[Finding]) -> NotCarried {
     let cluster = preflight.cluster;
     let stateless = preflight
         .topics()
@@ -105,8 +107,7 @@ pub(super) fn not_carried(preflight: &Preflight<'_>) -> NotCarried {
         consumer_offsets: cluster.consumer_offsets.len(),
         requests: cluster.pending_reassignments.len() + cluster.pending_elections.len(),
         features: cluster.features.len(),
-        other: preflight
-            .findings
+        other: findings
             .iter()
             .filter(|finding| OTHER_OMISSIONS.contains(&finding.code))
             .count(),
