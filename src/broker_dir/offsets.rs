@@ -20,7 +20,7 @@ use kraft_bridge_raft::names::LEADER_EPOCHS;
 use super::groups::GroupReplay;
 use super::records::{self, RecordError};
 use super::replica_name::Form;
-use super::scan::{HIGH_WATERMARKS, LogDir, Replica, file_names, leader_epochs, read};
+use super::scan::{HIGH_WATERMARKS, LogDir, Replica, checkpoint_entry, file_names, leader_epochs, read};
 use super::segments::{Header, PREFIX_BYTES, SegmentFile};
 use crate::data_check::{GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
@@ -108,9 +108,7 @@ fn offsets(
         topic: replica.name.topic.clone(),
         partition: replica.name.partition,
         log_start_offset,
-        high_watermark: high_watermark
-            .unwrap_or_default()
-            .clamp(log_start_offset, log_end_offset),
+        high_watermark: high_watermark.unwrap_or_default().max(log_start_offset),
         log_end_offset,
         leader_epoch: replica.last_leader_epoch,
         oldest_timestamp: oldest.transpose()?.flatten(),
@@ -123,16 +121,10 @@ fn offsets(
 
 /// Reads a checkpoint file: a version, a count, then one entry per line. A missing file has no entries.
 fn checkpoint(path: &Path) -> Result<Checkpoint, OffsetsError> {
-    let entry = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [topic, partition, offset] => {
-            Some(((topic.to_owned(), partition.parse().ok()?), offset.parse().ok()?))
-        }
-        _ => None,
-    };
     let content = read(path)?.unwrap_or_default();
     let text = String::from_utf8_lossy(&content);
     let entries = text.lines().skip(2).map(|line| {
-        entry(line).ok_or_else(|| OffsetsError::Checkpoint {
+        checkpoint_entry(line).ok_or_else(|| OffsetsError::Checkpoint {
             path: path.to_owned(),
             line: line.to_owned(),
         })

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::{LeaderEpoch, Offset, Timestamp};
+use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
 use kraft_bridge_raft::names::{LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA};
 use serde::Deserialize;
@@ -184,6 +184,17 @@ impl LogDir {
         journaled.is_some_and(|journaled| journaled.journal.restored_after_epoch == Some(self.broker_epoch()))
     }
 
+    /// Returns the high watermarks that the broker last checkpointed, by replica directory name.
+    ///
+    /// Only partitions that the controller had assigned to the broker have one; leftover directories do not.
+    pub(crate) fn checkpointed_high_watermarks(&self) -> BTreeMap<String, Offset> {
+        let text = String::from_utf8_lossy(self.high_watermarks.as_deref().unwrap_or_default());
+        let entries = text.lines().filter_map(checkpoint_entry);
+        entries
+            .map(|((topic, partition), offset)| (format!("{topic}-{partition}"), offset))
+            .collect()
+    }
+
     /// Returns the replica with this directory name.
     pub(crate) fn replica(&self, directory: &str) -> Option<&Replica> {
         let found = self
@@ -304,6 +315,16 @@ pub(super) fn leader_epochs(content: &[u8]) -> impl Iterator<Item = (LeaderEpoch
         let mut fields = entry.split_whitespace();
         Some((fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
     })
+}
+
+/// Parses a `topic partition offset` line of an offset checkpoint.
+pub(super) fn checkpoint_entry(line: &str) -> Option<((String, PartitionId), Offset)> {
+    match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [topic, partition, offset] => {
+            Some(((topic.to_owned(), partition.parse().ok()?), offset.parse().ok()?))
+        }
+        _ => None,
+    }
 }
 
 fn last_leader_epoch(content: &[u8]) -> Option<LeaderEpoch> {

@@ -2,6 +2,7 @@
 
 mod listeners;
 mod phase;
+mod remote_storage;
 mod restored;
 mod retention;
 mod text;
@@ -181,6 +182,7 @@ fn config_findings(config: &KafkaConfig, captured: &Captured, directories: &[Log
     findings.extend(weakened_security(config, cluster, old));
     findings.extend(threads::finding(config, cluster));
     findings.extend(listeners::finding(config, cluster));
+    findings.extend(remote_storage::finding(config, cluster));
     findings.extend(match old {
         Some(old) => retention::finding(config, &old.properties, cluster),
         None => Some(Finding {

@@ -17,6 +17,8 @@ pub(crate) type TopicPartition = (String, PartitionId);
 pub(crate) struct Baseline {
     pub(super) cluster_id: Option<String>,
     pub(crate) partitions: BTreeMap<TopicPartition, PartitionBaseline>,
+    /// High watermarks of partitions that had committed records, and that are neither migrated nor pending deletion.
+    pub(super) not_migrated: BTreeMap<TopicPartition, Offset>,
     pub(super) groups: BTreeMap<String, GroupBaseline>,
 }
 
@@ -101,6 +103,16 @@ impl Baseline {
                 baseline.partitions.insert((name.to_owned(), id), expected);
             }
         }
+        for ((topic, id), replicas) in recorded {
+            // A leftover directory has no checkpointed high watermark.
+            let served = replicas
+                .values()
+                .filter(|it| it.high_watermark > it.log_start_offset);
+            let committed = served.map(|replica| replica.high_watermark).max();
+            if let Some(committed) = committed.filter(|_| !source.pending_deletions.contains(topic)) {
+                baseline.not_migrated.insert((topic.to_owned(), id), committed);
+            }
+        }
         baseline
     }
 
@@ -135,7 +147,12 @@ impl PartitionBaseline {
     fn new(partition: &Partition, recorded: &Replicas<'_>, unrecorded: Option<NodeId>) -> PartitionBaseline {
         let isr: Vec<NodeId> = partition.in_sync().collect();
         let in_sync = || isr.iter().filter_map(|broker| recorded.get(broker));
-        let high_watermark = in_sync().map(|replica| replica.high_watermark).max();
+        // Another replica's high watermark counts too, unless a later leader may have been elected uncleanly.
+        let last_epoch = in_sync().map(|replica| replica.leader_epoch).max();
+        let current = recorded.iter().filter(|(broker, replica)| {
+            isr.contains(broker) || last_epoch.is_some_and(|epoch| replica.leader_epoch >= epoch)
+        });
+        let high_watermark = current.map(|(_, replica)| replica.high_watermark).max();
         // A checkpointed high watermark can lag. A record that the whole ISR has is committed as well.
         let log_ends = isr
             .iter()

@@ -45,7 +45,11 @@ macro_rules! rules {
 rules! {
     RecordsLost = "records-lost", Problem, retry: false,
         "Stop all producers and brokers now, and delete nothing. If the log directories contain -stray directories, run \
-         `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` on each broker to restore them.";
+         `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` on each broker to restore them, \
+         and then with --check-offsets instead of --apply, before any broker starts.";
+    NotMigrated = "partition-not-migrated", Problem, retry: false,
+        "Keep its -stray directories: they contain its messages. If the topic was deleted on purpose, add \
+         `messages TOPIC-*` to --ignore.";
     PartitionMissing = "partition-missing", Problem, retry: true,
         "Unless the topic was deleted on purpose, keep its -stray directories: they contain its messages.";
     RecordsDeleted = "records-deleted", Problem, retry: false,
@@ -144,6 +148,7 @@ pub(super) struct Comparison {
 type Observations = BTreeMap<(Observation, Noun, bool), Vec<String>>;
 /// Singular and plural.
 type Noun = (&'static str, &'static str);
+const PARTITIONS: Noun = ("partition", "partitions");
 
 /// Compares every partition and group of `baseline`. `now` is the wall-clock time, for retention.
 pub(super) fn compare(
@@ -182,9 +187,19 @@ pub(super) fn compare(
         check.partitions_under_replicated += has(&[Rule::BrokerOffline, Rule::LeftIsr, Rule::StillOutOfSync]);
         add(
             Subject::Messages,
-            ("partition", "partitions"),
+            PARTITIONS,
             &format!("{}-{}", key.0, key.1),
             found,
+        );
+    }
+    for ((topic, partition), committed) in &baseline.not_migrated {
+        let problem =
+            format!("a broker served it up to offset {committed}, but --from has no assignment for it");
+        add(
+            Subject::Messages,
+            PARTITIONS,
+            &format!("{topic}-{partition}"),
+            vec![Rule::NotMigrated.with(problem)],
         );
     }
     for (name, expected) in &baseline.groups {

@@ -40,7 +40,7 @@ pub(crate) struct ReplicaOffsets {
     pub(crate) topic: String,
     pub(crate) partition: PartitionId,
     pub(crate) log_start_offset: Offset,
-    /// Exclusive. It can lag on a follower, and after an unclean shutdown.
+    /// Exclusive. It can lag on a follower and after an unclean shutdown, and exceeds the log end if segments are missing.
     pub(crate) high_watermark: Offset,
     /// Exclusive.
     pub(crate) log_end_offset: Offset,

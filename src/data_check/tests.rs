@@ -208,12 +208,38 @@ fn committed_end_is_what_the_whole_isr_has() {
 }
 
 #[test]
-fn replica_outside_the_isr_does_not_define_the_baseline() {
+fn diverged_replica_does_not_define_the_baseline() {
     let mut fixture = Fixture::new();
     fixture.set_isr_at_shutdown(1);
     let diverged = fixture.recorded_orders(2);
+    diverged.leader_epoch = Some(LeaderEpoch(2));
     (diverged.high_watermark, diverged.log_end_offset) = (Offset(300), Offset(300));
 
+    assert_eq!(fixture.codes(), "||");
+}
+
+#[test]
+fn emptied_in_sync_replica_does_not_lower_the_baseline() {
+    let mut fixture = Fixture::new().with_log(0, 0, 0);
+    fixture.set_isr_at_shutdown(1);
+    *fixture.recorded_orders(1) = ReplicaOffsets {
+        topic: "orders".to_owned(),
+        ..ReplicaOffsets::default()
+    };
+
+    assert_eq!(fixture.codes(), "records-lost||");
+}
+
+#[test]
+fn served_partition_that_the_source_lacks_is_a_problem() {
+    let mut fixture = Fixture::new();
+    fixture.source.topics.remove("orders");
+    assert_eq!(fixture.codes(), "partition-not-migrated||");
+
+    for broker in [1, 2] {
+        let leftover = fixture.recorded_orders(broker);
+        leftover.high_watermark = leftover.log_start_offset;
+    }
     assert_eq!(fixture.codes(), "||");
 }
 

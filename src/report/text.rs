@@ -17,7 +17,7 @@ const DIFFERENCES_MAX: usize = 50;
 /// Notices that are written out; the rest is counted.
 const NOTICES_MAX: usize = 20;
 /// Characters of one line; values of any length must not flood a terminal.
-const LINE_MAX: usize = 400;
+const LINE_MAX: usize = 500;
 
 /// Shows a report as text.
 pub(crate) struct ReportText<'a>(pub(crate) &'a Report);

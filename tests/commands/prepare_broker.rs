@@ -391,6 +391,24 @@ fn stopped_broker_is_not_modified_during_dual_write() {
 }
 
 #[test]
+fn tiered_topic_needs_remote_storage_in_the_new_file() {
+    let machine = Machine::new();
+    let tiered = r#"{"version":1,"config":{"remote.storage.enable":"true"}}"#;
+    fs::remove_file(machine.path("cluster.capture")).unwrap();
+    machine.capture(&[("/config/topics/orders", tiered)], None);
+
+    let (blocked, _) = printed(machine.prepare(&[]), 1);
+
+    assert!(
+        blocked.contains("[remote-storage-disabled] topic orders"),
+        "{blocked}"
+    );
+    let enabled = machine.text("server.properties") + "remote.log.storage.system.enable=true";
+    machine.write("server.properties", &enabled);
+    printed(machine.prepare(&[]), 0);
+}
+
+#[test]
 fn shorter_retention_than_in_the_old_file_is_a_blocker() {
     let machine = Machine::new();
     machine.write("old.properties", "zookeeper.connect=zk\nlog.retention.hours=-1");

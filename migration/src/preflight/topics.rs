@@ -136,11 +136,12 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
         };
         if topic.partitions.is_empty() {
             if !findings.is_unknown(&path) {
-                findings.warning(
+                findings.blocker(
                     "topic-without-partitions",
                     path,
-                    "the topic has no partitions".to_owned(),
-                    "not carried: Kafka's tools could neither list nor delete it, nor make one of that name",
+                    "the topic's znode assigns no partitions, so the topic cannot be migrated".to_owned(),
+                    "if a broker has directories of this topic, restore the assignment in the znode: they would become strays. \
+                     Otherwise delete the znode, or pass --accept topic-without-partitions",
                 );
             }
         } else if !numbers().eq(0..i32::try_from(numbers().count()).unwrap_or(i32::MAX)) {

@@ -42,8 +42,9 @@ pub(super) fn check_source(
         return;
     }
     let in_kraft_mode = if has_metadata_log {
-        "if this broker last ran in KRaft mode, that is the cause: keep its controllers, do not migrate again, and start it \
-         as it is. Otherwise "
+        "if this broker last ran in KRaft mode, that is the cause: keep its controllers, and do not migrate again. It \
+         needs no --apply; but if any broker had -stray directories, do not start it before --check-offsets passes. If it \
+         last ran in ZooKeeper mode, "
     } else {
         ""
     };

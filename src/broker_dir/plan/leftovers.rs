@@ -36,7 +36,7 @@ pub(super) fn steps(
             &directory.path,
             "ran-in-kraft-mode",
             "a KRaft broker has run here since the directory was prepared: --undo is no longer possible",
-            "go on only if the cluster is migrated once more, with new controllers",
+            "a broker that is already migrated needs no --apply; use it only if the cluster was migrated again, to new controllers",
         );
     }
     steps.extend(metadata_log(node, directory, findings));
@@ -99,8 +99,8 @@ fn metadata_log(node: Node, directory: &LogDir, findings: &mut Findings) -> Vec<
             findings.info(
                 &path,
                 "metadata-log-left-over",
-                "a metadata log of an earlier attempt",
-                "set aside; the broker fetches the log from its controllers",
+                "the broker has a metadata log from a start in KRaft mode or migration mode",
+                "--apply sets it aside; the broker then fetches the log from its controllers",
             );
             steps.extend(set_aside(directory, partition));
         }

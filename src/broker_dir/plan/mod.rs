@@ -1,5 +1,6 @@
 //! The decision: what is done in each directory, and what stands in the way. No file is touched here.
 
+mod committed;
 mod epochs;
 mod identity;
 mod leftovers;
@@ -56,11 +57,19 @@ impl Plan {
             .collect();
         let restorations = Restorations::new(expected, directories, &mut findings);
         let restores_strays = !restorations.is_empty() || directories.iter().any(LogDir::is_restoring);
+        let mut metadata_logs = directories
+            .iter()
+            .filter_map(|directory| directory.metadata_partition.as_ref());
+        let has_metadata_log = metadata_logs.any(|log| log.has_records);
         if !restores_strays {
-            replicas::check_source(expected, directories, &mut findings);
+            replicas::check_source(expected, directories, has_metadata_log, &mut findings);
         }
         for (plan, directory) in plans.iter_mut().zip(directories) {
             refuse_running_broker(directory, &mut findings);
+            // While a broker runs, and after it has run in KRaft mode, topics can be newer than the source.
+            if !(directory.in_use || has_metadata_log || restores_strays) {
+                committed::check(expected, directory, &mut findings);
+            }
             plan.steps
                 .extend(replicas::steps(expected, directory, &restorations, &mut findings));
             plan.steps.extend(restorations.steps(directory));

@@ -15,6 +15,7 @@ use std::path::Path;
 use kraft_bridge_protocol::{PartitionId, Uuid};
 use kraft_bridge_raft::names::PARTITION_METADATA;
 
+use super::committed::{NOT_IN_SOURCE, TRUNCATED};
 use super::epochs::{self, OUT_OF_DATE};
 use super::strays::Restorations;
 use super::{Findings, leftovers};
@@ -28,7 +29,13 @@ use crate::broker_dir::step::Step;
 const REPLICA_MISSING: &str = "replica-in-sync-missing";
 const ONLY_REPLICA_MISSING: &str = "only-replica-missing";
 /// The kinds of blockers that an operator may accept.
-pub(super) const ACCEPTABLE: [&str; 3] = [REPLICA_MISSING, ONLY_REPLICA_MISSING, OUT_OF_DATE];
+pub(super) const ACCEPTABLE: [&str; 5] = [
+    REPLICA_MISSING,
+    ONLY_REPLICA_MISSING,
+    OUT_OF_DATE,
+    TRUNCATED,
+    NOT_IN_SOURCE,
+];
 
 /// Fix for a `partition.metadata` with another id than the topic has in the source.
 const OTHER_ID_ACTION: &str = "first make sure that the source was read after the last stop. If the topic served these \
@@ -108,11 +115,12 @@ fn topic_of<'a>(
 }
 
 /// Compares each replica's leader epoch with the source.
-pub(super) fn check_source(expected: &Expected, directories: &[LogDir], findings: &mut Findings) {
-    let has_metadata_log = directories
-        .iter()
-        .filter_map(|directory| directory.metadata_partition.as_ref())
-        .any(|partition| partition.has_records);
+pub(super) fn check_source(
+    expected: &Expected,
+    directories: &[LogDir],
+    has_metadata_log: bool,
+    findings: &mut Findings,
+) {
     // While the broker runs, leaders may have changed since the source was read.
     for directory in directories.iter().filter(|directory| !directory.in_use) {
         for replica in served(directory) {

@@ -67,12 +67,14 @@ pub(super) const BLOCKERS: &[(&str, Policy)] = &[
     ("quota-not-a-number", Anywhere),
     ("quota-of-no-address", Anywhere),
     ("reassignment-half-done", Anywhere),
+    ("remote-storage-disabled", Anywhere),
     ("replica-in-sync-missing", Anywhere),
     ("replica-incomplete", INVALID_DIRECTORY),
     (
         "replica-not-checked",
         Never("--check-offsets needs the recorded offsets"),
     ),
+    ("replica-truncated", Anywhere),
     ("replica-twice", INVALID_DIRECTORY),
     (
         "reserved-topic-name",
@@ -86,6 +88,8 @@ pub(super) const BLOCKERS: &[(&str, Policy)] = &[
     ("topic-config-refused", INVALID_LOG),
     ("topic-id-differs", INVALID_DIRECTORY),
     ("topic-id-without-source", INVALID_DIRECTORY),
+    ("topic-not-in-source", Anywhere),
+    ("topic-without-partitions", Anywhere),
     ("transaction-log-may-be-missing", Anywhere),
     ("undecodable", PerZnode),
     ("unknown-acl-pattern-type", Anywhere),

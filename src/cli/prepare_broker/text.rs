@@ -94,7 +94,7 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
     if set_aside > 0 {
         writeln!(
             f,
-            "  set aside {set_aside} files of an earlier attempt: {ASIDE_PREFIX}…"
+            "  set aside {set_aside} files of an earlier start in KRaft mode: {ASIDE_PREFIX}…"
         )?;
     }
     if discarded > 0 {

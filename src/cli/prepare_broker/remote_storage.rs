@@ -1,0 +1,29 @@
+//! Tiered storage (KIP-405) that the new broker file does not enable.
+
+use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::legacy::LegacyCluster;
+
+use crate::config::KafkaConfig;
+
+const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
+
+/// Returns a blocker if a topic uses remote storage and the broker would run without it.
+pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
+    let is_true = |value: &str| value.trim().eq_ignore_ascii_case("true");
+    let (topic, _) = cluster.topic_configs.iter().find(|(topic, configs)| {
+        let is_tiered = configs
+            .get("remote.storage.enable")
+            .is_some_and(|value| is_true(value));
+        is_tiered && cluster.live_topic(topic).is_some()
+    })?;
+    (!config.properties.get(SYSTEM_ENABLE).is_some_and(is_true)).then(|| Finding {
+        severity: Severity::Blocker,
+        path: config.properties.path().display().to_string(),
+        code: "remote-storage-disabled",
+        problem: format!(
+            "topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true, so the broker \
+             could not serve its tiered messages"
+        ),
+        action: "copy the remote.*, rsm.* and rlmm.* keys from the old file".to_owned(),
+    })
+}
