@@ -202,8 +202,9 @@ fn for_equal(report: &Report) -> &'static str {
     match (report.relation, report.kraft.progress, &report.data) {
         _ if !report.left_out.is_empty() => "Verify without --only before the next step of the migration.",
         (Relation::Shadow, ..) => {
-            "The copy is in sync, and ZooKeeper is still the source of truth. The brokers may be restarted in \
-             migration mode, and none in KRaft mode."
+            "The copy equals ZooKeeper now, but verify does not check that the controllers keep it in sync. \
+             `kraft-bridge preflight --with` must exit with 0 before any broker is restarted in migration mode. Start \
+             no broker in KRaft mode."
         }
         (Relation::DualWrite, ..) => {
             "The migration may be finalized once every broker runs in KRaft mode; verify again right before."
@@ -305,6 +306,23 @@ mod tests {
         let mut partial = sample::empty();
         partial.left_out = vec![Kind::Acls];
         assert!(next(&partial).starts_with("Verify without --only"));
+    }
+
+    #[test]
+    fn equal_shadow_copy_requires_preflight_before_restarts() {
+        let next = next(&in_state(
+            sample::empty(),
+            Relation::Shadow,
+            KraftProgress::ControllersStarted,
+        ));
+        assert!(
+            next.contains("`kraft-bridge preflight --with` must exit with 0 before"),
+            "{next}"
+        );
+        assert!(
+            !next.contains("is in sync") && !next.contains("may be restarted"),
+            "{next}"
+        );
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub(super) fn header(report: &Report) -> Markup {
     };
     let relation = match report.relation {
         Relation::Copied => "KRaft was made from ZooKeeper once and goes on alone",
-        Relation::Shadow => "ZooKeeper alone counts, and a migrating controller keeps a copy in step",
+        Relation::Shadow => "ZooKeeper is the source of truth, and the metadata log contains a copy",
         Relation::DualWrite => "a migrating controller writes every change to both",
     };
     html! {
