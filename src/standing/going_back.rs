@@ -9,6 +9,10 @@ use super::list;
 const MUTE: &str = "the active controller does not speak to ZooKeeper: set zookeeper.metadata.migration.enable=true in the \
                     files of all controllers, and restart them";
 
+/// Next step in the shadow phase, in which the brokers still have their own controller.
+const ABANDON: &str = "abandon the migration with --apply: ZooKeeper remains the source of truth, and the copy in the metadata \
+                       log becomes unusable";
+
 /// What has to be done before the cluster can go back, and what comes then.
 pub(super) fn judge(response: &OnlineMigrationResponse) -> (Vec<String>, Vec<String>) {
     let apply =
@@ -30,7 +34,7 @@ pub(super) fn judge(response: &OnlineMigrationResponse) -> (Vec<String>, Vec<Str
         // What is waited for before the copy does not matter any more.
         MigrationPhase::PreMigration => match &response.refusal {
             Some(refusal) => (vec![refusal.clone()], Vec::new()),
-            None => (Vec::new(), vec![apply.to_owned()]),
+            None => (Vec::new(), vec![ABANDON.to_owned()]),
         },
         MigrationPhase::Migration => {
             let mut obstacles = response.obstacles.clone();
@@ -172,7 +176,10 @@ mod tests {
     fn before_the_copy_nothing_is_in_the_way() {
         let (obstacles, next) = judge(&at(MigrationPhase::PreMigration));
         assert!(obstacles.is_empty(), "{obstacles:?}");
-        assert!(next[0].contains("--apply"), "{next:?}");
+        assert!(
+            next[0].starts_with("abandon the migration with --apply"),
+            "{next:?}"
+        );
     }
 
     #[test]

@@ -99,7 +99,9 @@ fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// A cluster whose metadata another quorum holds already must not be migrated a second time from its old copy.
 fn kafkas_own_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
     const CODE: &str = "kafka-migration-under-way";
-    const ACTION: &str = "refused: finish that migration with Kafka's own means, or roll it back as Kafka's documentation says";
+    const ACTION: &str = "refused: an online migration has already started. If it is finalized, ZooKeeper is out of date and \
+                          nothing is left to migrate; otherwise finalize it or roll it back. To see its state, run \
+                          `kraft-bridge status`, or read the ZkMigrationState metric of Apache Kafka controllers";
     if let Some(epoch) = preflight
         .cluster
         .controller

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -42,11 +42,12 @@ impl Shadow {
         let log = Kraft::open(Source::quorum(quorum, config, cluster_id)?, cluster_id)?;
         let status = describe_quorum(quorum, config)?;
         let told = ask_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
-        ensure!(
-            told.phase == MigrationPhase::PreMigration,
-            "{quorum} waits to take no cluster over, its state is {}: see `kraft-bridge status`",
-            told.phase.name()
-        );
+        if let Some(reason) = wrong_phase(told.phase) {
+            bail!(
+                "preflight --with does not apply to {quorum} (state {}): {reason}; run `kraft-bridge status {quorum}`",
+                told.phase.name()
+            );
+        }
         let level = log.wanted().replay.image().features.metadata_version();
         let release = level.and_then(Release::of_level);
         let in_source: Vec<NodeId> = cluster.brokers.keys().copied().collect();
@@ -81,6 +82,18 @@ impl Shadow {
     }
 }
 
+/// Returns why there is nothing to check in a phase; `None` in the shadow phase.
+const fn wrong_phase(phase: MigrationPhase) -> Option<&'static str> {
+    match phase {
+        MigrationPhase::PreMigration => None,
+        MigrationPhase::None => Some("these controllers are not running an online migration"),
+        MigrationPhase::Migration => Some("the migration has already started"),
+        MigrationPhase::PostMigration => Some("the migration is already finalized"),
+        MigrationPhase::GoingBack => Some("the migration is being rolled back"),
+        MigrationPhase::GoneBack => Some("the migration was rolled back"),
+    }
+}
+
 /// Describes a difference between the live brokers in the source and those that the active controller finds in its ZooKeeper.
 ///
 /// A copy of the cluster's znodes, in another chroot or ensemble, has the right cluster id, but no broker registers there.
@@ -108,6 +121,15 @@ mod tests {
         assert!(
             text.contains("--from (1, 2)") && text.contains("ZooKeeper (none)"),
             "{text}"
+        );
+    }
+
+    #[test]
+    fn dual_write_is_reported_as_a_started_migration() {
+        assert_eq!(wrong_phase(MigrationPhase::PreMigration), None);
+        assert_eq!(
+            wrong_phase(MigrationPhase::Migration),
+            Some("the migration has already started")
         );
     }
 }

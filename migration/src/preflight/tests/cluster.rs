@@ -74,6 +74,18 @@ fn t30_kafkas_own_migration_under_way_is_a_blocker_and_a_prepared_one_is_not() {
 }
 
 #[test]
+fn advice_for_a_started_migration_covers_a_finalized_one() {
+    let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
+    let controller = r#"{"version":2,"brokerid":3001,"timestamp":"1","kraftControllerEpoch":17}"#;
+    given.znodes.push(("/controller", controller.to_owned()));
+    let action = given.report().findings.remove(0).action;
+    assert!(
+        action.contains("If it is finalized") && action.contains("`kraft-bridge status`"),
+        "{action}"
+    );
+}
+
+#[test]
 fn t26_a_broker_that_only_assignments_name_is_told_with_its_topics() {
     let mut given = partition("[1,9]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
     assert_eq!(given.codes(), [], "with every broker stopped nobody can tell");
