@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kraft_bridge_migration::key_material::KeyMaterial;
-use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, TlsOptions};
+use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, Outage, TlsOptions};
 
 use super::key_material::{KindByDefault, StoreKeys, key_material};
 use super::{ConfigError, Properties};
@@ -116,6 +116,7 @@ pub(super) fn without_tls(properties: &Properties, owner: Owner) -> Result<Conne
         connection_timeout: Duration::from_millis(connection_timeout),
         jute_maxbuffer: JUTE_MAXBUFFER,
         znodes_per_second: None,
+        outage: Outage::default(),
     })
 }
 

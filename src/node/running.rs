@@ -6,6 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use kraft_bridge_migration::driver::Terms;
+use kraft_bridge_migration::zk::{ConnectOptions, Outage};
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Uuid};
 use kraft_bridge_raft::log::Directory;
 use kraft_bridge_raft::names;
@@ -125,6 +126,7 @@ impl Running {
             decisions: decisions.clone(),
             replayed: replayed.clone(),
             progress: migration.is_some().then_some(told),
+            outage: Outage::default(),
         };
         let handler = Arc::new(Answering {
             own: config.node_id,
@@ -186,7 +188,10 @@ impl Running {
                     forgets_acls: migration.forgets_acls,
                     consent: migration.consent,
                 },
-                zookeeper: migration.zookeeper,
+                zookeeper: ConnectOptions {
+                    outage: orders.outage.clone(),
+                    ..migration.zookeeper
+                },
                 sets_acls: migration.sets_acls,
                 image: Arc::clone(&image),
                 events: events.clone(),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::{FeatureLevelRecord, ListenerRecord, RegisterControllerRecord};
+use kraft_bridge_migration::zk::Outage;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 use kraft_bridge_raft::quorum::LeaderAndEpoch;
 use tokio::sync::{Mutex, mpsc, watch};
@@ -39,6 +40,7 @@ pub(super) fn started(status: watch::Receiver<Status>) -> (Answering, Receiver, 
             decisions,
             replayed: watch::channel(None).1,
             progress: None,
+            outage: Outage::default(),
         },
         updating_features: Mutex::default(),
         admission: Admission::default(),

@@ -12,6 +12,7 @@ mod followed;
 #[cfg(feature = "live")]
 mod live;
 mod options;
+mod outage;
 #[cfg(any(feature = "live", test))]
 mod outline;
 mod own_writes;
@@ -46,5 +47,6 @@ pub use followed::FollowedEnsemble;
 #[cfg(feature = "live")]
 pub use live::LiveEnsemble;
 pub use options::{ConnectOptions, DigestCredentials, JUTE_MAXBUFFER, TlsOptions};
+pub use outage::{Outage, OutageGuard};
 pub use own_writes::OwnWrites;
 pub use uri::{EnsembleUri, EnsembleUriError, SCHEME};

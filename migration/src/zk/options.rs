@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::outage::Outage;
 use super::uri::EnsembleUri;
 use crate::key_material::KeyMaterial;
 use crate::legacy::Secret;
@@ -33,6 +34,8 @@ pub struct ConnectOptions {
     pub jute_maxbuffer: usize,
     /// Most znodes read in a second; no bound if `None`.
     pub znodes_per_second: Option<u32>,
+    /// Where sessions record that they are failing to connect.
+    pub outage: Outage,
 }
 
 impl ConnectOptions {
@@ -47,6 +50,7 @@ impl ConnectOptions {
             connection_timeout: SESSION_TIMEOUT,
             jute_maxbuffer: JUTE_MAXBUFFER,
             znodes_per_second: None,
+            outage: Outage::default(),
         }
     }
 }

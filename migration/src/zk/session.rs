@@ -375,6 +375,7 @@ async fn read_at_once(
 /// [`CaptureError::Ensemble`] if the login is refused; everything else is tried again.
 async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Client, CaptureError> {
     let mut patience = FIRST_ATTEMPT;
+    let mut outage = None;
     loop {
         let connecting = async {
             let connector = connector.clone();
@@ -399,6 +400,7 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
             Err(Error::BadArguments(problem)) => return Err(refused(options, (*problem).to_owned())),
             Err(error) => tracing::debug!(servers = options.servers, %error, "no session yet"),
         }
+        outage.get_or_insert_with(|| options.outage.begin());
         sleep(PAUSE).await;
     }
 }

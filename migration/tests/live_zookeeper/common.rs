@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, CaptureError, SinkError, Summary, ZnodeSink};
-use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, LiveEnsemble};
+use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, LiveEnsemble, Outage};
 use kraft_bridge_migration::znode::{Stat, Znode};
 use tokio::runtime::Runtime;
 use zookeeper_client::{Acls, Client, CreateMode, Error};
@@ -55,6 +55,7 @@ pub(crate) fn options(servers: &str) -> ConnectOptions {
         connection_timeout: Duration::from_secs(20),
         jute_maxbuffer: JUTE_MAXBUFFER,
         znodes_per_second: None,
+        outage: Outage::default(),
     }
 }
 

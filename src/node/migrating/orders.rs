@@ -6,6 +6,7 @@ use std::time::Duration;
 use kraft_bridge_metadata::image::{BrokerRegistration, Features};
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::driver::{self, event};
+use kraft_bridge_migration::zk::Outage;
 use kraft_bridge_protocol::rpc::{
     ErrorCode, MigrationOrder, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
 };
@@ -22,6 +23,10 @@ use crate::standing::Standing;
 
 /// How long both sides may take to hold the same before a migration is ended.
 const SETTLING: Duration = Duration::from_secs(10);
+
+/// Blocker while the migration cannot connect to ZooKeeper.
+const DISCONNECTED: &str = "the active controller has no connection to ZooKeeper; start ZooKeeper, or check the network and \
+                            zookeeper.connect";
 
 /// How far this node has brought ZooKeeper.
 #[derive(Clone, Debug, Default)]
@@ -45,6 +50,8 @@ pub(in crate::node) struct Orders {
     pub(in crate::node) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
     /// Told by whoever writes to ZooKeeper, if this node does.
     pub(in crate::node) progress: Option<watch::Receiver<Progress>>,
+    /// Connection failures of the migration's sessions. `progress` lacks them until the current step has timed out.
+    pub(in crate::node) outage: Outage,
 }
 
 impl Orders {
@@ -146,6 +153,9 @@ impl Orders {
             brokers.map(|broker| broker.broker_id).collect()
         };
         let end = |end: Option<OffsetAndEpoch>| end.map_or(Offset(-1), |end| end.offset);
+        let needs_zookeeper = phase == MigrationPhase::PreMigration || is_dual_write(phase);
+        let disconnected = (needs_zookeeper && self.outage.is_ongoing()).then(|| DISCONNECTED.to_owned());
+        let refusal = progress.driven.refusal.map(|refusal| refusal.to_string());
         OnlineMigrationResponse {
             phase,
             log_end: end(published.end),
@@ -154,8 +164,12 @@ impl Orders {
             untold_brokers: progress.untold,
             kraft_brokers: brokers(|broker| !broker.is_migrating_zk_broker),
             fenced_brokers: brokers(|broker| broker.fenced),
-            obstacles: progress.driven.obstacles,
-            refusal: progress.driven.refusal.map(|refusal| refusal.to_string()),
+            obstacles: disconnected
+                .iter()
+                .cloned()
+                .chain(progress.driven.obstacles)
+                .collect(),
+            refusal: refusal.or(disconnected.clone()),
             parity_age_ms: progress.parity.age().map_or(-1, millis),
             unequal: progress
                 .parity
@@ -163,7 +177,7 @@ impl Orders {
                 .filter(|_| phase == MigrationPhase::Migration && speaks_to_zookeeper),
             confirmation: Some(confirmation::word(&self.cluster_id, epoch)),
             speaks_to_zookeeper,
-            shadows: progress.driven.shadows,
+            shadows: progress.driven.shadows && disconnected.is_none(),
             live_zookeeper_brokers: progress.driven.live_brokers,
             assigned_brokers: progress.driven.assigned_brokers.into_iter().flatten().collect(),
             ..Default::default()
@@ -208,6 +222,7 @@ fn phase(features: &Features) -> MigrationPhase {
 #[cfg(test)]
 mod tests {
     use kraft_bridge_metadata::records::ZkMigrationStateRecord;
+    use kraft_bridge_migration::zk::{ConnectOptions, Follower};
     use kraft_bridge_protocol::Epoch;
 
     use super::*;
@@ -231,28 +246,65 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn zookeeper_has_no_lag_after_finalization() {
+    /// Returns the API of an active controller that has written ZooKeeper up to offset 419.
+    fn active() -> Orders {
         let mut leading = status(Some(NodeId(1)));
         leading.leader.epoch_start = Some(Offset(0));
         leading.high_watermark = Offset(1);
         let mut orders = started(watch::channel(leading).1).0.migration;
         orders.progress = Some(watch::channel(in_step(419)).1);
+        orders
+    }
+
+    fn enter(orders: &Orders, state: MigrationState) {
+        let record = ZkMigrationStateRecord {
+            zk_migration_state: state,
+            ..Default::default()
+        };
+        let mut published = orders.image.write().unwrap();
+        published.replay.push(Offset(0), record.into()).unwrap();
+    }
+
+    #[tokio::test]
+    async fn failing_zookeeper_connection_blocks_both_previews() {
+        let orders = active();
+        let is_blocked = || {
+            [Standing::to_end, Standing::to_go_back].map(|preview| {
+                preview(orders.tell())
+                    .obstacles
+                    .iter()
+                    .any(|it| it == DISCONNECTED)
+            })
+        };
+        let connecting = tokio::spawn(Follower::open(ConnectOptions {
+            outage: orders.outage.clone(),
+            ..ConnectOptions::plain("127.0.0.1:1".parse().unwrap())
+        }));
+        while !orders.outage.is_ongoing() {
+            assert!(!connecting.is_finished(), "the failure was not recorded");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        for (state, expected) in [
+            (MigrationState::PreMigration, true),
+            (MigrationState::PostMigration, false),
+            (MigrationState::Migration, true),
+        ] {
+            enter(&orders, state);
+            assert_eq!(is_blocked(), [expected; 2], "{state:?}");
+        }
+        connecting.abort();
+        assert!(connecting.await.is_err());
+        assert_eq!(is_blocked(), [false; 2]);
+    }
+
+    #[tokio::test]
+    async fn zookeeper_has_no_lag_after_finalization() {
+        let orders = active();
         for (state, written) in [
             (MigrationState::Migration, Some(Offset(419))),
             (MigrationState::PostMigration, None),
         ] {
-            let record = ZkMigrationStateRecord {
-                zk_migration_state: state,
-                ..Default::default()
-            };
-            let pushed = orders
-                .image
-                .write()
-                .unwrap()
-                .replay
-                .push(Offset(0), record.into());
-            pushed.unwrap();
+            enter(&orders, state);
             assert_eq!(orders.written(), written);
             assert_eq!(orders.tell().zookeeper_end, written.unwrap_or(Offset(-1)));
         }
