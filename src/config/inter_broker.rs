@@ -13,7 +13,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_migration::legacy::SecurityProtocol;
+use kraft_bridge_migration::driver::InterBrokerListener;
 
 use super::client::milliseconds;
 use super::listeners::parse_protocol;
@@ -32,17 +32,22 @@ impl KafkaConfig {
     ///
     /// [`ConfigError`] names the file, the key and the remedy.
     pub(crate) fn brokers(&self) -> Result<(String, ClientConfig), ConfigError> {
-        let (listener, security) = self.inter_broker_listener()?;
-        let config = self.client_of(&listener, security, MECHANISM)?;
+        let InterBrokerListener { name, protocol } = self.inter_broker_listener()?;
+        let config = self.client_of(&name, protocol, MECHANISM)?;
         let config = ClientConfig {
             client_id: self.node_id.to_string(),
             request_timeout: milliseconds(&self.properties, TIMEOUT)?.unwrap_or(Duration::from_secs(30)),
             ..config
         };
-        Ok((listener, config))
+        Ok((name, config))
     }
 
-    fn inter_broker_listener(&self) -> Result<(String, SecurityProtocol), ConfigError> {
+    /// Returns the name and security protocol of the listener for control requests.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] names the file, the key and the remedy.
+    pub(crate) fn inter_broker_listener(&self) -> Result<InterBrokerListener, ConfigError> {
         let file = &self.properties;
         let (named, protocol) = (file.plain(INTER_BROKER)?, file.plain(INTER_BROKER_PROTOCOL)?);
         if named.is_some() && protocol.is_some() {
@@ -54,7 +59,7 @@ impl KafkaConfig {
                 continue;
             };
             return match self.listeners.security.get(&name) {
-                Some(security) => Ok((name, *security)),
+                Some(&protocol) => Ok(InterBrokerListener { name, protocol }),
                 None => {
                     let problem = "it has no security protocol: add it to listener.security.protocol.map";
                     Err(file.invalid(key, problem))
@@ -62,13 +67,13 @@ impl KafkaConfig {
             };
         }
         let name = protocol.unwrap_or("PLAINTEXT").to_uppercase();
-        let security = parse_protocol(&name).ok_or_else(|| {
+        let protocol = parse_protocol(&name).ok_or_else(|| {
             file.invalid(
                 INTER_BROKER_PROTOCOL,
                 "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
             )
         })?;
-        Ok((name, security))
+        Ok(InterBrokerListener { name, protocol })
     }
 }
 

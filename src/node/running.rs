@@ -186,6 +186,7 @@ impl Running {
                     cluster_id: identity.cluster_id.clone(),
                     password_encoder: migration.password_encoder,
                     forgets_acls: migration.forgets_acls,
+                    inter_broker_listener: Some(config.inter_broker_listener()?),
                     consent: migration.consent,
                 },
                 zookeeper: ConnectOptions {

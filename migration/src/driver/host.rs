@@ -7,6 +7,7 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
 use super::error::NotMigrated;
+use super::listener::InterBrokerListener;
 use super::order::Order;
 use crate::capture::{CaptureError, Follow};
 use crate::control_requests::{ClaimedImage, Unheeded};
@@ -25,6 +26,8 @@ pub struct Terms {
     pub password_encoder: Option<PasswordEncoder>,
     /// Whether ACLs would count for nothing once this node leads, and nobody has said that they may.
     pub forgets_acls: bool,
+    /// Listener that every live broker must advertise before the copy; `None` skips that check.
+    pub inter_broker_listener: Option<InterBrokerListener>,
     /// What only a person can say.
     pub consent: Consent,
 }

@@ -19,6 +19,7 @@ mod background;
 mod error;
 pub mod event;
 mod host;
+mod listener;
 mod mirror;
 mod order;
 mod outlook;
@@ -34,6 +35,7 @@ use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 
 pub use self::error::NotMigrated;
 pub use self::host::{Consent, Host, Terms};
+pub use self::listener::InterBrokerListener;
 pub use self::order::Order;
 use self::outlook::Outlook;
 use self::tenure::Tenure;

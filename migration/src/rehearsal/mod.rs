@@ -89,6 +89,7 @@ impl Rehearsal<'_> {
                 cluster_id: self.cluster_id.to_owned(),
                 password_encoder: self.password_encoder.clone(),
                 forgets_acls: false,
+                inter_broker_listener: None,
                 consent: Consent::default(),
             },
             zookeeper: Rc::clone(&zookeeper),

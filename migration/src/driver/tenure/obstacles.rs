@@ -57,6 +57,14 @@ impl<H: Host> Tenure<H> {
         if cluster.cluster_id.is_none() && cluster.brokers.is_empty() {
             return (Awaited::Mending, vec![NO_CLUSTER.to_owned()]);
         }
+        if let Some(listener) = &terms.inter_broker_listener
+            && let Some(mismatch) = cluster
+                .brokers
+                .iter()
+                .find_map(|(id, broker)| listener.mismatch(*id, broker))
+        {
+            return (Awaited::Mending, vec![mismatch]);
+        }
         let alive = cluster.brokers.keys().copied().collect();
         let awaited = assigned_brokers
             .difference(&terms.consent.decommissioned)

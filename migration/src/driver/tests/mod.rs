@@ -120,6 +120,7 @@ impl World {
                 cluster_id: String::new(),
                 password_encoder: None,
                 forgets_acls: false,
+                inter_broker_listener: None,
                 consent: Consent::default(),
             },
         })

@@ -1,6 +1,8 @@
 //! What keeps a cluster from being taken over.
 
 use super::*;
+use crate::driver::InterBrokerListener;
+use crate::legacy::SecurityProtocol;
 
 #[test]
 fn acls_that_nobody_would_heed_are_in_the_way() {
@@ -209,5 +211,33 @@ fn shadow_reports_live_brokers_of_its_own_cluster_only() {
         let mut driver = Driver::new(Node(world));
         at_once(driver.advance(Some(Epoch(5))));
         assert_eq!(at_once(driver.advance(Some(Epoch(5)))).live_brokers, expected);
+    }
+}
+
+#[test]
+fn wrong_inter_broker_listener_is_a_blocker_that_names_the_key() {
+    for (name, protocol, expected) in [
+        ("PLAINTEXT", SecurityProtocol::Plaintext, None),
+        (
+            "INSIDE",
+            SecurityProtocol::Plaintext,
+            Some("only [PLAINTEXT]; set inter.broker.listener.name"),
+        ),
+        (
+            "PLAINTEXT",
+            SecurityProtocol::Ssl,
+            Some("to PLAINTEXT; correct listener.security.protocol.map"),
+        ),
+    ] {
+        let mut world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
+        let name = name.to_owned();
+        Rc::get_mut(&mut world).unwrap().terms.inter_broker_listener =
+            Some(InterBrokerListener { name, protocol });
+        let mut driver = Driver::new(Node(world));
+        at_once(driver.advance(Some(Epoch(5))));
+        let progress = at_once(driver.advance(Some(Epoch(5))));
+        let blockers = progress.obstacles.join("; ");
+        assert_eq!(progress.shadows, expected.is_none(), "{blockers}");
+        assert!(expected.is_none_or(|text| blockers.contains(text)), "{blockers}");
     }
 }

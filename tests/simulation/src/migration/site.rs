@@ -229,6 +229,7 @@ impl Node {
             cluster_id: CLUSTER.to_owned(),
             password_encoder: None,
             forgets_acls: false,
+            inter_broker_listener: None,
             consent: Consent::default(),
         };
         let site = Site {
