@@ -127,7 +127,7 @@ impl Cleanup {
         Ok(Kraft::open(log, Some(cluster_id))?)
     }
 
-    /// What has to be done before the cluster's znodes can go.
+    /// Returns the blockers for deleting the cluster's znodes.
     fn obstacles(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<String> {
         let Some((cluster_id, image)) = cluster.cluster_id.as_deref().zip(image) else {
             let unknown = "/cluster/id is missing, so these znodes may belong to another cluster; check the chroot. If an \

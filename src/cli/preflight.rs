@@ -138,7 +138,7 @@ impl fmt::Display for Answer {
         if self.blockers > 0 {
             return writeln!(
                 f,
-                "blockers in the way of Kafka {release}: {}; next: mend them, then preflight again",
+                "blockers for Kafka {release}: {}; next: fix them, then run preflight again",
                 self.blockers
             );
         }

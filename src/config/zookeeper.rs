@@ -120,7 +120,7 @@ pub(super) fn without_tls(properties: &Properties, owner: Owner) -> Result<Conne
     })
 }
 
-/// Where the authorizer keeps its ACLs, if not with everything else. The result has no TLS settings.
+/// Returns the authorizer's own ensemble, if it has one. The result has no TLS settings.
 ///
 /// # Errors
 ///

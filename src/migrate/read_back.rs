@@ -10,7 +10,7 @@ use kraft_bridge_raft::reader::{BatchFile, Entry, ReadError};
 
 use super::Tally;
 
-/// How to discard what `migrate` wrote. The directory of a combined node also contains the broker's replicas.
+/// Instructions for discarding what `migrate` wrote. The directory of a combined node also contains the broker's replicas.
 pub(super) const REMOVE_OUTPUT: &str = "empty the directory (on a node that is also a broker, remove only \
                                         __cluster_metadata-0 and bootstrap.checkpoint)";
 

@@ -41,7 +41,7 @@ fn blockers_come_first_and_the_last_line_says_what_is_next() {
     assert!(lines[1].starts_with("BLOCKER: /brokers/topics/topic-9 [undecodable]"));
     assert_eq!(
         lines[lines.len() - 1],
-        "blockers in the way of Kafka 4.3: 1; next: mend them, then preflight again"
+        "blockers for Kafka 4.3: 1; next: fix them, then run preflight again"
     );
 }
 

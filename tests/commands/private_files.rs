@@ -1,4 +1,4 @@
-//! Where credentials are written, and who can read them.
+//! Locations and permissions of the files that contain credentials.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown};

@@ -1,4 +1,4 @@
-//! Which config keys a release of Apache Kafka defines.
+//! The config keys that each release of Apache Kafka defines.
 
 use kraft_bridge_metadata::release::Release;
 

@@ -10,7 +10,7 @@ use std::str::FromStr;
 pub(super) const VALUE_TOO_LONG: &str =
     "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.";
 
-/// What values a config takes.
+/// Type and range of the values of a config.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Kind {
     Boolean,

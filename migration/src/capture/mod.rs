@@ -157,7 +157,7 @@ pub enum CaptureError {
     Incomplete {
         /// The directory in which transaction logs were expected.
         path: std::path::PathBuf,
-        /// What is missing and what to do.
+        /// The missing data and the remedy.
         problem: String,
     },
     /// The source holds several Kafka clusters, or none, and the chroot was not given.

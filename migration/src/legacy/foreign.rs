@@ -53,7 +53,7 @@ impl Foreign {
                 problem: format!("{count} znodes here are not Kafka's"),
                 path,
                 code: "foreign-znodes",
-                action: "not carried".to_owned(),
+                action: "not migrated".to_owned(),
             }
         })
     }

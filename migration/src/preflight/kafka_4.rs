@@ -1,4 +1,4 @@
-//! What works with Kafka 3.9 and fails with Kafka 4.
+//! Settings and clients that work with Kafka 3.9 and fail with Kafka 4.
 
 use std::collections::BTreeSet;
 

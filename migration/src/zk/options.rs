@@ -34,7 +34,7 @@ pub struct ConnectOptions {
     pub jute_maxbuffer: usize,
     /// Most znodes read in a second; no bound if `None`.
     pub znodes_per_second: Option<u32>,
-    /// Where sessions record that they are failing to connect.
+    /// Counter of the sessions that are failing to connect.
     pub outage: Outage,
 }
 

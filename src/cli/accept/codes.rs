@@ -1,6 +1,6 @@
 //! The codes of all blockers of `preflight`, `migrate` and `prepare-broker`, and how each can be accepted.
 
-/// How a blocker can be accepted.
+/// Form in which `--accept` takes a blocker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Policy {
     /// By its code.

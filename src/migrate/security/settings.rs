@@ -3,7 +3,7 @@
 use super::FileFindings;
 use crate::config::{KafkaConfig, Properties, listener_prefix};
 
-/// How a setting is checked.
+/// Role of a setting, which decides how it is checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// Decides who a client is. Dropping it from a broker's file is a blocker.

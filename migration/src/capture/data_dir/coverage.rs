@@ -3,10 +3,10 @@
 use super::files::{NamedFile, follows};
 use crate::znode::Zxid;
 
-/// How many transactions the server can log between starting a snapshot and starting the next log file: one batch.
+/// Most transactions that the server can log between starting a snapshot and starting the next log file: one batch.
 const BATCH_MAX: i64 = 1000;
 
-/// How well the logs continue a snapshot.
+/// Extent to which the transaction logs continue a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Coverage {
     /// The file names and zxids show no gap.
