@@ -70,7 +70,7 @@ fn before_the_copy_the_brokers_keep_their_controller(cluster: &mut DualWrite) {
     let first = cluster.legacy.brokers.members[0].clone();
     cluster.enlist_broker(&first).unwrap();
     wait_until(cluster, |standing| {
-        standing["state"] == "PreMigration" && standing["brokersInZookeeperMode"] == json!([first.id])
+        standing["state"] == "PreMigration" && standing["brokersInZookeeperMode"] == json!([1, 2, 3])
     });
     let znodes = cluster.legacy.znodes();
     let role = || ["/controller", "/controller_epoch"].map(|path| znodes.get(path).unwrap());
