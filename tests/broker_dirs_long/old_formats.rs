@@ -35,6 +35,7 @@ fn each_fix_prevents_its_problem() {
     );
 
     check_replication(&mut cluster);
+    check_time_search(&cluster);
     check_retention(&cluster);
 
     cluster.stop(&[1, 2]);
@@ -120,6 +121,21 @@ fn check_replication(cluster: &mut Cluster) {
         .wait_until_logged("Partition untreated-0 marked as failed")
         .unwrap();
     cluster.witness(&["await 2 120 isr untreated-0"]);
+}
+
+/// A reset to a time before all messages skips those in format v0. A reset by offset does not.
+fn check_time_search(cluster: &Cluster) {
+    const BY_TIME: &str = "--to-datetime 2000-01-01T00:00:00.000";
+    for (topic, target, expected) in [
+        ("plain", BY_TIME, 100),
+        ("exposed", BY_TIME, 0),
+        ("exposed", "--to-offset 0", 100),
+    ] {
+        let reset = format!("--reset-offsets --group {topic} --topic {topic} {target} --execute");
+        cluster.tool(Tool::Groups, &reset);
+        let unread = cluster.witness(&[&format!("remaining {topic} {topic}")]);
+        assert_eq!(records(&unread, topic), expected, "{topic} {target}");
+    }
 }
 
 fn check_retention(cluster: &Cluster) {
