@@ -1,4 +1,4 @@
-//! What `differential` shows, with more requests and more seeds, and the size limits of requests.
+//! The comparison of `differential` with more requests and seeds, and the size limits of requests.
 //! Takes long, so it has a command of its own:
 //!
 //! ```text
