@@ -1,10 +1,9 @@
-//! The present, and waiting: what only the edge does.
+//! The current time, as commands record it in reports and logs.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::SystemTime;
 
 use anyhow::Context;
 use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_raft::quorum::Now;
 
 /// The present.
 ///
@@ -36,63 +35,4 @@ pub(crate) fn report_time() -> anyhow::Result<Timestamp> {
         .parse()
         .with_context(|| format!("SOURCE_DATE_EPOCH={text} is no number of seconds"))?;
     Ok(Timestamp(seconds.saturating_mul(1000)))
-}
-
-/// Waits, where there is no event to wait for: what is outside must be asked again.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the edge: nothing else is to be done meanwhile"
-)]
-pub(crate) fn pause(duration: Duration) {
-    std::thread::sleep(duration);
-}
-
-/// The clocks of a node that runs.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Clock(Instant);
-
-impl Clock {
-    /// Begins to count.
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the edge, from which the time is passed in"
-    )]
-    pub(crate) fn start() -> Clock {
-        Clock(Instant::now())
-    }
-
-    /// Time since the start.
-    pub(crate) fn elapsed(self) -> Duration {
-        self.0.elapsed()
-    }
-
-    /// Both times.
-    pub(crate) fn now(self) -> Now {
-        Now {
-            elapsed: self.elapsed(),
-            wall: wall(),
-        }
-    }
-}
-
-/// What the clock on the wall shows; 1970 if it is set to before that.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the edge, from which the time is passed in"
-)]
-pub(crate) fn wall() -> Timestamp {
-    let since_1970 = SystemTime::now()
-        .duration_since(SystemTime::UNIX_EPOCH)
-        .unwrap_or_default();
-    Timestamp(i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX))
-}
-
-/// Milliseconds in the unit that suits them.
-pub(crate) fn span(millis: i64) -> String {
-    match millis {
-        ..1_000 => format!("{millis} ms"),
-        1_000..60_000 => format!("{}.{} s", millis / 1_000, millis / 100 % 10),
-        60_000..3_600_000 => format!("{} min", millis / 60_000),
-        3_600_000.. => format!("{} h", millis / 3_600_000),
-    }
 }

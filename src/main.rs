@@ -1,35 +1,9 @@
-//! kraft-bridge: moves an Apache Kafka cluster off ZooKeeper and onto KRaft.
-//!
-//! This package knows how the crates fit together: the command line, the nodes' configuration files, progress
-//! and reports. What is decided, is decided in `migration`, `metadata` and `raft`.
+//! The `kraft-bridge` executable.
 
-use std::process::ExitCode;
-
-mod broker_dir;
-mod cli;
-mod client;
-mod clock;
-mod complaints;
-mod config;
-mod data_check;
-mod lock;
-mod metrics;
-mod migrate;
-mod node;
-mod page;
-mod progress;
-mod report;
-mod server;
-mod standing;
-mod verify;
-mod web;
-
-/// Records are made by one thread and dropped by others, a hundred thousand a second and more: the system's allocator takes
-/// a third of the time that a controller has. Tests have one that counts.
-#[cfg(not(test))]
+/// The controller allocates heavily; the system allocator costs about a third of its CPU time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-fn main() -> ExitCode {
-    cli::main()
+fn main() -> std::process::ExitCode {
+    kraft_bridge::cli::main()
 }

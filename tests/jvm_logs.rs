@@ -10,11 +10,11 @@ use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::{Offset, Timestamp};
-use kraft_bridge_raft::checkpoint::{CheckpointHeader, CheckpointWriter};
 use kraft_bridge_raft::log::{Directory, Log, LogConfig};
-use kraft_bridge_raft::log_dir::LogDir;
-use kraft_bridge_raft::names;
-use kraft_bridge_raft::reader::{BatchFile, Entry, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::log_dir::LogDir;
+use kraft_bridge_raft::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 fn log(release: &str) -> PathBuf {
     let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/logs");
@@ -49,12 +49,12 @@ fn canonical(mut image: MetadataImage) -> MetadataImage {
 }
 
 fn the_log_gives_the_image_of_each_checkpoint(release: &str, checkpoints: usize) {
-    let segment = log(release).join(names::segment(Offset(0)));
+    let segment = log(release).join(file_names::segment(Offset(0)));
     let mut compared = 0;
     for entry in std::fs::read_dir(log(release)).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
-        let Some(id) = names::parse_checkpoint(&name) else {
+        let Some(id) = file_names::parse_checkpoint(&name) else {
             continue;
         };
         let (log, checkpoint) = (image(&segment, id.offset), image(&path, Offset(i64::MAX)));
@@ -77,9 +77,12 @@ fn a_log_of_4_3_gives_the_image_of_each_checkpoint() {
 /// Makes a checkpoint of all that a JVM left, while the log grows; the image of that log before it did.
 fn checkpoint_of_ours(release: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let partition = dir.path().join(names::METADATA_PARTITION);
+    let partition = dir.path().join(file_names::METADATA_PARTITION);
     std::fs::create_dir(&partition).unwrap();
-    for name in [names::segment(Offset(0)), names::QUORUM_STATE.to_owned()] {
+    for name in [
+        file_names::segment(Offset(0)),
+        file_names::QUORUM_STATE.to_owned(),
+    ] {
         std::fs::copy(log(release).join(&name), partition.join(&name)).unwrap();
     }
     let mut log = Log::open(
@@ -89,7 +92,7 @@ fn checkpoint_of_ours(release: &str) {
     .unwrap();
     let (id, timestamp) = (log.end(), Timestamp(1_800_000_000_000));
     log.advance_high_watermark(id.offset);
-    let wanted = image(&partition.join(names::segment(Offset(0))), id.offset);
+    let wanted = image(&partition.join(file_names::segment(Offset(0))), id.offset);
     let mut file = log.create_checkpoint(id).unwrap();
     let header = CheckpointHeader {
         epoch: id.epoch,
@@ -108,7 +111,7 @@ fn checkpoint_of_ours(release: &str) {
     writer.finish().unwrap();
     log.freeze_checkpoint(&file).unwrap();
 
-    let found = image(&partition.join(names::checkpoint(id)), Offset(i64::MAX));
+    let found = image(&partition.join(file_names::checkpoint(id)), Offset(i64::MAX));
     assert_eq!(found, wanted);
     let listed = LogDir::open(&partition).unwrap();
     let end = listed.for_each(|_, _| Ok::<(), ReadError>(())).unwrap();

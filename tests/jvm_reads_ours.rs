@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use assert_cmd::Command as Program;
 use kraft_bridge_harness::{Process, Product, free_port, libs, output_in_time, process};
+use kraft_bridge_migration::capture::Summary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
-use kraft_bridge_migration::capture::{Summary, ZnodeSink};
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use serde_json::{Value, json};
 
 /// A release that reads, and the release that the log is written for.

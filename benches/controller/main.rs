@@ -21,7 +21,6 @@ mod shared;
 mod single;
 
 use anyhow::{Context, bail};
-
 use figures::{Figures, table};
 use shared::controllers::Program;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Process, Properties, free_port, wait_for};
-use kraft_bridge_migration::driver::event;
+use kraft_bridge_migration::online::driver::event;
 
 use crate::shared::controllers::{Program, format, memory, wait_until_listening};
 

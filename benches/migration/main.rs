@@ -38,11 +38,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_harness::timed;
-
 use controllers::Controllers;
 use dual_write::DualWrite;
 use ensemble::Ensemble;
+use kraft_bridge_harness::timed;
 use shared::controllers::Program;
 
 /// The last release that can migrate.

@@ -20,7 +20,7 @@ use kraft_bridge_protocol::rpc::{
 
 use crate::decision::Refusal;
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
-use crate::going_back::NO_ZNODE;
+use crate::migration::NO_ZNODE;
 
 /// Any kind, in a filter.
 const ANY: i8 = 1;

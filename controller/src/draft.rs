@@ -12,9 +12,9 @@ use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::ErrorCode;
 
+use crate::controller::TRANSACTIONS;
 use crate::decision::Refusal;
 use crate::delta_boundary::{self, DeltaKind};
-use crate::machine::TRANSACTIONS;
 use crate::settings::Settings;
 use crate::tokens::TokenIds;
 

@@ -15,10 +15,9 @@ use kraft_bridge_protocol::rpc::{
     ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatedFeature,
 };
 
-use crate::configs::KAFKA_4;
+use crate::configs::{KAFKA_4, MIN_INSYNC_REPLICAS};
 use crate::decision::Refusal;
 use crate::draft::Draft;
-use crate::effective::MIN_INSYNC_REPLICAS;
 use crate::partitions;
 
 /// 3.3-IV3: the lowest level that can be asked for.

@@ -19,52 +19,44 @@
 extern crate kraft_bridge_protocol;
 
 mod acls;
+mod activation;
 mod brokers;
 mod configs;
+mod controller;
 mod controllers;
 mod decision;
 mod delta_boundary;
 mod distinct;
 mod draft;
-mod effective;
 mod features;
-mod going_back;
-mod machine;
 mod migration;
 #[cfg(feature = "mutants")]
 pub mod mutants;
-mod mutations;
+mod mutation_quota;
 mod partitions;
 mod producer_ids;
 mod quotas;
-mod readiness;
 mod registrations;
-mod requester;
+mod request_limits;
 mod schedule;
 mod scram;
 mod settings;
-mod takeover;
 mod tokens;
-mod too_long;
 mod topics;
 
 pub use acls::describe_acls;
+pub use activation::{Begun, NotBegun};
 pub use brokers::unchanged_by;
 pub use configs::{
-    KnownConfigs, group_limit_keys, is_broker_config, is_taken_by_brokers, is_topic_config,
-    is_untold_by_brokers,
+    KnownConfigs, group_limit_keys, inherited_keys, inheriting_topic_config, is_broker_config,
+    is_taken_by_brokers, is_topic_config, is_untold_by_brokers,
 };
+pub use controller::Controller;
 pub use decision::Decision;
 pub use delta_boundary::is_delta_boundary;
 pub use draft::Unfit;
-pub use effective::{inherited_keys, inheriting_topic_config};
 pub use features::Quorum;
-pub use going_back::NotGoneBack;
-pub use machine::Controller;
-pub use migration::{Mismatch, NotCopied, NotFinalized, is_zookeepers};
+pub use migration::{Mismatch, NotCopied, NotFinalized, NotGoneBack, Waiting, is_zookeepers, readiness};
 pub use partitions::list_reassignments;
-pub use readiness::{Waiting, readiness};
-pub use requester::Requester;
+pub use request_limits::{TooLong, check_length};
 pub use settings::{Settings, TokenSecret};
-pub use takeover::{Begun, NotBegun};
-pub use too_long::{TooLong, check_length};

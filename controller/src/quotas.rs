@@ -15,7 +15,7 @@ use kraft_bridge_protocol::rpc::{
 
 use crate::decision::Refusal;
 use crate::draft::{Draft, Size};
-use crate::going_back::NO_ZNODE;
+use crate::migration::NO_ZNODE;
 
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";

@@ -21,7 +21,7 @@ use sha2::{Sha256, Sha512};
 
 use crate::decision::Refusal;
 use crate::draft::{Draft, Size};
-use crate::going_back::NO_ZNODE;
+use crate::migration::NO_ZNODE;
 
 /// 3.5-IV2: the first level that has credentials in the log.
 const SCRAM: MetadataVersion = MetadataVersion(11);

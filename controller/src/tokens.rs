@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::{DelegationToken, MetadataImage};
 use kraft_bridge_metadata::records::{
     AclOperation, DelegationTokenRecord, MetadataRecord, RemoveDelegationTokenRecord, ResourceType,
@@ -22,7 +23,6 @@ use kraft_bridge_protocol::wire::{Blob, TEXT_BYTES_MAX};
 use kraft_bridge_protocol::{Timestamp, Uuid};
 
 use crate::draft::{BATCH_RECORDS_MAX, Draft};
-use crate::requester::Requester;
 use crate::settings::{Settings, TokenSecret};
 
 /// The one type of principals that tokens know.

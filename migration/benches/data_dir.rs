@@ -16,7 +16,8 @@ use std::path::Path;
 use std::time::Instant;
 
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
-use kraft_bridge_migration::capture::{Capture, DataDir, ZnodeSink};
+use kraft_bridge_migration::capture::{Capture, DataDir};
+use kraft_bridge_migration::znode::ZnodeSink;
 
 fn main() -> Result<(), Box<dyn Error>> {
     common::main(prepare, |what, source| {

@@ -18,8 +18,9 @@ mod sinks;
 use std::error::Error;
 use std::time::Instant;
 
-use kraft_bridge_migration::capture::{Capture, ZnodeSink};
+use kraft_bridge_migration::capture::Capture;
 use kraft_bridge_migration::zk::{ConnectOptions, LiveEnsemble};
+use kraft_bridge_migration::znode::ZnodeSink;
 
 fn main() -> Result<(), Box<dyn Error>> {
     common::main(prepare, |what, source| {

@@ -21,12 +21,12 @@ use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_migration::capture::{Capture, DataDir, Summary};
-use kraft_bridge_migration::diff::Scope;
+use kraft_bridge_migration::diff::{Kind, Scope};
 use kraft_bridge_migration::legacy::{
     Acl, AclOperation, AclPermission, Decoder, LegacyCluster, PatternType, ResourcePattern, ResourceType,
 };
-use kraft_bridge_migration::parity::{Kind, Observed, compare, digest, unexplained};
-use kraft_bridge_migration::project::Projection;
+use kraft_bridge_migration::parity::{Observed, compare, digest, unexplained};
+use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_protocol::Timestamp;
 use pair::{Records, lead, terms, timed, wanted};
 

@@ -8,23 +8,15 @@
 extern crate kraft_bridge_protocol;
 
 pub mod capture;
-pub mod control_requests;
+pub mod config;
 pub mod diff;
-pub mod driver;
 pub mod finding;
-pub mod key_material;
 pub mod legacy;
 #[cfg(feature = "mutants")]
 pub mod mutants;
+pub mod online;
 pub mod parity;
-pub mod password_encoder;
-pub mod plan;
 pub mod preflight;
-pub mod project;
-pub mod rehearsal;
-pub mod sanitizer;
-pub mod secrets;
-pub mod target;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod translate;

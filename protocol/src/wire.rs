@@ -16,12 +16,11 @@ mod packed;
 mod values;
 
 use bytes::Bytes;
+pub use packed::Packed;
+pub use values::{Blob, LogBytes};
 
 use crate::Uuid;
 use crate::messages::EncodeError;
-
-pub use packed::Packed;
-pub use values::{Blob, LogBytes};
 
 /// Why bytes could not be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

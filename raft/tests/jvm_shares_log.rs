@@ -19,8 +19,8 @@ use kraft_bridge_protocol::control::{ControlRecord, LeaderChange, LeaderChangeVo
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
 use kraft_bridge_raft::log::{Directory, Log, LogConfig};
-use kraft_bridge_raft::names;
-use kraft_bridge_raft::quorum_state::QuorumState;
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
 const NODE: NodeId = NodeId(3000);
 /// `metadata.version` at level 21, which both releases know.
@@ -64,7 +64,7 @@ impl Node {
     }
 
     fn partition(&self) -> PathBuf {
-        self.dir.path().join("data").join(names::METADATA_PARTITION)
+        self.dir.path().join("data").join(file_names::METADATA_PARTITION)
     }
 
     /// Lets a JVM have the directory until it has led, and ends it; it must not complain of what it finds.

@@ -27,17 +27,16 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use kraft_bridge_protocol::batch::Batch;
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
-use kraft_bridge_raft::log::{Directory, Disk, Log};
-use kraft_bridge_raft::log_dir::LogDir;
-use kraft_bridge_raft::names;
-use kraft_bridge_raft::quorum_state::QuorumState;
-use kraft_bridge_raft::reader::{BatchFile, ReadError};
-
 use killed::PREFIX;
 use killed::disk::{CountedDisk, Death, Kind, Moment, tell};
 use killed::workload::{ACTS, Act, Life, open, voted};
+use kraft_bridge_protocol::batch::Batch;
+use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
+use kraft_bridge_raft::log::{Directory, Disk, Log};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError};
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::log_dir::LogDir;
+use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
 /// Directory, step and moment for the child, separated by spaces.
 const TASK: &str = "KILLED_AT_EVERY_STEP";
@@ -231,7 +230,7 @@ fn check_files(path: &Path, what: &str) {
             !name.ends_with(".part") && !name.ends_with(".tmp"),
             "{what}: {name}"
         );
-        if names::parse_checkpoint(&name).is_some() {
+        if file_names::parse_checkpoint(&name).is_some() {
             let mut file = BatchFile::open(&entry.path()).unwrap();
             file.for_each_of_checkpoint(|_, _| Ok::<(), ReadError>(()))
                 .unwrap_or_else(|error| panic!("{what}: {error}"));

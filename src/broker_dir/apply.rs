@@ -5,8 +5,8 @@ use std::fs;
 use std::mem::discriminant;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_raft::durable::{self, FileError};
-use kraft_bridge_raft::private;
+use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_raft::storage::{atomic_file, private};
 
 use super::journal::FILE_NAME as JOURNAL;
 use super::plan::Plan;
@@ -37,12 +37,12 @@ pub(crate) struct Disk;
 
 impl Files for Disk {
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
-        durable::replace_all(files)
+        atomic_file::replace_all(files)
     }
 
     fn rename(&mut self, from: &Path, to: &Path) -> Result<(), FileError> {
-        durable::rename(from, to)?;
-        durable::sync_parent(from)
+        atomic_file::rename(from, to)?;
+        atomic_file::sync_parent(from)
     }
 
     /// Syncs after the last rename, so that thousands of renames share one commit of the file system's journal.
@@ -52,22 +52,22 @@ impl Files for Disk {
         }
         let paths = renames.iter().flat_map(|(from, to)| [from, to]);
         let parents: BTreeSet<&Path> = paths.filter_map(|path| path.parent()).collect();
-        parents.into_iter().try_for_each(durable::sync_directory)
+        parents.into_iter().try_for_each(atomic_file::sync_directory)
     }
 
     fn remove(&mut self, paths: &[PathBuf]) -> Result<(), FileError> {
-        durable::remove_all(paths)
+        atomic_file::remove_all(paths)
     }
 
     fn create_directory(&mut self, path: &Path) -> Result<(), FileError> {
         private::create_directory(path)?;
         private::give_to_parent_owner(path)?;
-        durable::sync_parent(path)
+        atomic_file::sync_parent(path)
     }
 
     fn remove_directory(&mut self, path: &Path) -> Result<(), FileError> {
         fs::remove_dir(path).map_err(FileError::at(path, "remove"))?;
-        durable::sync_parent(path)
+        atomic_file::sync_parent(path)
     }
 }
 

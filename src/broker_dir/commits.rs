@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
 
 use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_raft::durable::FileError;
+use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::groups::GroupReplay;
 use super::records;

@@ -45,13 +45,12 @@ mod undo;
 pub(crate) use apply::{Disk, apply};
 pub(crate) use expected::Expected;
 pub(crate) use journal::ASIDE_PREFIX;
+use kraft_bridge_protocol::NodeId;
 pub(crate) use offsets::{epoch_end_offset, replica_offsets};
 pub(crate) use plan::{DirectoryPlan, Plan};
 pub(crate) use scan::{HIGH_WATERMARKS, LogDir, log_dirs};
 pub(crate) use step::{Change, Step};
 pub(crate) use undo::Undo;
-
-use kraft_bridge_protocol::NodeId;
 
 /// The broker whose directories these are.
 #[derive(Clone, Copy, Debug)]

@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::durable::FileError;
-use kraft_bridge_raft::names::LEADER_EPOCHS;
+use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::groups::GroupReplay;
 use super::records::{self, RecordError};

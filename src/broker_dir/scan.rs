@@ -1,13 +1,15 @@
 //! What lies in a broker's log directories: everything that the plan depends on, and nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
-use kraft_bridge_raft::names::{LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA};
+use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX};
+use kraft_bridge_raft::storage::file_names::{
+    LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
+};
 use serde::Deserialize;
 
 use super::commits::expiring_groups;
@@ -15,9 +17,8 @@ use super::journal::{FILE_NAME as JOURNAL, Journal, JournalError};
 use super::replica_name::{Form, ReplicaName};
 use super::segments::{SegmentFile, Segments};
 use super::step::Change;
-use crate::config::KafkaConfig;
 use crate::data_check::OFFSETS_TOPIC;
-use crate::migrate::{ListedVoters, log_dir_paths};
+use crate::offline::{ListedVoters, log_dir_paths};
 
 /// The mark of an orderly stop.
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";

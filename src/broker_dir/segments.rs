@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
 use kraft_bridge_protocol::{Offset, Timestamp};
-use kraft_bridge_raft::durable::FileError;
-use kraft_bridge_raft::names::parse_segment;
+use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_raft::storage::file_names::parse_segment;
 
 /// Batches that start within this many bytes of the start of a segment are sampled.
 const SAMPLE_BYTES: u64 = 64 * 1024;

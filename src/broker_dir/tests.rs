@@ -4,13 +4,12 @@ mod epochs;
 mod strays;
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::PartitionId;
-use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX, sibling};
+use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
 use proptest::prelude::*;
 use tempfile::TempDir;
 

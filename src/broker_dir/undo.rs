@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_raft::durable::{FileError, TEMPORARY_SUFFIX};
-use kraft_bridge_raft::names::METADATA_PARTITION;
+use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX};
+use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::Serialize;
 
 use super::Node;

@@ -4,9 +4,8 @@ mod codes;
 
 use std::str::FromStr;
 
-use kraft_bridge_migration::finding::{Finding, Severity};
-
 use codes::Policy;
+use kraft_bridge_migration::finding::{Finding, Severity};
 
 /// What is accepted: `CODE`, or `CODE@/znode`.
 #[derive(Clone, Debug, PartialEq, Eq)]

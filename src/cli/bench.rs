@@ -10,22 +10,15 @@
 //!
 //! Times are one host's and one moment's: what counts are the ratios within one run.
 
-mod commits;
-mod disk;
-mod failover;
-mod nodes;
-mod replay;
-mod report;
-mod snapshots;
-
 use std::fs;
 use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
 
-use super::{Outcome, Output};
-use report::Report;
+use super::Outcome;
+use crate::bench;
+use crate::output::Output;
 
 /// Measure how a quorum would fare on this host's disk: commits, failover, replay and checkpoints.
 ///
@@ -52,30 +45,10 @@ pub(crate) struct Bench {
 impl Bench {
     pub(super) fn run(&self, out: &mut Output) -> anyhow::Result<Outcome> {
         fs::create_dir(&self.dir).with_context(|| format!("{}: can't be made", self.dir.display()))?;
-        let measured = self.measure();
+        let measured = bench::measure(&self.dir, self.commits, self.kills, self.records, self.observers);
         let removed = fs::remove_dir_all(&self.dir);
         out.answer(&measured?)?;
         removed.with_context(|| format!("{}: can't be removed", self.dir.display()))?;
         Ok(Outcome::Done)
-    }
-
-    fn measure(&self) -> anyhow::Result<Report> {
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(2)
-            .enable_all()
-            .build()?;
-        let one = runtime.block_on(commits::measure(&self.dir.join("one"), 1, self.commits))?;
-        let three = runtime.block_on(commits::measure(&self.dir.join("three"), 3, self.commits))?;
-        let failover = failover::measure(&self.dir.join("failover"), self.kills)?;
-        let formatted = nodes::format(&self.dir.join("replay"), 1)?;
-        let (replay, checkpoint) = replay::measure(&formatted.log_dirs[0], self.records)?;
-        let snapshots = runtime.block_on(snapshots::measure(&formatted, checkpoint, self.observers))?;
-        Ok(Report {
-            one,
-            three,
-            failover,
-            replay,
-            snapshots,
-        })
     }
 }

@@ -9,9 +9,10 @@ use kraft_bridge_migration::capture::Summary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
 use serde::Serialize;
 
+use super::Outcome;
 use super::source::{SourceArgs, passphrase};
-use super::{Outcome, Output};
-use crate::progress::Progress;
+use crate::output::Output;
+use crate::output::progress::Progress;
 
 /// Read a ZooKeeper-mode cluster into a file, from which every command works on any machine.
 #[derive(Debug, Args)]

@@ -7,17 +7,20 @@ use clap::Args;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::plan::{Inventory, Unit};
+use kraft_bridge_migration::online::dual_write::Inventory;
+use kraft_bridge_migration::online::status::write_way;
+use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::zk::{ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble};
+use kraft_bridge_migration::znode::Unit;
 use kraft_bridge_protocol::BrokerEpoch;
+use kraft_bridge_protocol::text::Visible;
 use serde::Serialize;
 
+use super::Outcome;
 use super::quorum::QuorumArgs;
 use super::source::{Place, SourceArgs};
-use super::{Outcome, Output};
-use crate::progress::Progress;
-use crate::report::Visible;
-use crate::standing::write_way;
+use crate::output::Output;
+use crate::output::progress::Progress;
 use crate::verify::{Kraft, Source};
 
 const NO_CLUSTER: &str = "--from contains no znode of Kafka; check the chroot, unless an earlier cleanup has already deleted the cluster";

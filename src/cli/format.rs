@@ -8,16 +8,18 @@ use std::str::FromStr;
 
 use anyhow::{Context, bail};
 use clap::Args;
+use kraft_bridge_config::{HostPort, KafkaConfig, zookeeper_login};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::config::OnlineMigration;
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
 use serde::Serialize;
 
+use super::Outcome;
 use super::random_uuid::random_uuid;
-use super::{Outcome, Output};
-use crate::config::{HostPort, KafkaConfig, zookeeper_login};
-use crate::migrate::{bootstrap_records, check_dynamic_voters, log_dir_paths};
+use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths};
+use crate::output::Output;
 
 /// Make the directories of a node of a new, empty cluster, as `kafka-storage format` does.
 ///
@@ -139,7 +141,7 @@ impl Format {
     fn identify(&self, config: &KafkaConfig) -> anyhow::Result<(String, Release)> {
         let login = self.zookeeper_jaas.as_deref().map(zookeeper_login).transpose()?;
         let given_id = self.cluster_id.as_deref();
-        if let Some(migration) = config.online_migration(login)? {
+        if let Some(migration) = OnlineMigration::from_config(&config, login)? {
             return online::identify(config, migration.zookeeper, given_id, self.release_version);
         }
         let id = given_id.context("--cluster-id is missing; create one with `kraft-bridge random-uuid`")?;

@@ -6,28 +6,29 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::Summary;
+use kraft_bridge_migration::config::{LegacyBroker, OnlineMigration};
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::parity::{Observed, Terms, Wanted};
-use kraft_bridge_migration::target::Target;
 use kraft_bridge_migration::translate::Translation;
+use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::format::{self, NodeFormat, format_with_snapshot};
-use kraft_bridge_raft::log_dir::LogDir;
-use kraft_bridge_raft::names;
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::Serialize;
 
+use super::Outcome;
 use super::accept::{Acceptance, accept};
 use super::capture::SummaryText;
 use super::findings::{FindingsText, blockers};
 use super::preflight::report;
 use super::source::SourceArgs;
 use super::verify::terms;
-use super::{Outcome, Output};
-use crate::config::{KafkaConfig, LegacyBroker};
-use crate::migrate::{Generated, Tally, controllers, read_back, unsuited, verified};
-use crate::progress;
+use crate::offline::{Generated, Tally, controllers, read_back, unsuited, verified};
+use crate::output::{Output, progress};
 
 /// Write the cluster's metadata into the directories of its controllers, from which stock Kafka starts in KRaft mode.
 #[derive(Debug, Args)]
@@ -95,9 +96,7 @@ impl Migrate {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let configs = self.config.iter().map(|path| KafkaConfig::load(path));
         let configs: Vec<KafkaConfig> = configs.collect::<Result<_, _>>()?;
-        configs
-            .iter()
-            .try_for_each(KafkaConfig::refuse_online_migration)?;
+        configs.iter().try_for_each(OnlineMigration::require_disabled)?;
         let captured = self.source.read()?;
         let broker = captured.legacy_broker.as_ref();
         let target = Target {
@@ -202,7 +201,7 @@ fn write(
     let mut records = bar.wrap_iter(translation.encoded_records());
     let snapshot = format_with_snapshot(node, &mut records)?;
     bar.finish_and_clear();
-    let checkpoint = Path::new(names::METADATA_PARTITION).join(names::checkpoint(snapshot.id));
+    let checkpoint = Path::new(file_names::METADATA_PARTITION).join(file_names::checkpoint(snapshot.id));
     let path = node.metadata_log_dir.join(&checkpoint);
     let replay = read_back(&path, expected)?;
     let identity = LogDir::open(&node.metadata_log_dir)?.identity;

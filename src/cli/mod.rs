@@ -14,7 +14,6 @@ mod format;
 mod migrate;
 mod offsets;
 mod order;
-mod output;
 mod preflight;
 mod prepare_broker;
 mod quorum;
@@ -33,7 +32,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-pub(crate) use output::{Lines, Output};
+use crate::output::Output;
 
 /// Moves an Apache Kafka cluster off ZooKeeper and onto KRaft without losing one bit of its metadata.
 #[derive(Debug, Parser)]
@@ -88,7 +87,7 @@ impl Outcome {
 }
 
 /// Parses the arguments, runs the command and says how it ended.
-pub(crate) fn main() -> ExitCode {
+pub fn main() -> ExitCode {
     let cli = Cli::parse();
     log_to_stderr(cli.json);
     let mut out = Output::new(cli.json);

@@ -6,8 +6,9 @@ use clap::Args;
 use kraft_bridge_migration::legacy::{ConsumerOffset, LegacyCluster};
 use serde::Serialize;
 
+use super::Outcome;
 use super::source::SourceArgs;
-use super::{Outcome, Output};
+use crate::output::Output;
 
 /// Print the offsets of the old high-level consumer (/consumers), which KRaft has no place for.
 ///

@@ -3,12 +3,12 @@
 use std::fmt;
 
 use clap::Args;
+use kraft_bridge_migration::online::status::Standing;
 use kraft_bridge_protocol::rpc::{MigrationOrder, OnlineMigrationRequest, OnlineMigrationResponse};
 use serde::Serialize;
 
 use super::quorum::QuorumArgs;
-use crate::client::ask_migration;
-use crate::standing::Standing;
+use crate::admin::ask_migration;
 
 /// Who is told, and whether it is meant.
 #[derive(Debug, Args)]

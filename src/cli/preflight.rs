@@ -8,20 +8,21 @@ use std::fmt;
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::Summary;
 use kraft_bridge_migration::preflight::{MustReturn, NotCarried, Preflight as Look, Report, Totals};
-use kraft_bridge_migration::target::Target;
+use kraft_bridge_migration::translate::target::Target;
 use serde::Serialize;
 
 use self::shadow::Shadow;
+use super::Outcome;
 use super::accept::{Acceptance, accept};
 use super::capture::SummaryText;
 use super::findings::{FindingsText, blockers};
 use super::source::{Captured, SourceArgs};
-use super::{Outcome, Output};
-use crate::client::QuorumUri;
-use crate::config::ClientConfig;
+use crate::admin::QuorumUri;
+use crate::output::Output;
 
 /// Look at a cluster and say what stands in the way of migrating it, what is not carried, and which brokers must return.
 ///

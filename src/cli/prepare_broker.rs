@@ -13,21 +13,23 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_migration::config::OnlineMigration;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::persistent_znodes;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_raft::storage::Lock;
 use serde::Serialize;
 
 use self::phase::{MIGRATION_UNDER_WAY, Phase};
+use super::Outcome;
 use super::accept::{Acceptance, accept};
 use super::source::{Captured, SourceArgs};
-use super::{Outcome, Output};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, Disk, Expected, LogDir, Node, Plan, Undo};
-use crate::config::KafkaConfig;
-use crate::lock::Lock;
-use crate::migrate::weakened_security;
+use crate::offline::weakened_security;
+use crate::output::Output;
 
 /// Show, and with --apply make, what a broker's log directories need before it starts in KRaft mode.
 ///
@@ -86,7 +88,7 @@ struct UndoAnswer {
 impl PrepareBroker {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let config = KafkaConfig::load(&self.config)?;
-        config.refuse_online_migration()?;
+        OnlineMigration::require_disabled(&config)?;
         ensure!(
             config.roles.broker,
             "{}: process.roles has no broker: a controller's directory is made by `migrate`",

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_config::ClientConfig;
 
-use crate::client::QuorumUri;
-use crate::config::ClientConfig;
+use crate::admin::QuorumUri;
 
 /// Where the quorum is, and how its controllers let us in.
 #[derive(Debug, Args)]

@@ -7,7 +7,8 @@ use clap::Args;
 use kraft_bridge_protocol::Uuid;
 use serde::Serialize;
 
-use super::{Outcome, Output};
+use super::Outcome;
+use crate::output::Output;
 
 /// Print a new random uuid, as `format --cluster-id` takes it.
 #[derive(Debug, Args)]

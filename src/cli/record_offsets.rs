@@ -5,19 +5,20 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use kraft_bridge_migration::parity::rfc3339;
+use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::meta_properties::MetaProperties;
-use kraft_bridge_raft::names::{META_PROPERTIES, METADATA_PARTITION};
+use kraft_bridge_protocol::text::counted;
+use kraft_bridge_raft::storage::Lock;
+use kraft_bridge_raft::storage::file_names::{META_PROPERTIES, METADATA_PARTITION};
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use serde::Serialize;
 
-use super::{Outcome, Output};
+use super::Outcome;
 use crate::broker_dir::{LogDir, replica_offsets};
 use crate::clock;
-use crate::config::{self, Properties};
 use crate::data_check::{BrokerOffsets, FORMAT_VERSION};
-use crate::lock::Lock;
-use crate::report::counted;
+use crate::output::Output;
 
 /// Record a stopped broker's partition and consumer group offsets, for the data check of `verify`.
 ///
@@ -44,7 +45,7 @@ struct RecordOffsetsOutput {
 
 impl RecordOffsets {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let paths = config::log_dirs(&Properties::load(&self.config)?)?;
+        let paths = log_dirs(&Properties::load(&self.config)?)?;
         let directories = paths.iter().map(|path| scan(path));
         let directories = directories
             .collect::<anyhow::Result<Vec<_>>>()

@@ -4,18 +4,20 @@ mod answer;
 
 use anyhow::Context;
 use clap::Args;
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_migration::online::rehearsal::{Rehearsal, ZooKeeper};
 use kraft_bridge_migration::parity;
-use kraft_bridge_migration::rehearsal::{Rehearsal, ZooKeeper};
+use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 
 use self::answer::{Answer, Found};
 use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
-use super::{Outcome, Output, verify};
-use crate::client::ask_migration;
-use crate::config::ClientConfig;
-use crate::progress::Progress;
+use super::{Outcome, verify};
+use crate::admin::ask_migration;
+use crate::output::Output;
+use crate::output::progress::Progress;
 use crate::verify::{Kraft, Source};
 
 /// Go back to ZooKeeper on a copy in memory, and say what `rollback` would do to the cluster.

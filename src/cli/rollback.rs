@@ -1,11 +1,12 @@
 //! `kraft-bridge rollback`
 
 use clap::Args;
+use kraft_bridge_migration::online::status::Standing;
 use kraft_bridge_protocol::rpc::{MigrationOrder, MigrationPhase};
 
+use super::Outcome;
 use super::order::{Order, OrderOutput};
-use super::{Outcome, Output};
-use crate::standing::Standing;
+use crate::output::Output;
 
 const SUCCESS: &str = "The migration is rolled back: ZooKeeper is the source of truth.";
 

@@ -4,12 +4,13 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
-use kraft_bridge_migration::driver::Consent;
+use kraft_bridge_config::{KafkaConfig, zookeeper_login};
+use kraft_bridge_migration::config::OnlineMigration;
+use kraft_bridge_migration::online::driver::Consent;
 use kraft_bridge_protocol::NodeId;
 
-use super::{Outcome, Output};
-use crate::config::{KafkaConfig, OnlineMigration, zookeeper_login};
-use crate::node;
+use super::Outcome;
+use crate::output::Output;
 
 /// Run a controller node: a voter of the quorum, which decides for brokers while it leads, or an observer that
 /// replicates its metadata.
@@ -52,9 +53,9 @@ impl Serve {
             decommissioned: self.decommissioned.iter().copied().map(NodeId).collect(),
             deleting: self.allow_deleting,
         };
-        let migration = config.online_migration(login)?;
+        let migration = OnlineMigration::from_config(&config, login)?;
         let migration = migration.map(|migration| OnlineMigration { consent, ..migration });
-        node::serve(&config, !self.hand_over, migration, self.metrics)?;
+        kraft_bridge_server::serve(&config, !self.hand_over, migration, self.metrics)?;
         Ok(Outcome::Done)
     }
 }

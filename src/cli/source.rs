@@ -14,18 +14,19 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use clap::Args;
+use kraft_bridge_config::zookeeper_login;
 use kraft_bridge_migration::capture::{Capture, CaptureFile, DataDir, SnapshotFile, Summary, WithAclStore};
+use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_migration::diff::acl_matrix::DecisionOptions;
 use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::Observed;
-use kraft_bridge_migration::parity::decisions::DecisionOptions;
-use kraft_bridge_migration::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};
 use kraft_bridge_protocol::Timestamp;
 
 use crate::clock;
-use crate::config::{LegacyBroker, zookeeper_login};
-use crate::progress::Progress;
+use crate::output::progress::Progress;
 
 /// Where a ZooKeeper-mode cluster is read from.
 #[derive(Debug, Args)]

@@ -3,16 +3,18 @@
 use std::fmt;
 
 use clap::Args;
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::online::status::Summary;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
+use kraft_bridge_protocol::text::span;
 use serde::Serialize;
 
+use super::Outcome;
 use super::quorum::QuorumArgs;
-use super::{Outcome, Output};
-use crate::client::{self, MigrationError, QuorumStatus, Replica, ReplicaEndpoint, Role};
-use crate::clock::span;
-use crate::config::ClientConfig;
-use crate::standing::Summary;
+use crate::admin;
+use crate::admin::{MigrationError, QuorumStatus, Replica, ReplicaEndpoint, Role};
+use crate::output::Output;
 
 /// Show how a quorum fares: who leads, who votes and observes, and how far each of them has come.
 ///
@@ -32,7 +34,7 @@ pub(crate) struct Status {
 impl Status {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let config = self.quorum.config()?;
-        let quorum = client::describe_quorum(&self.quorum.quorum, &config)?;
+        let quorum = admin::describe_quorum(&self.quorum.quorum, &config)?;
         let (migration, migration_problem) = match self.migration(&quorum, &config) {
             Ok(migration) => (migration, None),
             Err(error) => (None, Some(error.to_string())),
@@ -51,7 +53,7 @@ impl Status {
         quorum: &QuorumStatus,
         config: &ClientConfig,
     ) -> Result<Option<Summary>, MigrationError> {
-        let asked = client::ask_leader(
+        let asked = admin::ask_leader(
             quorum,
             &self.quorum.quorum,
             config,

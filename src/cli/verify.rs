@@ -7,19 +7,21 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::parity::{Ignore, Kind, Notice, Report, Terms, Verdict};
-
-use super::source::{Place, SourceArgs};
-use super::{Outcome, Output};
-use crate::client::{self, QuorumUri};
-use crate::clock;
-use crate::config::ClientConfig;
-use crate::data_check::{self, DataCheckArgs, DataChecker};
-use crate::progress::Progress;
-use crate::report::ReportArgs;
-use crate::verify::{Kraft, Source, Target, Verification, Zookeeper};
+use kraft_bridge_migration::parity::{Ignore, Notice, Report, Terms, Verdict, Verification, Zookeeper};
 use watch::Watch;
+
+use super::Outcome;
+use super::source::{Place, SourceArgs};
+use crate::admin::QuorumUri;
+use crate::data_check::{self, DataCheckArgs, DataChecker};
+use crate::output::Output;
+use crate::output::progress::Progress;
+use crate::report::ReportArgs;
+use crate::verify::{Kraft, Source, Target};
+use crate::{admin, clock};
 
 /// Compare the metadata in ZooKeeper and KRaft field by field; with --offsets, also check messages and groups.
 ///
@@ -82,7 +84,7 @@ impl Verify {
     /// Compares the metadata, and then the data if that was requested.
     fn compare(
         &self,
-        verification: &mut Verification,
+        verification: &mut Verification<Kraft>,
         terms: &Terms,
         data: Option<DataChecker>,
     ) -> anyhow::Result<Report> {
@@ -100,7 +102,7 @@ impl Verify {
     /// # Errors
     ///
     /// When one of them can't be read to its end.
-    fn open(&self) -> anyhow::Result<Verification> {
+    fn open(&self) -> anyhow::Result<Verification<Kraft>> {
         let zookeeper = self.zookeeper()?;
         let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
         let kraft = Kraft::open(self.target(cluster_id.as_deref())?, cluster_id.as_deref())?;
@@ -115,8 +117,9 @@ impl Verify {
         let decoder = Decoder::new().opening_passwords(encoder);
         Ok(match place {
             Place::Still(mut capture) => {
-                let read =
-                    Zookeeper::still(decoder, |sink| Progress::reading(sink).follow(capture.as_mut()))?;
+                let read = Zookeeper::still(decoder, clock::now()?, |sink| {
+                    Progress::reading(sink).follow(capture.as_mut())
+                })?;
                 let asked =
                     legacy_broker.filter(|_| self.compares(Kind::Acls) || self.compares(Kind::AclDecisions));
                 match asked.and_then(|broker| broker.acls_elsewhere(read.observed().summary)) {
@@ -141,7 +144,7 @@ impl Verify {
     }
 
     fn target(&self, cluster_id: Option<&str>) -> anyhow::Result<Source> {
-        if !self.with.starts_with(client::SCHEME) {
+        if !self.with.starts_with(admin::SCHEME) {
             return Ok(Source::Files(Target::of(Path::new(&self.with))?));
         }
         let uri: QuorumUri = self.with.parse()?;

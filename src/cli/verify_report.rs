@@ -1,16 +1,17 @@
 //! `kraft-bridge verify-report`
 
-use std::fmt;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_migration::parity::Report;
+use kraft_bridge_protocol::text::Visible;
 use serde::Serialize;
 
-use super::{Outcome, Output};
-use crate::report::{PublicKey, Read, Summary, Visible, data_of_page, is_page, page, write_page};
+use super::Outcome;
+use crate::output::Output;
+use crate::report::{PublicKey, Read, Summary, data_of_page, is_page, page, write_page};
 
 /// Check that a report is what was signed, and say by whom: JSON of `verify --json --sign` or a page of `verify --html`.
 #[derive(Debug, Args)]

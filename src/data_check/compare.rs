@@ -6,12 +6,12 @@ use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::parity::{DataCheck, Ignore, Notice, Subject};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::ErrorCode;
+use kraft_bridge_protocol::text::counted;
 
 use super::baseline::Baseline;
 use super::groups;
 use super::live::{FetchError, LiveCluster, get};
 use super::partitions::PartitionCheck;
-use crate::report::counted;
 
 /// Effect of a rule on the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{bail, ensure};
 use kraft_bridge_metadata::records::ConfigResource;
+use kraft_bridge_network::ConnectionError;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     DescribableResource, DescribeConfigsRequest, DescribedResource, EARLIEST_TIMESTAMP, ErrorCode,
     LATEST_TIMESTAMP, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
@@ -12,12 +14,11 @@ use kraft_bridge_protocol::rpc::{
     OffsetForLeaderTopic, Request,
 };
 use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
-use kraft_bridge_raft::endpoint::Endpoint;
 
 use super::baseline::{Baseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
 use super::recording::GroupOffsets;
-use crate::client::{BrokerClient, ConnectionError};
+use crate::admin::BrokerClient;
 
 /// Topics, partitions or groups in one request, so that responses stay small.
 const BATCH_SIZE: usize = 500;

@@ -1,10 +1,10 @@
 //! Compares one consumer group's committed offsets with those at shutdown.
 
 use kraft_bridge_protocol::Offset;
+use kraft_bridge_protocol::text::counted;
 
 use super::compare::{Observation, Rule};
 use super::recording::GroupOffsets;
-use crate::report::counted;
 
 /// Returns the group's missing offsets and its lower ones. A higher offset means that the group has continued.
 pub(super) fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Observation> {

@@ -25,19 +25,20 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+pub(crate) use baseline::{Baseline, PartitionBaseline};
 use clap::Args;
+use kraft_bridge_config::{ClientConfig, HostPort};
+use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::parity::{Notice, Relation, Report, Terms};
-use kraft_bridge_raft::endpoint::Endpoint;
-
-use crate::client::BrokerClient;
-use crate::clock;
-use crate::config::{ClientConfig, HostPort};
+use kraft_bridge_migration::parity::{Notice, Report, Terms};
+use kraft_bridge_network::clock::pause;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
-
-pub(crate) use baseline::{Baseline, PartitionBaseline};
 pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets};
+
+use crate::admin::BrokerClient;
+use crate::clock;
 
 /// The topic that stores committed offsets.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -113,7 +114,7 @@ impl DataChecker {
             if !result.may_improve || waited >= settle {
                 break result;
             }
-            clock::pause(RETRY_INTERVAL);
+            pause(RETRY_INTERVAL);
             waited += RETRY_INTERVAL;
         };
         let servers: Vec<String> = self.bootstrap.iter().map(Endpoint::to_string).collect();

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_migration::parity::Recording;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::durable;
+use kraft_bridge_raft::storage::atomic_file;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -62,7 +62,7 @@ impl BrokerOffsets {
     pub(crate) fn write_into(&self, directory: &Path) -> anyhow::Result<PathBuf> {
         fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
         let path = directory.join(format!("broker-{}{SUFFIX}", self.broker_id));
-        durable::replace(&path, &serde_json::to_vec_pretty(self)?)?;
+        atomic_file::replace(&path, &serde_json::to_vec_pretty(self)?)?;
         Ok(path)
     }
 }

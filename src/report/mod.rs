@@ -7,8 +7,8 @@
 //!   └── Read ◀── signature checked ◀── JSON, or a page
 //! ```
 
+mod age;
 mod canonical;
-mod data;
 mod document;
 mod html;
 mod next;
@@ -16,22 +16,19 @@ mod next;
 mod sample;
 mod signature;
 mod text;
-mod visible;
 
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-use kraft_bridge_migration::parity::Report;
-use kraft_bridge_raft::durable;
-
-use crate::cli::Output;
-
 pub(crate) use document::{Document, Read};
 pub(crate) use html::{data_of_page, is_page, page};
+use kraft_bridge_migration::parity::Report;
+use kraft_bridge_raft::storage::atomic_file;
 pub(crate) use signature::{PrivateKey, PublicKey};
-pub(crate) use text::{Summary, in_one_line};
-pub(crate) use visible::{Visible, counted};
+pub(crate) use text::Summary;
+
+use crate::output::Output;
 
 /// What else a report becomes than the answer on stdout.
 #[derive(Clone, Debug, Default, Args)]
@@ -88,5 +85,5 @@ impl Delivery {
 /// When the file cannot be written.
 pub(crate) fn write_page(path: &Path, document: &Document<'_>) -> anyhow::Result<()> {
     let page = page(document)?;
-    durable::replace(path, page.as_bytes()).context("the page of the report")
+    atomic_file::replace(path, page.as_bytes()).context("the page of the report")
 }

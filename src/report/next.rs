@@ -3,11 +3,9 @@
 //! The advice depends on the cluster's state. `migrate` can be repeated only until the first broker has run in KRaft
 //! mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and KRaft.
 
-use kraft_bridge_migration::parity::{
-    DataCheck, Difference, Kind, KraftProgress, Notice, Relation, Report, Verdict, What,
-};
-
-use super::visible::{Visible, counted};
+use kraft_bridge_migration::diff::{Difference, Kind, Relation, What};
+use kraft_bridge_migration::parity::{DataCheck, KraftProgress, Notice, Report, Verdict};
+use kraft_bridge_protocol::text::{Visible, counted};
 
 /// What a difference of a kind leads to if it stays, and which tool of Kafka's mends it.
 struct Consequence {

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use kraft_bridge_migration::diff::{Difference, Kind, Relation, What};
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::MigrationZnode;
 use kraft_bridge_migration::parity::{
-    DataCheck, Difference, Kind, KraftProgress, KraftSide, Notice, Recording, Relation, Report, RuleUse,
-    SCHEMA_VERSION, Settling, Totals, Verdict, What, ZookeeperSide,
+    DataCheck, KraftProgress, KraftSide, Notice, Recording, Report, RuleUse, SCHEMA_VERSION, Settling,
+    Totals, Verdict, ZookeeperSide,
 };
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};

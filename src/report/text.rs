@@ -3,21 +3,19 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use kraft_bridge_migration::diff::{Difference, Kind};
 use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_migration::parity::{
-    Difference, Kind, KraftSide, Notice, Report, Totals, Verdict, ZookeeperSide,
-};
+use kraft_bridge_migration::parity::summary::{LINE_MAX, line, verdict};
+use kraft_bridge_migration::parity::{KraftSide, Notice, Report, Totals, ZookeeperSide, summary};
+use kraft_bridge_protocol::text::{Visible, counted, grouped};
 
-use super::data;
 use super::next::next;
-use super::visible::{Visible, age, counted, grouped};
+use crate::report::age::age;
 
 /// Differences that are written out; the rest is counted.
 const DIFFERENCES_MAX: usize = 50;
 /// Notices that are written out; the rest is counted.
 const NOTICES_MAX: usize = 20;
-/// Characters of one line; values of any length must not flood a terminal.
-const LINE_MAX: usize = 500;
 
 /// Shows a report as text.
 pub(crate) struct ReportText<'a>(pub(crate) &'a Report);
@@ -53,51 +51,10 @@ impl fmt::Display for Summary<'_> {
         write_zookeeper(f, &report.zookeeper, &report.time)?;
         write_kraft(f, &report.kraft)?;
         if let Some(check) = &report.data {
-            writeln!(f, "data: {}", data::scope(check))?;
+            writeln!(f, "data: {}", summary::scope(check))?;
         }
         writeln!(f, "compared at {}{}", Visible(&report.time), settled(report))
     }
-}
-
-/// The verdict, and the worst of what is in the way of a better one.
-pub(crate) fn in_one_line(report: &Report) -> String {
-    let unknown = report.not_compared.first().map(|notice| &notice.problem);
-    let unknown = unknown.map(|problem| Visible(problem).shortened(LINE_MAX));
-    let worst = report.differences.first().map(line).or(unknown);
-    let worst = worst.map_or_else(String::new, |worst| format!(". The first: {worst}"));
-    format!("{}{worst}", verdict(report))
-}
-
-/// The verdict in a sentence.
-pub(super) fn verdict(report: &Report) -> String {
-    let sum = |of: fn(&Totals) -> u64| report.totals.values().map(of).sum::<u64>();
-    let besides = match (sum(|totals| totals.explained), sum(|totals| totals.ignored)) {
-        (0, 0) => String::new(),
-        (explained, 0) => format!("; {} explained", grouped(explained)),
-        (0, ignored) => format!("; {} ignored", grouped(ignored)),
-        (explained, ignored) => format!("; {} explained, {} ignored", grouped(explained), grouped(ignored)),
-    };
-    let found = match report.verdict {
-        Verdict::Equal => {
-            let metadata = if report.left_out.is_empty() {
-                "metadata"
-            } else {
-                "the selected metadata"
-            };
-            format!("{metadata} is equal; {}", data::conclusion(report.data.as_ref()))
-        }
-        Verdict::NotEstablished => "something could not be compared".to_owned(),
-        Verdict::Different => {
-            let problems = report.data.as_ref().map_or(0, |data| data.problems.len() as u64);
-            let unexplained = sum(Totals::unexplained) + problems;
-            counted(
-                unexplained,
-                "difference needs an operator",
-                "differences need an operator",
-            )
-        }
-    };
-    format!("{}: {found}{besides}", report.verdict)
 }
 
 /// How many differences went away while the cluster moved; empty if it stood still.
@@ -234,10 +191,6 @@ fn write_differences(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result
         writeln!(f, "… and {} more: see --json or --html", grouped(more))?;
     }
     Ok(())
-}
-
-fn line(difference: &Difference) -> String {
-    Visible(&difference.to_string()).shortened(LINE_MAX)
 }
 
 /// What each rule explains: how many, why, and one of them.

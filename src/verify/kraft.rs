@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_migration::parity::Wanted;
+use kraft_bridge_migration::parity::{KraftSource, Wanted};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
-use kraft_bridge_raft::reader::{Entry, Place};
+use kraft_bridge_raft::storage::batch_reader::{Entry, Place};
 
 use super::target::{Target, TargetError};
-use crate::client::{LiveQuorum, QuorumError, QuorumUri, Reading};
-use crate::config::ClientConfig;
-use crate::progress;
+use crate::admin::{LiveQuorum, QuorumError, QuorumUri, Reading};
+use crate::output::progress;
 
 /// How often in a row a quorum may say that all that was read is void.
 const STARTS_MAX: u32 = 5;
@@ -24,15 +24,10 @@ pub(crate) struct Kraft {
     log: Log,
 }
 
-/// All that was replayed, and where that ends.
-pub(crate) type Replayed = (Replay, OffsetAndEpoch);
-
 /// Where the log comes from.
 pub(crate) enum Source {
     /// A quorum that runs, with its name.
     Live(Box<LiveQuorum>, String),
-    /// What this node has replayed of what is committed.
-    Own(Box<dyn Fn() -> Replayed>),
     /// Files.
     Files(Target),
 }
@@ -118,7 +113,6 @@ impl Kraft {
     pub(crate) fn open(source: Source, cluster_id: Option<&str>) -> Result<Kraft, TargetError> {
         let name = match &source {
             Source::Live(_, name) => name.clone(),
-            Source::Own(_) => "the log".to_owned(),
             Source::Files(target) => target.name(),
         };
         let mut kraft = Kraft {
@@ -138,17 +132,6 @@ impl Kraft {
         !matches!(self.source, Source::Files(_))
     }
 
-    /// Reads what has been committed since; adds what was touched to `scopes`.
-    ///
-    /// # Errors
-    ///
-    /// [`TargetError`]: then it must be read anew.
-    pub(crate) fn catch_up(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<(), TargetError> {
-        self.read()?;
-        scopes.append(&mut self.log.scopes);
-        Ok(())
-    }
-
     fn read(&mut self) -> Result<(), TargetError> {
         match &mut self.source {
             Source::Files(target) => {
@@ -159,19 +142,15 @@ impl Kraft {
                 }
             }
             Source::Live(quorum, _) => read_live(quorum, &mut self.log)?,
-            Source::Own(replayed) => {
-                let before = self.log.end;
-                (self.log.replay, self.log.end) = replayed();
-                if before != self.log.end {
-                    self.log.scopes.insert(Scope::All);
-                }
-            }
         }
         Ok(())
     }
+}
 
-    /// What the comparison looks at.
-    pub(crate) fn wanted(&self) -> Wanted<'_> {
+impl KraftSource for Kraft {
+    type Error = TargetError;
+
+    fn wanted(&self) -> Wanted<'_> {
         Wanted {
             replay: &self.log.replay,
             target: &self.log.name,
@@ -179,6 +158,12 @@ impl Kraft {
             end: self.log.end,
             is_live: self.is_live(),
         }
+    }
+
+    fn catch_up(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<(), TargetError> {
+        self.read()?;
+        scopes.append(&mut self.log.scopes);
+        Ok(())
     }
 }
 

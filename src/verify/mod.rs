@@ -7,11 +7,7 @@
 //! ```
 
 mod kraft;
-mod pass;
 mod target;
-mod zookeeper;
 
-pub(crate) use kraft::{Kraft, Replayed, Source};
-pub(crate) use pass::{PassError, Verification};
-pub(crate) use target::{Target, TargetError};
-pub(crate) use zookeeper::Zookeeper;
+pub(crate) use kraft::{Kraft, Source};
+pub(crate) use target::Target;

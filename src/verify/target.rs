@@ -3,18 +3,18 @@
 use std::path::{Path, PathBuf};
 
 use indicatif::ProgressBar;
+use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::wire::WireError;
-use kraft_bridge_raft::log_dir::{LogDir, LogDirError};
-use kraft_bridge_raft::names;
-use kraft_bridge_raft::reader::{BatchFile, Place, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Place, ReadError};
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError};
 
 use super::kraft::Log;
-use crate::client::QuorumError;
-use crate::config::{ConfigError, KafkaConfig};
-use crate::migrate::{ListedVoters, VoterMismatchError};
-use crate::progress;
+use crate::admin::QuorumError;
+use crate::offline::{ListedVoters, VoterMismatchError};
+use crate::output::progress;
 
 /// What `migrate --output` puts beside the log directory.
 const CONTROLLER_PROPERTIES: &str = "controller.properties";
@@ -115,9 +115,9 @@ impl Target {
         let owned = path.to_owned();
         if path.is_dir() {
             Ok(Target::Directory(owned))
-        } else if name == names::BOOTSTRAP_CHECKPOINT || names::parse_checkpoint(&name).is_some() {
+        } else if name == file_names::BOOTSTRAP_CHECKPOINT || file_names::parse_checkpoint(&name).is_some() {
             Ok(Target::Checkpoint(owned))
-        } else if names::parse_segment(&name).is_some() {
+        } else if file_names::parse_segment(&name).is_some() {
             Ok(Target::Segment(owned))
         } else {
             Err(TargetError::Form { path: owned })
@@ -152,7 +152,7 @@ impl Target {
                     .for_each_of_checkpoint(|place, entry| log.push(bar.at(place), entry))?;
                 let id = path
                     .file_name()
-                    .and_then(|name| names::parse_checkpoint(&name.to_string_lossy()));
+                    .and_then(|name| file_names::parse_checkpoint(&name.to_string_lossy()));
                 log.end = id.unwrap_or(log.end);
             }
             Target::Segment(path) => {

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use assert_cmd::assert::Assert;
 use kraft_bridge_protocol::control::ControlRecord;
-use kraft_bridge_raft::log_dir::LogDir;
-use kraft_bridge_raft::reader::{Entry, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
+use kraft_bridge_raft::storage::log_dir::LogDir;
 use tempfile::TempDir;
 
 use crate::support::{capture, kraft_bridge, tree};

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_raft::reader::{BatchFile, Entry, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use serde_json::Value;
 
 use crate::support::{data_directory, kraft_bridge, sealed_capture};

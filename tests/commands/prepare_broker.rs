@@ -4,9 +4,9 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
+use kraft_bridge_migration::capture::Summary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
-use kraft_bridge_migration::capture::{Summary, ZnodeSink};
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use serde_json::Value;
 use tempfile::TempDir;

@@ -10,8 +10,8 @@ use std::process::{self, Stdio};
 
 use assert_cmd::Command;
 use kraft_bridge_migration::capture::file::Secrets;
-use kraft_bridge_migration::capture::{CaptureFileWriter, Summary, ZnodeSink};
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::capture::{CaptureFileWriter, Summary};
+use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 
 /// Where the program is, for those that kill it.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");

@@ -20,7 +20,6 @@ mod scenarios;
 
 use kraft_bridge_harness::Shutdown;
 use kraft_bridge_harness::kraft::Voters;
-
 use migration::Case;
 
 /// Brokers that leave one after the other, so that each ISR is the last one alone.

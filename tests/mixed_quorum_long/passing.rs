@@ -10,7 +10,7 @@ use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::{
     ConfigResource, MetadataRecord, RegisterBrokerRecord, RegisterControllerRecord,
 };
-use kraft_bridge_raft::reader::{BatchFile, Entry, Place, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, Place, ReadError};
 
 use crate::broker::Broker;
 use crate::ending::all_is_well;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use kraft_bridge_harness::KraftCluster;
 use kraft_bridge_metadata::records::{FencingChange, MetadataRecord};
-use kraft_bridge_raft::log_dir::LogDir;
-use kraft_bridge_raft::reader::{Entry, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
+use kraft_bridge_raft::storage::log_dir::LogDir;
 
 /// Stops the cluster, each of whose brokers was stopped so often before: that fences it once each time, and nothing else does.
 pub(crate) fn nobody_was_fenced_without_reason(cluster: KraftCluster, stops: usize) {

@@ -14,7 +14,6 @@ mod migration;
 mod scenarios;
 
 use kraft_bridge_harness::Shutdown;
-
 use migration::Case;
 
 #[test]

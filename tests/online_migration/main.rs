@@ -18,10 +18,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, wait_for};
-use serde_json::{Value, json};
-
 use looking::{LOOKED_AT, dual_write_is_shown, events_were_logged, serve_openly};
 use ours::{ask, ask_of_both, finalize, rehearse, the_shadow_is_equal, word_to_finalize};
+use serde_json::{Value, json};
 use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, report, verify, verify_finds_equal};
 use watching::Watching;
 

@@ -23,7 +23,6 @@ mod under_load;
 mod watching;
 
 use kraft_bridge_harness::turn;
-
 use under_load::Case;
 
 #[test]

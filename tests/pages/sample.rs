@@ -4,7 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
-use kraft_bridge_migration::parity::{Difference, Kind, Report, Totals, What};
+use kraft_bridge_migration::diff::{Difference, Kind, What};
+use kraft_bridge_migration::parity::{Report, Totals};
 
 fn fixture() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/reports/small.json")

@@ -19,7 +19,6 @@ mod watching;
 use std::time::Duration;
 
 use kraft_bridge_harness::{DualWrite, turn, wait_for};
-
 use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, report, verify, verify_finds_equal};
 
 #[test]

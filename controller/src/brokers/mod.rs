@@ -16,12 +16,11 @@ mod registration;
 mod sessions;
 mod unregistration;
 
-use kraft_bridge_protocol::rpc::ErrorCode;
-use kraft_bridge_protocol::{BrokerEpoch, NodeId};
-
 pub(crate) use fencing::{fence, unfence};
 pub(crate) use heartbeat::heartbeat;
 pub use heartbeat::unchanged_by;
+use kraft_bridge_protocol::rpc::ErrorCode;
+use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 pub(crate) use registration::register;
 pub(crate) use sessions::Sessions;
 pub(crate) use unregistration::unregister;

@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{AclOperation, ConfigResource, ResourceType};
 use kraft_bridge_protocol::NodeId;
@@ -20,12 +21,11 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, of_all_listeners};
+use super::effective::{Places, inherited, inherited_from, stand_ins};
 use super::resource::{check_named, check_topic_exists};
 use super::topic::{KAFKA_4, topic_configs};
 use crate::decision::Refusal;
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
-use crate::effective::{Places, inherited, inherited_from, stand_ins};
-use crate::requester::Requester;
 use crate::topics;
 
 /// What a node knows of configs.

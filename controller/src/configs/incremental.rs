@@ -2,6 +2,7 @@
 //!
 //! Source: KIP-339.
 
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::rpc::{
     AlterableConfig, AlterableResource, ErrorCode, IncrementalAlterConfigsRequest,
@@ -13,7 +14,6 @@ use super::topic::KAFKA_4;
 use super::{broker, topic};
 use crate::decision::Refusal;
 use crate::draft::Draft;
-use crate::requester::Requester;
 
 /// Changes configs, or says of each resource why not.
 pub(crate) fn alter(

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::{MetadataImage, as_controllers_read};
 use kraft_bridge_metadata::records::{AclOperation, ConfigRecord, ConfigResource, ResourceType};
 use kraft_bridge_metadata::release::MetadataVersion;
@@ -13,14 +14,13 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{AlteredResource, ErrorCode};
 use kraft_bridge_protocol::wire::TEXT_BYTES_MAX;
 
+use super::effective::MIN_INSYNC_REPLICAS;
 use super::for_zookeeper::check_for_zookeeper;
 use super::value::VALUE_TOO_LONG;
 use super::{check_client_metrics, check_group, check_topic_change};
 use crate::decision::Refusal;
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::draft::{Draft, Size};
-use crate::effective::MIN_INSYNC_REPLICAS;
-use crate::requester::Requester;
 use crate::{partitions, topics};
 
 /// Directories of a broker that get no new replicas; `*` for all.

@@ -11,11 +11,11 @@ use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType, ErrorCode};
 
+use super::effective::inherited;
 use super::remote_storage;
 use super::value::{Kind, VALUE_TOO_LONG};
 use crate::decision::Refusal;
 use crate::draft::Draft;
-use crate::effective::inherited;
 
 /// 4.0-IV0: the first level that no broker of 3.9 reads.
 pub(crate) const KAFKA_4: MetadataVersion = MetadataVersion(22);

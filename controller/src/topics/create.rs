@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::as_controllers_read;
 use kraft_bridge_metadata::records::{
     AclOperation, ClearElrRecord, ConfigRecord, ConfigResource, LeaderRecovery, PartitionRecord,
@@ -18,14 +19,12 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, Partit
 
 use super::names;
 use super::placement::Placement;
-use crate::configs::check_topic;
+use crate::configs::{MIN_INSYNC_REPLICAS, check_topic};
 use crate::decision::Refusal;
 use crate::distinct::{DUPLICATE_TOPIC, distinct};
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
-use crate::effective::MIN_INSYNC_REPLICAS;
-use crate::mutations::Allowance;
+use crate::mutation_quota::Allowance;
 use crate::partitions;
-use crate::requester::Requester;
 
 /// Creates topics, or says of each why not.
 pub(crate) fn create(

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::{
     AclOperation, ConfigRecord, ConfigResource, RemoveTopicRecord, ResourceType,
 };
@@ -16,8 +17,7 @@ use kraft_bridge_protocol::rpc::{
 use crate::decision::Refusal;
 use crate::distinct::{DUPLICATE_TOPIC, Named, distinct};
 use crate::draft::Draft;
-use crate::mutations::Allowance;
-use crate::requester::Requester;
+use crate::mutation_quota::Allowance;
 
 /// Deletes topics, each or says why not.
 pub(crate) fn delete(

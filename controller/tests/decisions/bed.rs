@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Controller, Decision, Requester, Settings, unchanged_by};
+use kraft_bridge_controller::{Controller, Decision, Settings, unchanged_by};
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_metadata::records::{AclOperation, FeatureLevelRecord, MetadataRecord, ResourceType};
 use kraft_bridge_protocol::batch::BatchBuilder;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Requester, Settings, TokenSecret};
+use kraft_bridge_controller::{Settings, TokenSecret};
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, CreateDelegationTokenRequest, CreateDelegationTokenResponse, ErrorCode,

@@ -20,6 +20,11 @@
 //! Source: KIP-11, KIP-290, and the answers of Kafka's classes, `tests/jvm_decisions.rs`.
 
 mod index;
+mod requester;
+
+/// Kafka's authorizer in KRaft mode.
+pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
 #[cfg(test)]
 mod tests;
 
@@ -27,9 +32,11 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 
+pub use index::AclIndex;
+pub use requester::Requester;
+
 use crate::acls::{Acl, ResourcePattern, WILDCARD};
 use crate::records::{AclOperation, AclPermission, ResourceType};
-pub use index::AclIndex;
 
 /// Whose authorizer answers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

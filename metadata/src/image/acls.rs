@@ -1,8 +1,7 @@
 //! Access control entries.
 
-use rpds::RedBlackTreeMapSync;
-
 use kraft_bridge_protocol::Uuid;
+use rpds::RedBlackTreeMapSync;
 
 use super::ReplayError;
 use crate::acls::{Acl, ResourcePattern};

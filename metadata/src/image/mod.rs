@@ -30,24 +30,23 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::messages::EncodeError;
-
-use crate::records::{MetadataRecord, ProducerIdsRecord, RegisterControllerRecord};
-use crate::release::MetadataVersion;
-
 pub use acls::Acls;
 pub use brokers::BrokerRegistration;
 pub use configs::{Configs, as_controllers_read};
 pub use error::ReplayError;
 pub use excerpt::{Excerpt, Part};
 pub use features::{BACK_TO_ZOOKEEPER, Features, METADATA_VERSION, supported_levels};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::messages::EncodeError;
 pub use partitions::Partitions;
 pub use quotas::{ClientQuotas, QuotaEntity};
 pub use replay::{OpenTransaction, Replay};
 pub use scram::{ScramCredential, ScramCredentials};
 pub use tokens::DelegationToken;
 pub use topics::{EligibleLeaders, Partition, Reassignment, Topic, Topics};
+
+use crate::records::{MetadataRecord, ProducerIdsRecord, RegisterControllerRecord};
+use crate::release::MetadataVersion;
 
 /// The state of a cluster's metadata at one offset of its log.
 ///

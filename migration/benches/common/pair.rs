@@ -6,10 +6,11 @@ use std::time::Instant;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::{MetadataRecord, PartitionRecord};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::diff::Kind;
+use kraft_bridge_migration::diff::acl_matrix::DecisionOptions;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::parity::decisions::DecisionOptions;
-use kraft_bridge_migration::parity::{Ignore, Kind, Terms, Wanted};
-use kraft_bridge_migration::target::Target;
+use kraft_bridge_migration::parity::{Ignore, Terms, Wanted};
+use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, encode};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 

@@ -2,9 +2,8 @@
 
 use std::error::Error;
 
-use kraft_bridge_migration::capture::{SinkError, ZnodeSink};
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::znode::Znode;
+use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 
 /// Takes and forgets.
 struct Nowhere;

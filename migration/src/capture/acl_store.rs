@@ -2,8 +2,8 @@
 //!
 //! Everything is delivered as from the cluster's own ensemble but the ACLs, which come last, from theirs.
 
-use super::{Capture, CaptureError, SinkError, Summary, ZnodeSink};
-use crate::znode::Znode;
+use super::{Capture, CaptureError, Summary};
+use crate::znode::{SinkError, Znode, ZnodeSink};
 
 /// Says in [`Summary::source`], which a capture file keeps as well, where the ACLs are from.
 const WITH_ACLS: &str = ", with the ACLs of ";

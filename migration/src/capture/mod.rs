@@ -20,8 +20,7 @@ pub use acl_store::{Part, WithAclStore};
 pub use data_dir::{DataDir, SnapshotFile};
 pub use file::{CaptureFile, CaptureFileWriter};
 
-use crate::plan::Unit;
-use crate::znode::{Znode, Zxid};
+use crate::znode::{SinkError, Unit, ZnodeSink, Zxid};
 
 /// A source of znodes: a live ensemble, a ZooKeeper data directory or a capture file.
 pub trait Capture {
@@ -77,33 +76,6 @@ pub trait Follow: 'static {
     fn close(self) -> impl Future<Output = ()>;
 }
 
-/// Receives what a [`Capture`] reads.
-pub trait ZnodeSink {
-    /// A znode, for the first time or anew after it changed (the later one counts).
-    ///
-    /// # Errors
-    ///
-    /// Only when the sink itself can't go on (a full disk, say); an odd payload is a finding, not an error.
-    fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError>;
-
-    /// A znode delivered earlier, and all below it, has been deleted since. What was below is told, too.
-    ///
-    /// # Errors
-    ///
-    /// As [`ZnodeSink::znode`].
-    fn gone(&mut self, path: &str) -> Result<(), SinkError>;
-
-    /// About so many znodes will come, as far as the source can know beforehand; for progress only.
-    fn expect(&mut self, _znodes: u64) {}
-
-    /// A znode exists but could not be read; `reason` says why and what the operator can do.
-    ///
-    /// # Errors
-    ///
-    /// As [`ZnodeSink::znode`].
-    fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError>;
-}
-
 /// What a finished reading was.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -125,11 +97,6 @@ pub struct Summary {
     /// Sum of the payloads' lengths, in bytes.
     pub data_bytes: u64,
 }
-
-/// The sink cannot take any more.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct SinkError(#[from] pub Box<dyn std::error::Error + Send + Sync>);
 
 /// Why a source could not be read to its end.
 #[derive(Debug, thiserror::Error)]

@@ -10,7 +10,7 @@ use kraft_bridge_controller::is_untold_by_brokers;
 use serde_json::{Map, Value};
 
 use crate::legacy::is_foreign;
-use crate::secrets::LEFT_OUT;
+use crate::znode::redacted::LEFT_OUT;
 
 /// Config names that are secret, whatever stands before them (a listener's prefix).
 ///

@@ -6,7 +6,7 @@ use kraft_bridge_protocol::Timestamp;
 
 use super::Summary;
 use crate::finding::{Finding, Severity};
-use crate::parity::rfc3339;
+use crate::znode::rfc3339;
 
 const HOUR_MILLIS: i64 = 3_600_000;
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value};
-use crate::parity::Kind;
 
 type AclSet = BTreeSet<Acl>;
 

@@ -6,10 +6,10 @@
 use kraft_bridge_metadata::image::BrokerRegistration;
 use kraft_bridge_protocol::NodeId;
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value};
 use crate::legacy::Broker;
-use crate::parity::Kind;
 
 impl Diff<'_> {
     pub(super) fn brokers(&self, sink: &mut dyn Sink) {

@@ -7,13 +7,13 @@ use kraft_bridge_metadata::release::ELR_FEATURE;
 use kraft_bridge_protocol::NodeId;
 use sha2::{Digest, Sha256};
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, SecretDigest, Sink, Value};
 use crate::capture::redact::{is_secret_config, is_secret_of_broker};
 use crate::legacy::ConfigMap;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
-use crate::parity::Kind;
-use crate::target::REMOVED_TOPIC_CONFIGS;
+use crate::translate::target::REMOVED_TOPIC_CONFIGS;
 
 /// Both sides' value of one config.
 type Values<'a> = (Option<&'a String>, Option<&'a String>);

@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 
+use super::acl_matrix::{Answer, DecisionDifference, compare_decisions};
+use super::kind::Kind;
 use super::{Diff, Entity, Item, Rule, Sink, Value};
-use crate::parity::Kind;
-use crate::parity::decisions::{Answer, DecisionDifference, compare_decisions};
 
 impl Diff<'_> {
     pub(super) fn decisions(&self, sink: &mut dyn Sink) {

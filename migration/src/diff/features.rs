@@ -1,8 +1,8 @@
 //! Finalized features.
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value};
-use crate::parity::Kind;
 
 impl Diff<'_> {
     pub(super) fn features(&self, sink: &mut dyn Sink) {

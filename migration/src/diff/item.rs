@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use super::difference::{Difference, What};
 use super::{Entity, Rule};
-use crate::parity::{Difference, What};
 
 /// A side's value of a field, as text; secrets never leave it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -26,31 +26,31 @@ mod tokens;
 mod topics;
 mod touched;
 
-#[cfg(test)]
-mod tests;
+pub mod acl_matrix;
+mod difference;
+mod kind;
+mod relation;
 
 use std::collections::BTreeSet;
 
+use acl_matrix::DecisionOptions;
+pub use difference::{Difference, What};
+pub use entity::Entity;
+pub use item::{Item, SecretDigest, Value};
+pub use kind::Kind;
+pub(crate) use kind::ParseKindError;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_protocol::Timestamp;
-
-use crate::legacy::LegacyCluster;
-use crate::parity::decisions::DecisionOptions;
-use crate::parity::{Kind, Relation};
-use crate::project::Projection;
-
-pub use entity::Entity;
-pub(crate) use entity::{
-    acl_path, broker_config_path, quota_path, state_path, token_path, topic_config_path, topic_path,
-    user_path,
-};
-pub use item::{Item, SecretDigest, Value};
+pub use relation::Relation;
 pub use rule::Rule;
 pub use scope::Scope;
 pub use sink::Sink;
 pub(crate) use topics::ASSIGNMENT_FIELDS;
 pub use touched::Touched;
+
+use crate::legacy::LegacyCluster;
+use crate::translate::project::Projection;
 
 /// Both sides, and what is known about how they stand to each other.
 #[derive(Clone, Copy, Debug)]

@@ -1,7 +1,7 @@
 //! Producer ids, and the cluster's own id.
 
+use super::kind::Kind;
 use super::{Diff, Entity, Item, Rule, Sink, Value};
-use crate::parity::Kind;
 
 impl Diff<'_> {
     /// ZooKeeper holds the block handed out last, KRaft where the next one begins. An id that is given out twice

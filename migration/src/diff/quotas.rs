@@ -1,8 +1,8 @@
 //! Client quotas.
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value};
-use crate::parity::Kind;
 use crate::znode::is_path;
 
 impl Diff<'_> {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{ConfigResource, MetadataRecord};
 
+use super::kind::Kind;
 use super::{Diff, Entity, Sink};
-use crate::parity::Kind;
 
 /// A part of the diff that can be looked at on its own.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

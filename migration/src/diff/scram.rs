@@ -2,10 +2,10 @@
 
 use kraft_bridge_metadata::image;
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value};
 use crate::legacy::ScramCredential;
-use crate::parity::Kind;
 use crate::znode::is_path;
 
 impl Diff<'_> {

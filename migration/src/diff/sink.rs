@@ -2,8 +2,8 @@
 
 use itertools::{EitherOrBoth, Itertools};
 
+use super::kind::Kind;
 use super::{Item, Rule};
-use crate::parity::Kind;
 
 /// Receives what a diff finds.
 pub trait Sink {

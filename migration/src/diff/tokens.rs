@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::image;
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value};
 use crate::legacy::DelegationToken;
-use crate::parity::Kind;
 
 const EXPIRY: &str = "expiry timestamp";
 

@@ -4,10 +4,10 @@ use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId};
 
+use super::kind::Kind;
 use super::sink::{count, together};
 use super::{Diff, Entity, Item, Rule, Sink, Value, is_known_to_kraft, was_dual_written};
 use crate::legacy::{Partition, Topic};
-use crate::parity::Kind;
 use crate::translate::ids;
 
 /// Fields of a partition that its topic's znode holds. The others are in the znode of its state.

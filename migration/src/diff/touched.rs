@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::Scope;
-use crate::capture::{SinkError, ZnodeSink};
 use crate::legacy::Decoder;
-use crate::znode::Znode;
+use crate::znode::{SinkError, Znode, ZnodeSink};
 
 /// Decodes what has changed, and notes what was touched.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 //!
 //! `{"version":1,"acls":[{"principal":"User:alice","permissionType":"Allow","operation":"Read","host":"*"}]}`
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 pub use kraft_bridge_metadata::records::{AclOperation, AclPermission, PatternType, ResourceType};
@@ -146,3 +146,6 @@ fn by_name<T: Copy>(all: &[T], name: impl Fn(T) -> &'static str, text: &str) -> 
         .copied()
         .find(|value| name(*value).eq_ignore_ascii_case(text))
 }
+
+/// The ACLs of one side.
+pub type Acls = BTreeMap<ResourcePattern, BTreeSet<Acl>>;

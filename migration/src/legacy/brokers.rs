@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-pub use kraft_bridge_metadata::records::SecurityProtocol;
+use kraft_bridge_config::protocol_of_listener_name;
+use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::BrokerEpoch;
 use serde_json::{Map, Value};
 
@@ -101,18 +102,6 @@ fn decode_endpoint<'a>(
         security_protocol,
     };
     Ok((name, endpoint))
-}
-
-/// Returns Apache Kafka's name for the security protocol that a listener is named after; `None` for any other name.
-pub fn protocol_of_listener_name(name: &str) -> Option<&'static str> {
-    match name.to_uppercase().as_str() {
-        "PLAINTEXT" => Some("PLAINTEXT"),
-        "SSL" => Some("SSL"),
-        "SASL_SSL" => Some("SASL_SSL"),
-        // The second is the name in Hortonworks Data Platform.
-        "SASL_PLAINTEXT" | "PLAINTEXTSASL" => Some("SASL_PLAINTEXT"),
-        _ => None,
-    }
 }
 
 /// Version 1: one plaintext listener.

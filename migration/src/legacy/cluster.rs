@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, Timestamp};
+use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, Secret, Timestamp};
 use serde_json::Value;
 
 use super::configs::MIN_INSYNC_REPLICAS;
@@ -10,7 +10,7 @@ use super::json::{self, int, required};
 use super::notes::Notes;
 use super::{
     Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, ProducerIdBlock, QuotaEntity, ResourcePattern,
-    ScramCredential, ScramMechanism, Secret, Topic,
+    ScramCredential, ScramMechanism, Topic,
 };
 use crate::finding::Finding;
 

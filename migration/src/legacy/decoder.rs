@@ -7,18 +7,16 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
-use super::cluster;
 use super::entity_znodes::EntityZnodes;
 use super::foreign::Foreign;
 use super::notes::Notes;
+use super::password_encoder::{PasswordEncoder, open_passwords};
 use super::{
     ConfigMap, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic, acls, brokers,
-    configs, consumers, producer_ids, quotas, tokens, topics,
+    cluster, configs, consumers, producer_ids, quotas, tokens, topics,
 };
-use crate::capture::{SinkError, ZnodeSink};
 use crate::finding::Finding;
-use crate::password_encoder::{PasswordEncoder, open_passwords};
-use crate::znode::{Stat, Znode};
+use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
 /// A [`ZnodeSink`] that builds a [`LegacyCluster`].
 #[derive(Debug, Default)]

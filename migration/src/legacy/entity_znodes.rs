@@ -16,8 +16,8 @@
 use std::collections::BTreeMap;
 
 use super::notes::Notes;
+use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
-use crate::diff::{quota_path, user_path};
 use crate::finding::{Finding, Severity};
 
 /// The code of the finding for quotas that brokers ignore because of the spelling of the user name.
@@ -216,10 +216,9 @@ fn conflicts<T: PartialEq>(entity: &QuotaEntity, noun: &str, values: &[(&str, T)
 
 #[cfg(test)]
 mod tests {
-    use crate::capture::ZnodeSink;
     use crate::finding::Severity::{self, Blocker, Warning};
     use crate::legacy::{Decoder, LegacyCluster};
-    use crate::znode::{Stat, Znode};
+    use crate::znode::{Stat, Znode, ZnodeSink};
 
     const RATE_1: &str = r#"{"config":{"producer_byte_rate":"1"}}"#;
     const RATE_2: &str = r#"{"config":{"producer_byte_rate":"2"}}"#;

@@ -15,15 +15,16 @@ mod notes;
 pub(crate) mod producer_ids;
 pub(crate) mod quotas;
 pub(crate) mod scram;
-mod secret;
 pub(crate) mod tokens;
 pub(crate) mod topics;
 
+pub mod password_encoder;
+pub(crate) mod paths;
 #[cfg(test)]
 mod tests;
 
-pub use acls::{Acl, AclOperation, AclPermission, PatternType, ResourcePattern, ResourceType};
-pub use brokers::{Broker, Endpoint, SecurityProtocol, protocol_of_listener_name};
+pub use acls::{Acl, AclOperation, AclPermission, Acls, PatternType, ResourcePattern, ResourceType};
+pub use brokers::{Broker, Endpoint};
 pub use cluster::{ControllerZnode, LegacyCluster, MigrationZnode, PendingReassignment};
 pub use configs::ConfigMap;
 pub use consumers::ConsumerOffset;
@@ -33,6 +34,5 @@ pub(crate) use entity_znodes::IGNORED_QUOTA;
 pub use producer_ids::ProducerIdBlock;
 pub use quotas::{QuotaEntity, QuotaName};
 pub use scram::{ScramCredential, ScramMechanism};
-pub use secret::Secret;
 pub use tokens::DelegationToken;
 pub use topics::{Partition, PartitionState, Reassigned, Topic};

@@ -6,7 +6,7 @@ use std::fmt;
 use super::configs::DEFAULT_ENTITY;
 use super::notes::Notes;
 use super::{ConfigMap, scram};
-use crate::sanitizer;
+use crate::znode::sanitizer;
 
 /// Whom a quota part names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 pub use kraft_bridge_metadata::records::ScramMechanism;
+use kraft_bridge_protocol::Secret;
 
+use super::ConfigMap;
 use super::notes::Notes;
-use super::{ConfigMap, Secret};
-use crate::secrets::LEFT_OUT;
+use crate::znode::redacted::LEFT_OUT;
 
 /// Fewest rounds that Kafka lets a credential be made with.
 const ITERATIONS_MIN: i32 = 4096;

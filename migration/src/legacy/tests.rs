@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
-use super::*;
-use crate::diff::{
+use super::paths::{
     acl_path, broker_config_path, quota_path, state_path, token_path, topic_config_path, topic_path,
     user_path,
 };
+use super::*;
 use crate::testing::{Znodes, any_legacy_cluster};
 
 /// Every znode of the cluster that is written while a migration runs.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::json::{self, int, required};
 use super::notes::Notes;
-use crate::sanitizer;
+use crate::znode::sanitizer;
 
 /// A delegation token, without its HMAC, which every broker derives from the cluster's secret key.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]

@@ -12,19 +12,19 @@ use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MigrationState;
 use kraft_bridge_protocol::{OffsetAndEpoch, Timestamp};
 
-use super::conditions;
-use super::decisions::DecisionOptions;
 use super::settle::Belief;
 use super::tally::Tally;
 use super::{
-    Difference, Ignore, Kind, KraftProgress, KraftSide, Notice, Relation, Report, RuleUse, SCHEMA_VERSION,
-    Settling, Totals, Verdict, ZookeeperSide, digest,
+    Ignore, KraftProgress, KraftSide, Notice, Report, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict,
+    ZookeeperSide, conditions, digest,
 };
 use crate::capture::Summary;
-use crate::diff::{Diff, Item, Rule, Scope, relation};
+use crate::diff::acl_matrix::DecisionOptions;
+use crate::diff::{Diff, Difference, Item, Kind, Relation, Rule, Scope, relation};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
-use crate::project::Projection;
+use crate::translate::project::Projection;
+use crate::znode::rfc3339;
 
 /// The ZooKeeper side, read to its end.
 #[derive(Clone, Copy, Debug)]
@@ -305,9 +305,4 @@ fn progress(image: &MetadataImage, is_live: bool) -> KraftProgress {
     } else {
         KraftProgress::NotStarted
     }
-}
-
-/// A time as reports write it; one that no calendar has, as its milliseconds.
-pub fn rfc3339(time: Timestamp) -> String {
-    jiff::Timestamp::from_millisecond(time.0).map_or_else(|_| time.to_string(), |time| time.to_string())
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::records::{ConfigResource, MigrationState};
 
+use super::Notice;
 use super::compare::{Observed, Wanted};
 use super::tally::Unknown;
-use super::{Difference, Kind, Notice, Relation};
-use crate::diff::{Entity, Item, is_shadow};
+use crate::diff::{Difference, Entity, Item, Kind, Relation, is_shadow};
 use crate::finding::{Finding, Severity};
 use crate::legacy::LegacyCluster;
-use crate::project::Projection;
+use crate::translate::project::Projection;
 
 /// What could not be read, so that differences there mean nothing.
 pub(super) fn unknown(observed: &Observed<'_>) -> Unknown {

@@ -17,10 +17,10 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uu
 use sha2::{Digest, Sha256};
 
 use crate::capture::redact::{is_secret_config, is_secret_of_broker};
-use crate::diff::quota_path;
+use crate::legacy::acls::Acls;
+use crate::legacy::paths::quota_path;
 use crate::legacy::{ConfigMap, LegacyCluster, Partition, QuotaEntity};
-use crate::parity::decisions::Acls;
-use crate::project::Projection;
+use crate::translate::project::Projection;
 
 /// Bytes that are gathered before they are digested.
 const BUFFER_BYTES: usize = 16 * 1024;

@@ -15,8 +15,7 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
-use super::{Kind, ParseKindError};
-use crate::diff::Item;
+use crate::diff::{Item, Kind, ParseKindError};
 
 /// The lines of such a file.
 #[derive(Clone, Debug, Default)]

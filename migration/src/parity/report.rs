@@ -20,7 +20,8 @@ use std::fmt;
 use kraft_bridge_protocol::{Epoch, Offset};
 use serde::{Deserialize, Serialize};
 
-use super::{DataCheck, Difference, Kind};
+use super::DataCheck;
+use crate::diff::{Difference, Kind, Relation};
 use crate::finding::{Finding, Severity};
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
@@ -61,18 +62,6 @@ impl fmt::Display for Verdict {
             Verdict::Different => "different",
         })
     }
-}
-
-/// How the two sides stand to each other, which decides what may differ.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Relation {
-    /// KRaft was made from ZooKeeper once; since then only KRaft goes on.
-    Copied,
-    /// ZooKeeper alone counts; a migrating controller keeps a copy in step with it.
-    Shadow,
-    /// A migrating controller writes every change to both.
-    DualWrite,
 }
 
 /// What the ZooKeeper side was.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::settle::Place;
-use super::{Ignore, Kind, Totals, What};
-use crate::diff::{Entity, Item, Rule, Sink};
+use super::{Ignore, Totals};
+use crate::diff::{Entity, Item, Kind, Rule, Sink, What};
 
 /// Differences of a kind that are listed; those beyond are counted.
 const LISTED_MAX: u64 = 100_000;

@@ -1,5 +1,7 @@
 //! ACLs: whether there is somebody to ask them, and whether they are all here.
 
+use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
+
 use super::Preflight;
 use super::findings::{Findings, few};
 use crate::legacy::{PatternType, ResourcePattern, ResourceType};
@@ -10,8 +12,7 @@ pub const ZOOKEEPER_AUTHORIZERS: [&str; 2] = [
     "kafka.security.authorizer.AclAuthorizer",
     "kafka.security.auth.SimpleAclAuthorizer",
 ];
-/// Kafka's authorizer in KRaft mode.
-pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
 /// The only name that a cluster resource has.
 const CLUSTER_NAME: &str = "kafka-cluster";
 /// KRaft's authorizer looks for this one after all names that begin as the one it is asked about.

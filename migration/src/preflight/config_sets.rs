@@ -5,8 +5,8 @@ use std::fmt;
 use kraft_bridge_protocol::NodeId;
 
 use super::Preflight;
-use crate::diff::{broker_config_path, topic_config_path};
 use crate::legacy::ConfigMap;
+use crate::legacy::paths::{broker_config_path, topic_config_path};
 
 /// The configs of one topic, znode or file.
 pub(super) struct ConfigSet<'a> {

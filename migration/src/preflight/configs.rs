@@ -5,7 +5,7 @@ use kraft_bridge_controller::{inheriting_topic_config, is_taken_by_brokers};
 use super::findings::{Findings, few};
 use crate::legacy::LegacyCluster;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
-use crate::target::Target;
+use crate::translate::target::Target;
 
 /// What a broker in ZooKeeper mode can be told to listen on while it runs.
 const LISTENERS: [&str; 3] = [

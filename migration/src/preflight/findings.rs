@@ -90,11 +90,6 @@ impl Findings {
     }
 }
 
-/// The znode of a topic.
-pub(super) fn topic_path(name: &str) -> String {
-    format!("/brokers/topics/{name}")
-}
-
 /// A few of many, as a person would list them: `a, b, c and 7 more`.
 pub(super) fn few<T: ToString>(all: &[T]) -> String {
     const SHOWN: usize = 5;

@@ -26,17 +26,16 @@ mod topics;
 mod totals;
 mod vendor;
 
-use kraft_bridge_protocol::{NodeId, Timestamp};
+pub use acls::ZOOKEEPER_AUTHORIZERS;
+use findings::Findings;
+use kraft_bridge_protocol::{NodeId, Secret, Timestamp};
+pub use must_return::MustReturn;
+pub use totals::{NotCarried, Totals};
 
 use crate::capture::Summary;
 use crate::finding::{Finding, Severity};
-use crate::legacy::{ConfigMap, LegacyCluster, Secret, Topic};
-use crate::target::Target;
-
-pub use acls::{STANDARD_AUTHORIZER, ZOOKEEPER_AUTHORIZERS};
-use findings::Findings;
-pub use must_return::MustReturn;
-pub use totals::{NotCarried, Totals};
+use crate::legacy::{ConfigMap, LegacyCluster, Topic};
+use crate::translate::target::Target;
 
 /// All that preflight looks at.
 #[derive(Clone, Copy, Debug)]

@@ -2,9 +2,10 @@
 
 use kraft_bridge_protocol::NodeId;
 
-use super::findings::{Findings, few, topic_path};
+use super::findings::{Findings, few};
 use super::remaining_topics;
 use crate::finding::Severity;
+use crate::legacy::paths::topic_path;
 use crate::legacy::{LegacyCluster, Partition};
 
 /// Something that a partition may be, and what it means.

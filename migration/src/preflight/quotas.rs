@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::findings::Findings;
-use crate::diff::quota_path;
+use crate::legacy::paths::quota_path;
 use crate::legacy::{LegacyCluster, QuotaEntity, QuotaName};
-use crate::sanitizer;
+use crate::znode::sanitizer;
 
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
     same_address(cluster, findings);

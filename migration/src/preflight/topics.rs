@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_protocol::Uuid;
 
 use super::Preflight;
-use super::findings::{Findings, few, topic_path};
-use crate::diff::{broker_config_path, topic_config_path};
+use super::findings::{Findings, few};
+use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
 /// Longest name that Kafka gives a topic; before 0.10.1 it was 255.

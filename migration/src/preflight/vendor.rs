@@ -8,9 +8,10 @@ use kraft_bridge_metadata::release::Release;
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};
 use super::configs::is_ignored_by_brokers;
-use super::findings::{Findings, topic_path};
+use super::findings::Findings;
 use crate::finding::Severity;
-use crate::target::Target;
+use crate::legacy::paths::topic_path;
+use crate::translate::target::Target;
 
 /// A feature of Confluent Server that changes what clients get.
 struct Feature {

@@ -11,7 +11,7 @@ use proptest::sample::{select, subsequence};
 use serde_json::{Map, Value, json};
 
 use super::{NOW, Znodes};
-use crate::sanitizer;
+use crate::znode::sanitizer;
 
 const BROKERS: [i32; 6] = [1, 2, 3, 4, 5, 1001];
 const NAMES: [&str; 6] = ["alice", "CN=app 1,O=Acme", "<default>", "a*b", "日本", "50%/x"];

@@ -3,11 +3,10 @@
 use kraft_bridge_metadata::image::MetadataImage;
 
 use super::NOW;
-use crate::diff::{Diff, Item, Sink};
+use crate::diff::acl_matrix::DecisionOptions;
+use crate::diff::{Diff, Item, Kind, Relation, Sink};
 use crate::legacy::LegacyCluster;
-use crate::parity::decisions::DecisionOptions;
-use crate::parity::{Kind, Relation};
-use crate::project::Projection;
+use crate::translate::project::Projection;
 
 /// All that both sides have a place for.
 const KINDS: [Kind; 6] = [

@@ -12,14 +12,12 @@ use kraft_bridge_protocol::{BrokerEpoch, Epoch, Offset, OffsetAndEpoch, Timestam
 
 use super::Znodes;
 use crate::capture::Summary;
-use crate::diff::Scope;
+use crate::diff::acl_matrix::DecisionOptions;
+use crate::diff::{Kind, Scope};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
-use crate::parity::decisions::DecisionOptions;
-use crate::parity::{
-    Kind, Observed, Report, Settle, Standing, Terms, Wanted, compare, standing, unexplained,
-};
-use crate::target::Target;
+use crate::parity::{Observed, Report, Settle, Standing, Terms, Wanted, compare, standing, unexplained};
+use crate::translate::target::Target;
 use crate::translate::{Translation, encode};
 
 /// When the comparison is made, in milliseconds since 1970.

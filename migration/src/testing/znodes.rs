@@ -11,11 +11,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::capture::ZnodeSink;
 use crate::finding::Finding;
 use crate::legacy::{Decoder, LegacyCluster};
-use crate::rehearsal::ZooKeeper;
-use crate::znode::{Stat, Znode, Zxid};
+use crate::online::rehearsal::ZooKeeper;
+use crate::znode::{Stat, Znode, ZnodeSink, Zxid};
 
 /// Payload and version of znodes by path.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -15,20 +15,21 @@ mod configs;
 mod features;
 pub mod ids;
 mod producer_ids;
+pub mod project;
 mod quotas;
 mod scram;
+pub mod target;
 mod tokens;
 mod topics;
 
+pub use features::levels as feature_levels;
 use kraft_bridge_metadata::image::Part;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::Timestamp;
+use target::Target;
 
 use crate::legacy::{LegacyCluster, Topic};
-use crate::target::Target;
-
-pub use features::levels as feature_levels;
 
 /// A cluster on its way to records.
 #[derive(Debug)]

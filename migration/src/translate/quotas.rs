@@ -4,7 +4,7 @@ use kraft_bridge_metadata::records::{ClientQuotaRecord, MetadataRecord, QuotaEnt
 
 use super::Translation;
 use crate::legacy::{QuotaEntity, QuotaName};
-use crate::sanitizer;
+use crate::znode::sanitizer;
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     translation.cluster.quotas.iter().flat_map(|(entity, quotas)| {

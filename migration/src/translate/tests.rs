@@ -5,9 +5,8 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::{NodeId, NodeIds};
 
 use super::*;
-use crate::capture::ZnodeSink;
 use crate::legacy::Decoder;
-use crate::znode::{Stat, Znode};
+use crate::znode::{Stat, Znode, ZnodeSink};
 
 const ZNODES: &[(&str, &str)] = &[
     (

@@ -30,7 +30,7 @@ mod tests {
 
     use super::*;
     use crate::legacy::{DelegationToken, LegacyCluster};
-    use crate::target::Target;
+    use crate::translate::target::Target;
 
     #[test]
     fn a_token_is_left_out_if_it_had_expired_when_the_source_was_written() {

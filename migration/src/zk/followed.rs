@@ -7,7 +7,8 @@ use tokio::runtime::Runtime;
 use super::follow::Follower;
 use super::live::runtime;
 use super::options::ConnectOptions;
-use crate::capture::{CaptureError, Summary, ZnodeSink};
+use crate::capture::{CaptureError, Summary};
+use crate::znode::ZnodeSink;
 
 /// An ensemble whose changes are followed.
 pub struct FollowedEnsemble {

@@ -4,7 +4,8 @@ use super::estimate::Estimate;
 use super::options::ConnectOptions;
 use super::passes::Passes;
 use super::session::{Session, refused};
-use crate::capture::{Capture, CaptureError, Summary, ZnodeSink};
+use crate::capture::{Capture, CaptureError, Summary};
+use crate::znode::ZnodeSink;
 
 /// A ZooKeeper ensemble that runs.
 #[derive(Clone, Debug)]

@@ -46,7 +46,7 @@ pub use follow::Follower;
 pub use followed::FollowedEnsemble;
 #[cfg(feature = "live")]
 pub use live::LiveEnsemble;
-pub use options::{ConnectOptions, DigestCredentials, JUTE_MAXBUFFER, TlsOptions};
+pub use options::{ConnectOptions, JUTE_MAXBUFFER, TlsOptions};
 pub use outage::{Outage, OutageGuard};
 pub use own_writes::OwnWrites;
 pub use uri::{EnsembleUri, EnsembleUriError, SCHEME};

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use kraft_bridge_config::DigestCredentials;
+use kraft_bridge_config::keystore::KeyMaterial;
+
 use super::outage::Outage;
 use super::uri::EnsembleUri;
-use crate::key_material::KeyMaterial;
-use crate::legacy::Secret;
 
 /// Longest payload, or list of children, that Kafka's own client takes (KAFKA-13270).
 pub const JUTE_MAXBUFFER: usize = 4 * 1024 * 1024;
@@ -53,15 +54,6 @@ impl ConnectOptions {
             outage: Outage::default(),
         }
     }
-}
-
-/// A SASL DIGEST-MD5 login, as the `Client` section of a JAAS file gives it.
-#[derive(Clone, Debug)]
-pub struct DigestCredentials {
-    /// `username`
-    pub user: String,
-    /// `password`
-    pub password: Secret<String>,
 }
 
 /// TLS towards ZooKeeper, as `zookeeper.ssl.*` describe it.

@@ -193,11 +193,9 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::capture::ZnodeSink;
-    use crate::diff::{Scope, Touched};
+    use crate::diff::{Kind, Scope, Touched};
     use crate::legacy::{Decoder, LegacyCluster};
-    use crate::parity::Kind;
-    use crate::znode::Znode;
+    use crate::znode::{Znode, ZnodeSink};
 
     type Tree = BTreeMap<String, u64>;
 

@@ -21,9 +21,9 @@
 
 use super::outline::{Change, Comparison, Fingerprint, Outline};
 use super::walk::{Seen, Step};
-use crate::capture::{SinkError, Summary, ZnodeSink};
+use crate::capture::Summary;
 use crate::legacy::is_foreign;
-use crate::znode::{Znode, Zxid};
+use crate::znode::{SinkError, Znode, ZnodeSink, Zxid};
 
 /// After so many the capture is taken as it is.
 pub(crate) const PASSES_MAX: u32 = 5;

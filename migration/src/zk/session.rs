@@ -30,7 +30,8 @@ use super::reads::{Extent, multi_read, single_reads};
 use super::throttle::Throttle;
 use super::walk::{Answer, Batch, Limits, Lost, Seen, Step, Walk};
 use super::{probe, tls};
-use crate::capture::{CaptureError, SinkError, ZnodeSink};
+use crate::capture::CaptureError;
+use crate::znode::{SinkError, ZnodeSink};
 
 /// Batches in flight, and paths of a multi-read: enough that a server always has one to answer, and so few that what its other
 /// clients ask for waits for milliseconds only.

@@ -1,7 +1,8 @@
 //! TLS towards ZooKeeper: the brokers' own key material, as the client takes it.
 
+use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialError, own, system_authorities, trusted};
+
 use super::options::TlsOptions;
-use crate::key_material::{KeyMaterial, KeyMaterialError, own, system_authorities, trusted};
 
 /// Why the connection can't be encrypted as the configuration wants it. Never says a password.
 #[derive(Debug, thiserror::Error)]

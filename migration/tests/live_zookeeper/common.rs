@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
-use kraft_bridge_migration::capture::{Capture, CaptureError, SinkError, Summary, ZnodeSink};
+use kraft_bridge_migration::capture::{Capture, CaptureError, Summary};
 use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, LiveEnsemble, Outage};
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
 use tokio::runtime::Runtime;
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 

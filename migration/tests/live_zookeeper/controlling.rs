@@ -1,10 +1,10 @@
 //! What the tests of the writing controller share: servers of a cluster in ZooKeeper mode, and leaders of a quorum.
 
 use kraft_bridge_harness::{Product, ZookeeperOptions};
-use kraft_bridge_migration::plan::{Operation, Unit};
 use kraft_bridge_migration::zk::{
     Claim, ConnectOptions, ControllerSession, EnsembleClient, Leader, WriteError,
 };
+use kraft_bridge_migration::znode::{Operation, Unit};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
 use tokio::runtime::Runtime;
 use zookeeper_client::{Acls, CreateMode};

@@ -1,9 +1,10 @@
 //! SASL DIGEST-MD5, and znodes that only a logged-in user may read.
 
+use kraft_bridge_config::DigestCredentials;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::legacy::Secret;
-use kraft_bridge_migration::zk::{ConnectOptions, DigestCredentials, WriteError};
+use kraft_bridge_migration::zk::{ConnectOptions, WriteError};
+use kraft_bridge_protocol::Secret;
 use zookeeper_client::{Acl, Acls, AuthId, CreateMode, Permission};
 
 use crate::common::{Server, Writer, capture, options, start};

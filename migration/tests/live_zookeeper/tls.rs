@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind};
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::key_material::{KeyMaterial, KeyMaterialKind};
-use kraft_bridge_migration::legacy::Secret;
 use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, TlsOptions};
+use kraft_bridge_protocol::Secret;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
 use crate::common::{Got, Server, Writer, capture, options, start};

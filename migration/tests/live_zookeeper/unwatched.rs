@@ -2,8 +2,8 @@
 
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
 use kraft_bridge_migration::capture::Follow;
-use kraft_bridge_migration::plan::Unit;
 use kraft_bridge_migration::zk::Follower;
+use kraft_bridge_migration::znode::Unit;
 use tokio::runtime::Runtime;
 use tokio::task::block_in_place;
 

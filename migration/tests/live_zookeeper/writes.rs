@@ -59,7 +59,7 @@ fn a_unit_that_meets_something_else_is_not_in_at_all_and_the_next_plan_is() {
             Found::Nothing,
             &mut ours,
         );
-        let delete = kraft_bridge_migration::plan::Operation::Delete {
+        let delete = kraft_bridge_migration::znode::Operation::Delete {
             path: "/config".to_owned(),
         };
         is_met(&[vec![delete]], "/config", Found::Children, &mut ours);

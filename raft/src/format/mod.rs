@@ -21,14 +21,14 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::control::Voter;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp, Uuid};
-
-use crate::checkpoint::{CheckpointHeader, CheckpointWriter};
-use crate::durable::{FileError, write_new};
-use crate::meta_properties::{MetaProperties, MetaPropertiesError};
-use crate::names;
-use crate::private::{create_directory, create_file};
-use crate::quorum_state::{Form, QuorumState};
 use staging::Staged;
+
+use crate::storage::atomic_file::{FileError, write_new};
+use crate::storage::file_names;
+use crate::storage::meta_properties::{MetaProperties, MetaPropertiesError};
+use crate::storage::private::{create_directory, create_file};
+use crate::storage::quorum_state::{Form, QuorumState};
+use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 /// Epoch of a log that nobody has led yet, later than that of any log that was begun before.
 pub fn first_epoch(now: Timestamp) -> Epoch {
@@ -169,7 +169,7 @@ pub fn format_empty(node: &NodeFormat) -> Result<(), FormatError> {
             offset: Offset(0),
             epoch: Epoch(0),
         };
-        let path = partition.join(names::checkpoint(id));
+        let path = partition.join(file_names::checkpoint(id));
         let header = CheckpointHeader {
             epoch: id.epoch,
             timestamp: node.timestamp,
@@ -195,7 +195,7 @@ fn format_directories(
         directory.write(|content| {
             write_bootstrap(node, content)?;
             if is_metadata {
-                fill_partition(&content.join(names::METADATA_PARTITION))
+                fill_partition(&content.join(file_names::METADATA_PARTITION))
             } else {
                 Ok(())
             }
@@ -220,7 +220,7 @@ fn write_bootstrap(node: &NodeFormat, directory: &Path) -> Result<(), FormatErro
         last_contained_log_timestamp: Timestamp(0),
         voters: None,
     };
-    let path = directory.join(names::BOOTSTRAP_CHECKPOINT);
+    let path = directory.join(file_names::BOOTSTRAP_CHECKPOINT);
     write_checkpoint(&path, header, &mut node.bootstrap.iter().cloned()).map(|_| ())
 }
 
@@ -247,14 +247,17 @@ fn write_snapshot(
         offset,
         epoch: first_epoch(node.timestamp),
     };
-    crate::durable::rename(&unnamed, &partition.join(names::checkpoint(id)))?;
+    crate::storage::atomic_file::rename(&unnamed, &partition.join(file_names::checkpoint(id)))?;
     Ok(Snapshot { id, records })
 }
 
 fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch) -> Result<(), FormatError> {
-    write_new(&partition.join(names::segment(id.offset)), b"")?;
+    write_new(&partition.join(file_names::segment(id.offset)), b"")?;
     let metadata = format!("version: 0\ntopic_id: {}", Uuid::ONE);
-    write_new(&partition.join(names::PARTITION_METADATA), metadata.as_bytes())?;
+    write_new(
+        &partition.join(file_names::PARTITION_METADATA),
+        metadata.as_bytes(),
+    )?;
     let form = match &node.voters {
         VoterSet::Static(voters) => Form::StaticVoters(voters.clone()),
         VoterSet::Dynamic(_) | VoterSet::Unknown => Form::DynamicVoters {
@@ -267,7 +270,10 @@ fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch
         voted: None,
         form,
     };
-    write_new(&partition.join(names::QUORUM_STATE), state.encode().as_bytes())?;
+    write_new(
+        &partition.join(file_names::QUORUM_STATE),
+        state.encode().as_bytes(),
+    )?;
     Ok(())
 }
 

@@ -8,18 +8,17 @@
 //! A killed attempt leaves one of those names behind, or a complete directory. The next attempt removes the former,
 //! and takes the latter as done if it is what it would have written itself.
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use kraft_bridge_protocol::Uuid;
 
 use super::{FormatError, NodeFormat, identity};
-use crate::durable::{FileError, give_tree, rename, sibling, sync_directory, write_new};
-use crate::meta_properties::MetaProperties;
-use crate::names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION};
-use crate::private;
+use crate::storage::atomic_file::{FileError, give_tree, rename, sibling, sync_directory, write_new};
+use crate::storage::file_names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION};
+use crate::storage::meta_properties::MetaProperties;
+use crate::storage::private;
 
 const PARTIAL: &str = ".kraft-bridge-partial";
 /// The identity on its last step into place: while it is there, the attempt is not finished.

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 
 use super::*;
-use crate::reader::{BatchFile, Entry, ReadError};
+use crate::storage::batch_reader::{BatchFile, Entry, ReadError};
 
 fn node(root: &Path) -> NodeFormat {
     let data = root.join("data");
@@ -91,7 +91,7 @@ fn a_checkpoint_cut_anywhere_is_noticed() {
     let path = node
         .metadata_log_dir
         .join("__cluster_metadata-0")
-        .join(names::checkpoint(snapshot.id));
+        .join(file_names::checkpoint(snapshot.id));
     let whole = fs::read(&path).unwrap();
     for end in (0..whole.len())
         .step_by(997)

@@ -9,7 +9,7 @@ use super::error::{LogError, Unsound};
 use super::io::DiskFile;
 use super::segment::{Segment, continuing};
 use super::{EpochHistory, Log};
-use crate::durable::FileError;
+use crate::storage::atomic_file::FileError;
 
 /// What was appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

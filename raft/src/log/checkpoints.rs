@@ -17,8 +17,8 @@ use super::Log;
 use super::error::LogError;
 use super::io::{Disk, DiskFile};
 use super::window::Window;
-use crate::durable::FileError;
-use crate::names;
+use crate::storage::atomic_file::FileError;
+use crate::storage::file_names;
 
 /// Bytes of a checkpoint that the system may still have to write. It writes them all before it says of any file that it is
 /// synced, and appends wait for that.
@@ -45,7 +45,7 @@ impl Damaged {
     /// Removes it from a directory that says the same without it.
     pub(super) fn remove(&self, disk: &dyn Disk) -> Result<(), FileError> {
         tell_of_damage(&self.error);
-        disk.remove(&names::checkpoint(self.id))
+        disk.remove(&file_names::checkpoint(self.id))
     }
 }
 
@@ -67,8 +67,8 @@ impl Checkpoints {
     /// Reads the header of each checkpoint that the directory holds. Those that cannot be read are told apart, with the reason.
     pub(super) fn list(disk: &dyn Disk, files: &[String]) -> Result<(Checkpoints, Vec<Damaged>), LogError> {
         let (mut checkpoints, mut damaged) = (Checkpoints::default(), Vec::new());
-        for id in files.iter().filter_map(|name| names::parse_checkpoint(name)) {
-            match read_header(&*disk.open(&names::checkpoint(id))?, id) {
+        for id in files.iter().filter_map(|name| file_names::parse_checkpoint(name)) {
+            match read_header(&*disk.open(&file_names::checkpoint(id))?, id) {
                 Ok(checkpoint) => checkpoints.add(checkpoint),
                 // What a quorum is formatted with is nowhere else.
                 Err(error) if id.offset == Offset(0) => return Err(error),
@@ -105,7 +105,7 @@ impl Checkpoints {
         while let Some(oldest) = self.oldest().copied()
             && oldest.id.offset < start
         {
-            disk.remove(&names::checkpoint(oldest.id))?;
+            disk.remove(&file_names::checkpoint(oldest.id))?;
             self.by_offset.pop_first();
         }
         Ok(())
@@ -127,7 +127,7 @@ impl Log {
         };
         self.change(|log| {
             log.disk
-                .remove(&names::checkpoint(OffsetAndEpoch { epoch, offset }))?;
+                .remove(&file_names::checkpoint(OffsetAndEpoch { epoch, offset }))?;
             log.disk.sync()?;
             log.checkpoints.by_offset.remove(&(offset, epoch));
             Ok(true)
@@ -154,7 +154,7 @@ impl CheckpointFile {
         id: OffsetAndEpoch,
         number: u64,
     ) -> Result<CheckpointFile, FileError> {
-        let name = names::unfinished_checkpoint(id, number);
+        let name = file_names::unfinished_checkpoint(id, number);
         let file = disk.create(&name)?;
         Ok(CheckpointFile {
             id,

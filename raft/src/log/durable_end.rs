@@ -23,7 +23,7 @@ use std::sync::Arc;
 use kraft_bridge_protocol::{Epoch, Offset};
 
 use super::io::{self, Disk, DiskFile};
-use crate::durable::FileError;
+use crate::storage::atomic_file::FileError;
 
 /// Name of the file, which means nothing to a JVM.
 pub(super) const NAME: &str = "durable-end";

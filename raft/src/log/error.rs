@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use kraft_bridge_protocol::batch::BatchError;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
-use crate::durable::FileError;
-use crate::quorum_state::QuorumStateError;
+use crate::storage::atomic_file::FileError;
+use crate::storage::quorum_state::QuorumStateError;
 
 /// Why the log did not do what it was asked.
 #[derive(Debug, thiserror::Error)]

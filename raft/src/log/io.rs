@@ -14,8 +14,8 @@ use std::sync::Arc;
 use rustix::buffer::spare_capacity;
 use rustix::io::Errno;
 
-use crate::durable::{FileError, sync_directory};
-use crate::private;
+use crate::storage::atomic_file::{FileError, sync_directory};
+use crate::storage::private;
 
 /// A directory that holds files and nothing below them.
 pub trait Disk: Debug + Send + Sync {
@@ -154,7 +154,7 @@ impl Directory {
         if !path.is_dir() {
             private::create_directory(path)?;
             private::give_to_parent_owner(path)?;
-            crate::durable::sync_parent(path)?;
+            crate::storage::atomic_file::sync_parent(path)?;
         }
         Ok(Directory {
             path: path.to_owned(),

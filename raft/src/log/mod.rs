@@ -40,29 +40,29 @@ mod segment;
 mod synced;
 mod window;
 
+pub mod snapshot_stream;
 #[cfg(test)]
 mod tests;
 
 use std::path::Path;
 use std::sync::Arc;
 
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
-
-use crate::durable::FileError;
-use crate::names;
-use crate::quorum_state::QuorumState;
-use checkpoints::Checkpoints;
-use durable_end::DurableEnd;
-use segment::Segment;
-
 pub use append::{Appended, Flush, Flushed};
+use checkpoints::Checkpoints;
 pub(crate) use checkpoints::tell_of_damage;
 pub use checkpoints::{Checkpoint, CheckpointFile};
+use durable_end::DurableEnd;
 pub use epochs::EpochHistory;
 pub use error::{LogError, Unsound};
 pub use io::{Directory, Disk, DiskFile};
+use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 pub use memory::{Fault, MemoryDisk, Survivors};
 pub use outline::{FetchPosition, LogOutline};
+use segment::Segment;
+
+use crate::storage::atomic_file::FileError;
+use crate::storage::file_names;
+use crate::storage::quorum_state::QuorumState;
 
 /// How large and old the parts of the log become.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -203,7 +203,11 @@ impl Log {
                 log.quorum_state = Some(state);
                 return Ok(());
             }
-            io::replace(&*log.disk, names::QUORUM_STATE, state.encode_twice().as_bytes())?;
+            io::replace(
+                &*log.disk,
+                file_names::QUORUM_STATE,
+                state.encode_twice().as_bytes(),
+            )?;
             log.quorum_state = Some(state);
             Ok(())
         })
@@ -229,7 +233,7 @@ impl Log {
         self.checkpoints
             .get(id)
             .ok_or(LogError::Checkpoint { id, problem })?;
-        Ok(self.disk.open(&names::checkpoint(id))?)
+        Ok(self.disk.open(&file_names::checkpoint(id))?)
     }
 
     /// Begins a checkpoint of this node's own state, which must have replayed exactly the committed batches
@@ -290,7 +294,7 @@ impl Log {
                 }
                 completed => completed?,
             };
-            log.disk.rename(&file.name, &names::checkpoint(file.id))?;
+            log.disk.rename(&file.name, &file_names::checkpoint(file.id))?;
             log.disk.sync()?;
             log.checkpoints.add(checkpoint);
             Ok(())
@@ -395,6 +399,10 @@ impl Log {
     }
 
     fn write_epochs(&self) -> Result<(), FileError> {
-        io::replace(&*self.disk, names::LEADER_EPOCHS, self.epochs.encode().as_bytes())
+        io::replace(
+            &*self.disk,
+            file_names::LEADER_EPOCHS,
+            self.epochs.encode().as_bytes(),
+        )
     }
 }

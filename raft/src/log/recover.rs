@@ -27,9 +27,9 @@ use super::error::LogError;
 use super::io::{self, Disk};
 use super::segment::Segment;
 use super::{Log, LogConfig};
-use crate::durable::FileError;
-use crate::names;
-use crate::quorum_state::{QuorumState, QuorumStateError};
+use crate::storage::atomic_file::FileError;
+use crate::storage::file_names;
+use crate::storage::quorum_state::{QuorumState, QuorumStateError};
 
 /// Ends of names of files that nothing needs once their writer is gone, ours or a JVM's.
 const LEFT_OVER: [&str; 6] = [
@@ -59,12 +59,14 @@ pub(super) fn open(disk: Arc<dyn Disk>, config: LogConfig) -> Result<Log, LogErr
     let newest = checkpoints.newest().map(|newest| newest.id);
     let bases: Vec<Offset> = files
         .iter()
-        .filter_map(|name| names::parse_segment(name))
+        .filter_map(|name| file_names::parse_segment(name))
         .collect();
     // A JVM always leaves an index, and so does this log when it is closed, but not when it is killed.
-    let is_closed = bases
-        .last()
-        .is_some_and(|last| names::indexes(*last).iter().any(|index| files.contains(index)));
+    let is_closed = bases.last().is_some_and(|last| {
+        file_names::indexes(*last)
+            .iter()
+            .any(|index| files.contains(index))
+    });
     let durable_end = noted.and_then(|noted| noted.known(is_closed, epoch));
     let committed = committed.and_then(|noted| noted.known(is_closed, epoch));
     let untold_from = noted.and_then(|noted| noted.untold_from(is_closed));
@@ -214,7 +216,7 @@ impl Found {
         let expected = before.end;
         if !superseding {
             return Err(LogError::Discontinuous {
-                path: disk.path().join(names::segment(base)),
+                path: disk.path().join(file_names::segment(base)),
                 expected,
                 found: base,
             });
@@ -245,10 +247,10 @@ impl Found {
     fn mend(&mut self, disk: &dyn Disk, newest: Option<OffsetAndEpoch>) -> Result<(), LogError> {
         for base in &self.superseded {
             tracing::warn!(
-                segment = names::segment(*base),
+                segment = file_names::segment(*base),
                 "unsound, but a checkpoint stands for it: removed"
             );
-            disk.remove(&names::segment(*base))?;
+            disk.remove(&file_names::segment(*base))?;
             disk.sync()?;
         }
         if let Some(id) = self.replaced_by(newest) {
@@ -304,15 +306,19 @@ fn remove_left_overs(disk: &dyn Disk, files: &[String]) -> Result<(), FileError>
 /// Indexes of the segments that are complete, none for the one that grows, and the epochs.
 fn write_what_belongs_to_it(log: &Log) -> Result<(), FileError> {
     let disk = &*log.disk;
-    if io::read(disk, names::PARTITION_METADATA)?.is_none() {
-        io::replace(disk, names::PARTITION_METADATA, partition_metadata().as_bytes())?;
+    if io::read(disk, file_names::PARTITION_METADATA)?.is_none() {
+        io::replace(
+            disk,
+            file_names::PARTITION_METADATA,
+            partition_metadata().as_bytes(),
+        )?;
     }
     let (active, complete) = log.segments.split_last().expect("mended to at least one");
     for segment in complete {
         segment.write_indexes(disk)?;
     }
     active.remove_indexes(disk)?;
-    if io::read(disk, names::LEADER_EPOCHS)?.as_deref() != Some(log.epochs.encode().as_bytes()) {
+    if io::read(disk, file_names::LEADER_EPOCHS)?.as_deref() != Some(log.epochs.encode().as_bytes()) {
         log.write_epochs()?;
     }
     Ok(())
@@ -323,8 +329,8 @@ fn partition_metadata() -> String {
 }
 
 fn check_partition(disk: &dyn Disk) -> Result<(), LogError> {
-    let path = disk.path().join(names::PARTITION_METADATA);
-    match io::read(disk, names::PARTITION_METADATA)? {
+    let path = disk.path().join(file_names::PARTITION_METADATA);
+    match io::read(disk, file_names::PARTITION_METADATA)? {
         Some(content) if content.trim_ascii_end() != partition_metadata().as_bytes() => {
             Err(LogError::Content {
                 path,
@@ -336,11 +342,11 @@ fn check_partition(disk: &dyn Disk) -> Result<(), LogError> {
 }
 
 fn read_quorum_state(disk: &dyn Disk) -> Result<Option<QuorumState>, LogError> {
-    let Some(content) = io::read(disk, names::QUORUM_STATE)? else {
+    let Some(content) = io::read(disk, file_names::QUORUM_STATE)? else {
         return Ok(None);
     };
     let failed = |source| LogError::QuorumState {
-        path: disk.path().join(names::QUORUM_STATE),
+        path: disk.path().join(file_names::QUORUM_STATE),
         source,
     };
     let text =

@@ -12,8 +12,8 @@ use super::index::Index;
 use super::io::{self, Disk, DiskFile};
 use super::synced::SyncedFile;
 use super::window::Window;
-use crate::durable::FileError;
-use crate::names;
+use crate::storage::atomic_file::FileError;
+use crate::storage::file_names;
 
 /// Bytes read at once while a whole segment is gone through.
 const SCAN_BYTES: usize = 1 << 20;
@@ -42,13 +42,13 @@ pub(super) struct Segment {
 impl Segment {
     /// A new, empty one, durable by name.
     pub(super) fn create(disk: &dyn Disk, base: Offset) -> Result<Segment, FileError> {
-        let file = disk.create(&names::segment(base))?;
+        let file = disk.create(&file_names::segment(base))?;
         disk.sync()?;
         Ok(Segment::empty(disk, base, Segment::synced(disk, base, file)))
     }
 
     fn synced(disk: &dyn Disk, base: Offset, file: Arc<dyn DiskFile>) -> Arc<dyn DiskFile> {
-        let path = disk.path().join(names::segment(base));
+        let path = disk.path().join(file_names::segment(base));
         Arc::new(SyncedFile::new(file, path))
     }
 
@@ -58,7 +58,7 @@ impl Segment {
             end: base,
             length: 0,
             first_timestamp: None,
-            path: disk.path().join(names::segment(base)),
+            path: disk.path().join(file_names::segment(base)),
             allocated: 0,
             file,
             index: Index::new(base),
@@ -73,7 +73,7 @@ impl Segment {
         epochs: &mut EpochHistory,
         most: Epoch,
     ) -> Result<(Segment, Option<Unsound>), FileError> {
-        let file = disk.open(&names::segment(base))?;
+        let file = disk.open(&file_names::segment(base))?;
         let mut segment = Segment::empty(disk, base, Segment::synced(disk, base, file));
         let unsound = segment.scan(epochs, most)?;
         Ok((segment, unsound))
@@ -233,7 +233,7 @@ impl Segment {
     /// Writes both indexes unless they are there already, as for a segment that gets no more batches.
     pub(super) fn write_indexes(&self, disk: &dyn Disk) -> Result<(), FileError> {
         let content = [self.index.encode_offsets(), self.index.encode_times()];
-        for (name, content) in names::indexes(self.base).iter().zip(content) {
+        for (name, content) in file_names::indexes(self.base).iter().zip(content) {
             if io::read(disk, name)?.as_ref() != Some(&content) {
                 let file = disk.create(name)?;
                 file.write_at(0, &content)?;
@@ -246,7 +246,7 @@ impl Segment {
     /// Removes the indexes, if they are there, because the segment gets more batches.
     pub(super) fn remove_indexes(&self, disk: &dyn Disk) -> Result<(), FileError> {
         let present = disk.list()?;
-        let mut indexes = names::indexes(self.base).into_iter();
+        let mut indexes = file_names::indexes(self.base).into_iter();
         indexes.try_for_each(|name| {
             if present.contains(&name) {
                 disk.remove(&name)
@@ -259,7 +259,7 @@ impl Segment {
     /// Removes the segment and its indexes, durably.
     pub(super) fn remove(&self, disk: &dyn Disk) -> Result<(), FileError> {
         self.remove_indexes(disk)?;
-        disk.remove(&names::segment(self.base))?;
+        disk.remove(&file_names::segment(self.base))?;
         disk.sync()
     }
 }

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::io::DiskFile;
-use crate::durable::FileError;
+use crate::storage::atomic_file::FileError;
 
 /// See the module.
 #[derive(Debug)]

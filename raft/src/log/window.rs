@@ -3,7 +3,7 @@
 use kraft_bridge_protocol::batch::{LENGTH_OVERHEAD, batch_length};
 
 use super::io::DiskFile;
-use crate::durable::FileError;
+use crate::storage::atomic_file::FileError;
 
 /// A part of a file in memory.
 #[derive(Debug)]

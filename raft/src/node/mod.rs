@@ -14,20 +14,20 @@ use std::io::Write as _;
 use std::path::Path;
 use std::sync::Arc;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, FetchResponse, FetchSnapshotResponse};
 use kraft_bridge_protocol::wire::LogBytes;
-use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
-
-use crate::durable::FileError;
-use crate::endpoint::Endpoint;
-use crate::log::{CheckpointFile, Disk, Flush, Flushed, Log, LogConfig, LogError, tell_of_damage};
-use crate::names;
-use crate::quorum::{
-    Answer, AppendId, CallId, Effect, Fault, Found, Input, LeaderAndEpoch, NotAppended, NotUpgraded, Now,
-    Raft, RaftConfig, RecordRange, RequestId, VoterHistory,
-};
-use crate::reader::ReadError;
+use kraft_bridge_protocol::{Now, Offset, OffsetAndEpoch};
 use voters::{read_controls, read_voters};
+
+use crate::log::{CheckpointFile, Disk, Flush, Flushed, Log, LogConfig, LogError, tell_of_damage};
+use crate::quorum::{
+    Answer, AppendId, CallId, Effect, Fault, Found, Input, LeaderAndEpoch, NotAppended, NotUpgraded, Raft,
+    RaftConfig, RecordRange, RequestId, VoterHistory,
+};
+use crate::storage::atomic_file::FileError;
+use crate::storage::batch_reader::ReadError;
+use crate::storage::file_names;
 
 /// Why a node stopped. Nothing acknowledged is lost; start it again once the cause is gone.
 #[derive(Debug, thiserror::Error)]
@@ -318,7 +318,7 @@ impl Node {
     fn install_checkpoint(&mut self, id: OffsetAndEpoch) -> Result<Input, NodeError> {
         let file = self.download.take().expect("begun before it is installed");
         // Named as it is at the leader: here the file is gone once it is refused.
-        match read_controls(&*file.file(), Path::new(&names::checkpoint(id))) {
+        match read_controls(&*file.file(), Path::new(&file_names::checkpoint(id))) {
             Ok(controls) => {
                 self.log.freeze_checkpoint(&file)?;
                 if !mutant!(InstallsBesideLog) {

@@ -7,11 +7,11 @@ use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::ControlRecord;
 
 use super::NodeError;
+use crate::log::snapshot_stream::{CheckpointStream, for_each_of_checkpoint};
 use crate::log::{DiskFile, Log};
-use crate::names;
 use crate::quorum::VoterHistory;
-use crate::reader::Entry;
-use crate::stream::{CheckpointStream, for_each_of_checkpoint};
+use crate::storage::batch_reader::Entry;
+use crate::storage::file_names;
 
 /// Bytes that are looked at at once.
 const PIECE_BYTES: usize = 1024 * 1024;
@@ -19,7 +19,7 @@ const PIECE_BYTES: usize = 1024 * 1024;
 /// What the newest checkpoint and the log behind it say of the voters.
 pub(super) fn read_voters(log: &Log, mut voters: VoterHistory) -> Result<VoterHistory, NodeError> {
     if let Some(checkpoint) = log.newest_checkpoint() {
-        let name = names::checkpoint(checkpoint.id);
+        let name = file_names::checkpoint(checkpoint.id);
         let path = log.path().join(name);
         for control in read_first_controls(&*log.open_checkpoint(checkpoint.id)?, &path)? {
             voters.replay(Offset(checkpoint.id.offset.0 - 1), &control);

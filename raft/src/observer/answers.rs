@@ -18,8 +18,8 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
 use super::{Endpoint, Loss, Observer, ObserverError, Reading, StartOver, checkpoint_of, log_of};
-use crate::reader::{Entry, Place, ReadError};
-use crate::stream::{CheckpointStream, for_each_whole_batch};
+use crate::log::snapshot_stream::{CheckpointStream, for_each_whole_batch};
+use crate::storage::batch_reader::{Entry, Place, ReadError};
 
 impl Observer {
     /// Takes the answer to [`Question::Fetch`](super::Question::Fetch); each record in it that is committed and new

@@ -23,19 +23,18 @@ mod tests;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     ErrorCode, FetchPartition, FetchRequest, FetchSnapshotRequest, FetchTopic, QuorumTopic,
     SnapshotPartition, SnapshotTopic,
 };
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
-
-use crate::endpoint::Endpoint;
-use crate::names;
-use crate::reader::ReadError;
-use crate::stream::CheckpointStream;
-
 pub use servers::Loss;
 use servers::{Servers, Turn};
+
+use crate::log::snapshot_stream::CheckpointStream;
+use crate::storage::batch_reader::ReadError;
+use crate::storage::file_names;
 
 /// Most bytes that are asked for at once; a batch that is longer comes all the same.
 const FETCH_BYTES_MAX: i32 = 1024 * 1024;
@@ -277,10 +276,10 @@ impl Observer {
 
 /// What errors call the log of a server.
 fn log_of(server: &Endpoint) -> PathBuf {
-    PathBuf::from(format!("{server}, {}", names::METADATA_PARTITION))
+    PathBuf::from(format!("{server}, {}", file_names::METADATA_PARTITION))
 }
 
 /// What errors call a checkpoint of a server.
 fn checkpoint_of(server: &Endpoint, id: OffsetAndEpoch) -> PathBuf {
-    PathBuf::from(format!("{server}, {}", names::checkpoint(id)))
+    PathBuf::from(format!("{server}, {}", file_names::checkpoint(id)))
 }

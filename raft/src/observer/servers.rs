@@ -10,11 +10,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::LeaderIdAndEpoch;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::ObserverError;
-use crate::endpoint::Endpoint;
 
 /// Pause between two rounds through the servers.
 const PAUSE: Duration = Duration::from_millis(200);

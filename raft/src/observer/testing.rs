@@ -10,7 +10,7 @@ use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::*;
-use crate::reader::Entry;
+use crate::storage::batch_reader::Entry;
 
 pub(super) const NOW: Duration = Duration::from_secs(1_000);
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);

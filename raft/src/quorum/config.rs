@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kraft_bridge_protocol::Epoch;
+use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::{Listener, ReplicaKey, VoterSet};
-use crate::endpoint::Endpoint;
 
 /// Who the node is, and how patient.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -3,12 +3,12 @@
 use bytes::Bytes;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::control::ControlRecord;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, FetchResponse, FetchSnapshotResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::membership_upgrade::NotUpgraded;
-use crate::endpoint::Endpoint;
-use crate::quorum_state::QuorumState;
+use super::membership::NotUpgraded;
+use crate::storage::quorum_state::QuorumState;
 
 /// A request that another node sent, until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -23,8 +23,8 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch, Uuid};
 
-use super::learning::Learned;
 use super::outbox::Purpose;
+use super::responses::Learned;
 use super::roles::{Role, Votes};
 use super::{ANY_DIRECTORY, Raft, ReplicaKey};
 

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use kraft_bridge_protocol::control::VoterEndpoint;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BeginEpochPartition, BeginEpochTopic, BeginQuorumEpochRequest,
     BeginQuorumEpochResponse, EndEpochPartition, EndEpochTopic, EndQuorumEpochRequest,
@@ -13,11 +14,10 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId};
 
-use super::learning::Learned;
 use super::outbox::Purpose;
+use super::responses::Learned;
 use super::roles::{LostLeader, Role};
 use super::{ANY_DIRECTORY, Listener, Raft, ReplicaKey};
-use crate::endpoint::Endpoint;
 
 impl Raft {
     pub(super) fn handle_begin_epoch(

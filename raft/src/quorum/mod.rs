@@ -22,42 +22,21 @@
 
 mod config;
 mod describe;
-#[cfg(test)]
-mod download_tests;
-mod downloading;
 mod effects;
 mod elections;
 mod epochs;
-#[cfg(test)]
-mod failover_tests;
-mod fetching;
-#[cfg(test)]
-mod follower_tests;
+mod fetch_client;
+mod fetch_server;
+mod fetch_snapshot;
 mod followers;
-#[cfg(test)]
-mod golden_tests;
-mod leading;
-mod learning;
+mod leader;
 mod membership;
-mod membership_own_entry;
-#[cfg(test)]
-mod membership_own_entry_tests;
-#[cfg(test)]
-mod membership_random_tests;
-mod membership_requests;
-#[cfg(test)]
-mod membership_tests;
-mod membership_upgrade;
-#[cfg(test)]
-mod membership_upgrade_tests;
 #[cfg(feature = "model")]
 mod model;
-#[cfg(test)]
-mod older_peers_tests;
 mod outbox;
 mod requests;
+mod responses;
 mod roles;
-mod serving;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
@@ -65,33 +44,28 @@ mod testing_setup;
 #[cfg(test)]
 mod tests;
 mod transitions;
-#[cfg(test)]
-mod vote_tests;
 mod voters;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
-
-use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Uuid};
-
-use crate::log::LogOutline;
-use crate::quorum_state::{Form, QuorumState};
 
 pub use config::{RaftConfig, Timeouts};
 pub use effects::{
     Answer, AppendId, CallId, Effect, Fault, Input, LeaderAndEpoch, NoAnswer, NotAppended, RecordRange,
     RequestId,
 };
-pub use kraft_bridge_protocol::Now;
-pub use leading::KRAFT_VERSIONS;
-pub use membership_upgrade::{Lack, NotUpgraded};
+use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Uuid};
+pub use leader::KRAFT_VERSIONS;
+pub use membership::NotUpgraded;
 #[cfg(feature = "model")]
 pub use model::{Timer, outline};
-pub use voters::{Listener, ReplicaKey, Voter, VoterHistory, VoterSet};
-
-use crate::random::Random;
 use outbox::Outbox;
 use roles::Role;
+pub use voters::{Listener, ReplicaKey, Voter, VoterHistory, VoterSet};
+
+use crate::log::LogOutline;
+use crate::random::Random;
+use crate::storage::quorum_state::{Form, QuorumState};
 
 /// What a node finds when it starts.
 #[derive(Clone, Debug)]
@@ -160,7 +134,7 @@ pub struct Raft {
     /// Whether others may have voted: then replicas may have records of theirs that this node lacks.
     has_had_peers: bool,
     outbox: Outbox,
-    fetching: fetching::Fetching,
+    fetching: fetch_client::Fetching,
     /// Replicas that were given the newest checkpoint to its end.
     given_checkpoint: BTreeSet<NodeId>,
     is_checkpoint_doubted: bool,
@@ -191,7 +165,7 @@ impl Raft {
             voters: found.voters,
             has_had_peers,
             outbox: Outbox::default(),
-            fetching: fetching::Fetching::default(),
+            fetching: fetch_client::Fetching::default(),
             given_checkpoint: BTreeSet::new(),
             is_checkpoint_doubted: false,
             told: None,

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, Offset};
 
 use super::roles::{Follower, Leader, Progress, Role};
 use super::{CallId, Raft, RequestId};
-use crate::endpoint::Endpoint;
 use crate::log::LogOutline;
 use crate::random::Random;
 

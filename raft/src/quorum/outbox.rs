@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 
 use super::effects::{Effect, NoAnswer, RequestId};
-use super::learning::Learned;
+use super::responses::Learned;
 use super::roles::Role;
 use super::{Raft, ReplicaKey};
-use crate::endpoint::Endpoint;
 
 /// What a request is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{NodeId, Offset, OffsetAndEpoch, Timestamp, Uuid};
 
 use super::membership::VoterChange;
 use super::{CallId, ReplicaKey, RoleName, Voter};
-use crate::endpoint::Endpoint;
 
 /// What a node is.
 #[derive(Clone, Debug, PartialEq, Hash)]

@@ -5,20 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersionsResponse};
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
+use kraft_bridge_protocol::{Epoch, Now, Offset, OffsetAndEpoch, Timestamp};
 
+use super::membership::NotUpgraded;
 use super::testing_setup::formatted;
-pub(super) use super::testing_setup::{
-    add_voter, asked, config, dynamic_voters, endpoint, remove_voter, replica, speaks_kraft_version, voter,
-    voters,
-};
+pub(super) use super::testing_setup::{asked, config, endpoint, speaks_kraft_version};
 use super::{
-    AppendId, CallId, Input, LeaderAndEpoch, NoAnswer, NotAppended, NotUpgraded, Now, Raft, RaftConfig,
-    RequestId, RoleName,
+    AppendId, CallId, Input, LeaderAndEpoch, NoAnswer, NotAppended, Raft, RaftConfig, RequestId, RoleName,
 };
-use crate::checkpoint::{CheckpointHeader, CheckpointWriter};
 use crate::log::{LogConfig, MemoryDisk, Survivors};
 use crate::node::{Node, Outgoing};
+use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 enum Message {
     Request {

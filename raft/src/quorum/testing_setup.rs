@@ -1,16 +1,16 @@
 //! What the nodes of the tests are called, where they listen, and what their directories hold at first.
 
 use kraft_bridge_protocol::control::ControlRecord;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     AddRaftVoterRequest, AnyRequest, ApiVersionsResponse, RemoveRaftVoterRequest, SupportedFeature,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp, Uuid};
 
 use super::{CallId, Input, Listener, RaftConfig, ReplicaKey, Timeouts, Voter, VoterSet};
-use crate::checkpoint::{CheckpointHeader, CheckpointWriter};
-use crate::endpoint::Endpoint;
 use crate::log::{Disk as _, MemoryDisk};
-use crate::names;
+use crate::storage::file_names;
+use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 /// Where a node of the tests listens.
 pub(super) fn endpoint(id: i32) -> Endpoint {
@@ -106,7 +106,7 @@ pub(super) fn formatted(voter_ids: &[i32]) -> MemoryDisk {
         offset: Offset(0),
     };
     let disk = MemoryDisk::default();
-    let file = disk.create(&names::checkpoint(id)).unwrap();
+    let file = disk.create(&file_names::checkpoint(id)).unwrap();
     file.write_at(0, &bytes).unwrap();
     file.sync().unwrap();
     disk.sync().unwrap();

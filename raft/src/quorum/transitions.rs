@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Uuid};
 
 use super::effects::{Effect, LeaderAndEpoch};
@@ -11,8 +12,7 @@ use super::roles::{
     Candidate, Follower, KnownLeader, Leader, LostLeader, Prospective, Resigned, Role, Votes,
 };
 use super::{ANY_DIRECTORY, Raft, ReplicaKey, Timeouts};
-use crate::endpoint::Endpoint;
-use crate::quorum_state::{Form, QuorumState};
+use crate::storage::quorum_state::{Form, QuorumState};
 
 /// More records than a young cluster's leader leaves uncommitted.
 const UNCOMMITTED_RECORDS: i64 = 1000;

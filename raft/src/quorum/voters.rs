@@ -10,9 +10,8 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::control::{
     ControlRecord, KRaftVersionRange, Voter as VoterRecord, VoterEndpoint, Voters,
 };
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Offset, Uuid};
-
-use crate::endpoint::Endpoint;
 
 /// A node with the directory that its vote and its log are bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use kraft_bridge_raft::durable::FileError;
 use kraft_bridge_raft::log::{Directory, Disk, DiskFile};
+use kraft_bridge_raft::storage::atomic_file::FileError;
 
 /// Where in a step the process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
-use kraft_bridge_raft::checkpoint::{CheckpointHeader, CheckpointWriter};
 use kraft_bridge_raft::log::{Disk, Log, LogConfig};
-use kraft_bridge_raft::names;
-use kraft_bridge_raft::quorum_state::{Form, QuorumState};
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::quorum_state::{Form, QuorumState};
+use kraft_bridge_raft::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 /// Segments of three batches.
 const CONFIG: LogConfig = LogConfig {
@@ -187,12 +187,16 @@ fn tear(directory: &Path, end: Offset) {
     let mut segments: Vec<String> = fs::read_dir(directory)
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-        .filter(|name| names::parse_segment(name).is_some())
+        .filter(|name| file_names::parse_segment(name).is_some())
         .collect();
     segments.sort();
     let last = directory.join(segments.last().unwrap());
     let mut bytes = fs::read(&last).unwrap();
     bytes.extend(&sent(end, 3, 1)[..70]);
     fs::write(&last, bytes).unwrap();
-    fs::write(directory.join(names::unfinished_checkpoint(at(9, 3), 1)), "part").unwrap();
+    fs::write(
+        directory.join(file_names::unfinished_checkpoint(at(9, 3), 1)),
+        "part",
+    )
+    .unwrap();
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::Uuid;
-use kraft_bridge_raft::meta_properties::MetaProperties;
-use kraft_bridge_raft::names::META_PROPERTIES;
+use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::Findings;
 use crate::broker_dir::Node;
 use crate::broker_dir::scan::LogDir;
 use crate::broker_dir::step::Step;
-use crate::migrate::{VoterMismatchError, voter_directory_id};
+use crate::offline::{VoterMismatchError, voter_directory_id};
 
 /// Why a directory's identity may not be touched.
 struct Refusal {

@@ -1,6 +1,6 @@
 //! What earlier lives of the directory left: the mark of the last stop, and metadata logs of earlier attempts.
 
-use kraft_bridge_raft::names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
+use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
 
 use super::Findings;
 use crate::broker_dir::Node;

@@ -10,13 +10,13 @@ mod strays;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_migration::finding::{Finding, Severity};
+pub(crate) use leftovers::ran_in_kraft_mode;
 use serde::Serialize;
+use strays::Restorations;
 
 use super::scan::LogDir;
 use super::step::{Change, Step};
 use super::{Expected, Node};
-pub(crate) use leftovers::ran_in_kraft_mode;
-use strays::Restorations;
 
 /// What one broker's directories need.
 #[derive(Clone, Debug, Default, Serialize)]

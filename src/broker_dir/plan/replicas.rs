@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_bridge_protocol::{PartitionId, Uuid};
-use kraft_bridge_raft::names::PARTITION_METADATA;
+use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
 
 use super::committed::{NOT_IN_SOURCE, TRUNCATED};
 use super::epochs::{self, OUT_OF_DATE};

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use kraft_bridge_protocol::{Offset, PartitionId};
-use kraft_bridge_raft::names::{METADATA_PARTITION, PARTITION_METADATA};
+use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METADATA};
 
 use super::replicas::{partition_metadata, topic_id};
 use super::{Findings, epochs, leftovers};

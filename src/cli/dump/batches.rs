@@ -7,7 +7,7 @@ use anyhow::Context;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
-use kraft_bridge_raft::reader::{BatchFile, Entry, Place};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, Place};
 use serde::Serialize;
 use serde_json::Value;
 

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::Path;
 
-use kraft_bridge_migration::capture::{Capture, CaptureFile, SinkError, Summary, ZnodeSink};
-use kraft_bridge_migration::znode::Znode;
+use kraft_bridge_migration::capture::{Capture, CaptureFile, Summary};
+use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 use serde::Serialize;
 
 use super::Lines;

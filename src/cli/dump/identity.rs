@@ -1,13 +1,12 @@
 //! `quorum-state` and `meta.properties`: one line.
 
-use std::fmt;
-use std::fs;
 use std::path::Path;
+use std::{fmt, fs};
 
 use anyhow::Context;
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
-use kraft_bridge_raft::meta_properties::MetaProperties;
-use kraft_bridge_raft::quorum_state::{Form, QuorumState};
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
+use kraft_bridge_raft::storage::quorum_state::{Form, QuorumState};
 use serde::Serialize;
 
 use super::Lines;

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::Context;
-use kraft_bridge_raft::names;
+use kraft_bridge_raft::storage::file_names;
 
 /// Bytes from which a kind can be told: the first batch of a checkpoint, which may list voters, fits.
 const START_BYTES: u64 = 16 * 1024;
@@ -74,13 +74,13 @@ impl Kind {
     }
 
     fn by_name(name: &str) -> Option<Kind> {
-        if name == names::QUORUM_STATE {
+        if name == file_names::QUORUM_STATE {
             Some(Kind::QuorumState)
-        } else if name == names::META_PROPERTIES {
+        } else if name == file_names::META_PROPERTIES {
             Some(Kind::MetaProperties)
-        } else if names::parse_segment(name).is_some() {
+        } else if file_names::parse_segment(name).is_some() {
             Some(Kind::Segment)
-        } else if name == names::BOOTSTRAP_CHECKPOINT || names::parse_checkpoint(name).is_some() {
+        } else if name == file_names::BOOTSTRAP_CHECKPOINT || file_names::parse_checkpoint(name).is_some() {
             Some(Kind::Checkpoint)
         } else if is_named_after_zxid(name, "snapshot.") {
             Some(Kind::ZookeeperSnapshot)
@@ -126,7 +126,7 @@ fn is_named_after_zxid(name: &str, prefix: &str) -> bool {
 /// The error for a directory: which files in it, and in the directories that ours and ZooKeeper's have, to name.
 fn which_file(directory: &Path) -> anyhow::Error {
     let mut found = Vec::new();
-    for inner in ["", names::METADATA_PARTITION, "version-2"] {
+    for inner in ["", file_names::METADATA_PARTITION, "version-2"] {
         let Ok(entries) = fs::read_dir(directory.join(inner)) else {
             continue;
         };

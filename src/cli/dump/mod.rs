@@ -23,11 +23,12 @@ mod zookeeper;
 use std::path::PathBuf;
 
 use clap::Args;
-
-use super::{Lines, Outcome, Output};
-use crate::client::{LiveQuorum, QuorumUri, SCHEME};
-use crate::config::ClientConfig;
 use kind::Kind;
+use kraft_bridge_config::ClientConfig;
+
+use super::Outcome;
+use crate::admin::{LiveQuorum, QuorumUri, SCHEME};
+use crate::output::{Lines, Output};
 
 /// What stands in place of a secret.
 const REDACTED: &str = "[redacted]";

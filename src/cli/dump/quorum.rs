@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::bail;
+use kraft_bridge_network::clock::pause;
 use kraft_bridge_raft::observer::StartOver;
 
 use super::Lines;
 use super::batches::Printer;
-use crate::client::{LiveQuorum, QuorumUri, Reading};
-use crate::clock::pause;
+use crate::admin::{LiveQuorum, QuorumUri, Reading};
 
 /// How often a quorum is asked for what is new.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -3,14 +3,15 @@
 //! The id is in ZooKeeper. The brokers' `inter.broker.protocol.version` is not, so the brokers that ZooKeeper lists are queried for it.
 
 use anyhow::{Context, bail, ensure};
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::Capture;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::zk::{ConnectOptions, LiveEnsemble};
-use kraft_bridge_raft::endpoint::Endpoint;
+use kraft_bridge_network::client::Peers;
+use kraft_bridge_protocol::endpoint::Endpoint;
 
-use crate::client::{ConfigValues, Peers, config_values};
-use crate::config::KafkaConfig;
+use crate::admin::{ConfigValues, config_values};
 
 /// Returns the id and the release of the cluster in `zookeeper`. The given values, from the command line, must agree with them.
 ///

@@ -3,16 +3,17 @@
 use std::fmt;
 
 use anyhow::{Context, bail};
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::online::status::list;
+use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use serde::Serialize;
 
 use super::standbys::wrong_chroots;
-use crate::client::{QuorumUri, ask_leader, describe_quorum};
-use crate::config::ClientConfig;
-use crate::standing::list;
+use crate::admin::{QuorumUri, ask_leader, describe_quorum};
 use crate::verify::{Kraft, Source};
 
 /// What they say.

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::zk::{EnsembleUri, SCHEME};
+use kraft_bridge_network::client::Peers;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::endpoint::Endpoint;
+use kraft_bridge_protocol::endpoint::Endpoint;
 
-use crate::client::{ConfigValues, Peers, QuorumStatus, Replica, config_values};
-use crate::config::ClientConfig;
+use crate::admin::{ConfigValues, QuorumStatus, Replica, config_values};
 
 /// Returns a message for each voter whose chroot differs from the active controller's. Logs a warning for a voter that cannot be compared.
 ///

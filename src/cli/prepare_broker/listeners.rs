@@ -5,10 +5,9 @@
 //! none. If anything else about one differs from the file, it refuses them all as soon as one of them is about listeners,
 //! such as `max.connections`, and every later one.
 
+use kraft_bridge_config::{KafkaConfig, listener_prefix};
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
-
-use crate::config::{KafkaConfig, listener_prefix};
 
 /// What brokers change of a listener that is open, whatever it was before.
 const LIMITS: [&str; 3] = [
@@ -74,11 +73,10 @@ fn differs(config: &KafkaConfig, key: &str, value: Option<&str>) -> bool {
 mod tests {
     use std::path::Path;
 
-    use kraft_bridge_migration::legacy::Secret;
-    use kraft_bridge_protocol::NodeId;
+    use kraft_bridge_config::Properties;
+    use kraft_bridge_protocol::{NodeId, Secret};
 
     use super::*;
-    use crate::config::Properties;
 
     const FILE: &str = "node.id=1\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n\
                         controller.quorum.voters=3000@c1:9093\nlisteners=SASL_PLAINTEXT://b1:9092\n\

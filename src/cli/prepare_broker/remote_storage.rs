@@ -1,9 +1,8 @@
 //! Tiered storage (KIP-405) that the new broker file does not enable.
 
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
-
-use crate::config::KafkaConfig;
 
 const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
 

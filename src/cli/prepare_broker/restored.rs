@@ -9,14 +9,15 @@ use std::path::PathBuf;
 use anyhow::ensure;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Offset};
 use serde::Serialize;
 
 use crate::broker_dir::{LogDir, epoch_end_offset};
+use crate::cli::Outcome;
 use crate::cli::findings::FindingsText;
-use crate::cli::{Outcome, Output};
 use crate::data_check::{Baseline, PartitionBaseline};
-use crate::report::counted;
+use crate::output::Output;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]

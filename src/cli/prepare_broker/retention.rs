@@ -2,11 +2,11 @@
 //!
 //! ZooKeeper does not store a broker's static defaults, so they are lost unless the new file repeats them.
 
+use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use crate::broker_dir::old_formats::LOG_CLEANUP_POLICY;
-use crate::config::{KafkaConfig, Properties};
 
 const MINUTE: i64 = 60_000;
 const WEEK: i64 = 7 * 24 * 60 * MINUTE;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kraft_bridge_raft::names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
+use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
 
 use super::{PlanAnswer, UndoAnswer};
 use crate::broker_dir::{ASIDE_PREFIX, Change, DirectoryPlan, HIGH_WATERMARKS, Step};

@@ -5,10 +5,9 @@
 
 use std::path::Path;
 
+use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
-
-use crate::config::{KafkaConfig, Properties, listener_prefix};
 
 /// Each listener has these for itself, and their number can be set for one listener alone.
 const OF_LISTENERS: (&str, i32) = ("num.network.threads", 3);

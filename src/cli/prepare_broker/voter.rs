@@ -1,12 +1,12 @@
 //! Reads the voter record of a combined node whose quorum has dynamic voters.
 
 use anyhow::Context;
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Finding, Severity};
-use kraft_bridge_raft::names::METADATA_PARTITION;
+use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 
 use crate::broker_dir::LogDir;
-use crate::config::KafkaConfig;
-use crate::migrate::ListedVoters;
+use crate::offline::ListedVoters;
 
 /// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter record to check against.
 pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::Result<Option<Finding>> {

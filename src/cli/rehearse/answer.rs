@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use kraft_bridge_migration::parity::{Difference, Report, Verdict};
-use kraft_bridge_migration::rehearsal::Changes;
+use kraft_bridge_migration::diff::Difference;
+use kraft_bridge_migration::online::rehearsal::Changes;
+use kraft_bridge_migration::online::status::{Standing, write_way};
+use kraft_bridge_migration::parity::summary::in_one_line;
+use kraft_bridge_migration::parity::{Report, Verdict};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
+use kraft_bridge_protocol::text::Visible;
 use serde::Serialize;
-
-use crate::report::{Visible, in_one_line};
-use crate::standing::{Standing, write_way};
 
 /// Names that are written out in a line; the rest is counted.
 const EXAMPLES: usize = 10;

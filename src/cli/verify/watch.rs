@@ -1,20 +1,21 @@
 //! `verify --watch`: pass after pass, a line for each, and the whole report whenever what differs has changed.
 
 use std::collections::BTreeSet;
-use std::fmt;
-use std::io;
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
-use kraft_bridge_migration::parity::{Belief, Notice, Place, Standing, Terms, Verdict, rfc3339};
-use kraft_bridge_migration::znode::Zxid;
+use kraft_bridge_migration::parity::{Belief, Notice, Place, Standing, Terms, Verdict, Verification};
+use kraft_bridge_migration::znode::{Zxid, rfc3339};
+use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::Offset;
 use serde::Serialize;
 
 use super::{Verify, outcome};
-use crate::cli::{Outcome, Output};
+use crate::cli::Outcome;
 use crate::clock;
+use crate::output::Output;
 use crate::report::Delivery;
-use crate::verify::Verification;
+use crate::verify::Kraft;
 
 /// How often, and how many times.
 pub(super) struct Watch {
@@ -94,7 +95,7 @@ impl Watch {
             } else if changes_unseen {
                 verification.take().into_iter().for_each(Verification::close);
             }
-            clock::pause(self.every);
+            pause(self.every);
         }
     }
 }
@@ -103,7 +104,7 @@ impl State {
     fn pass(
         &mut self,
         verify: &Verify,
-        verification: &mut Option<Verification>,
+        verification: &mut Option<Verification<Kraft>>,
         terms: &Terms,
         delivery: &Delivery,
         out: &mut Output,
@@ -141,7 +142,7 @@ impl State {
 
 impl PassLine {
     fn new(
-        verification: &Verification,
+        verification: &Verification<Kraft>,
         terms: &Terms,
         belief: &Belief,
         standing: &Standing,

@@ -4,12 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::parity::{Difference, Report};
+use kraft_bridge_migration::diff::Difference;
+use kraft_bridge_migration::parity::Report;
+use kraft_bridge_protocol::text::{Visible, grouped};
 use maud::{Markup, html};
 
 use super::what_words;
 use crate::report::next::step;
-use crate::report::visible::{Visible, grouped};
 
 /// Differences that stand in the page as markup.
 const SHOWN_MAX: usize = 200;

@@ -19,13 +19,14 @@ mod sections;
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::parity::{Kind, Report, What};
+use kraft_bridge_migration::diff::{Kind, What};
+use kraft_bridge_migration::parity::Report;
+use kraft_bridge_server::Page;
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
 
 use super::Document;
 use super::next::step;
-use crate::page::Page;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
@@ -123,8 +124,7 @@ const fn what_words(what: What) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::Read;
-    use crate::report::sample;
+    use crate::report::{Read, sample};
 
     #[test]
     fn the_body_of_a_page_is_what_it_was() {

@@ -1,13 +1,16 @@
 //! The sections of the page around the list: header, totals, explanations, notices and evidence.
 
+use kraft_bridge_migration::diff::{Kind, Relation};
 use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_migration::parity::{DataCheck, Kind, Notice, Relation, Report, Totals, Verdict};
+use kraft_bridge_migration::parity::summary::verdict;
+use kraft_bridge_migration::parity::{DataCheck, Notice, Report, Totals, Verdict, summary};
+use kraft_bridge_protocol::text::{Visible, counted, grouped};
 use maud::{Markup, html};
 
+use crate::report::Document;
+use crate::report::age::age;
 use crate::report::next::next;
-use crate::report::text::{by_rule, verdict};
-use crate::report::visible::{Visible, age, counted, grouped};
-use crate::report::{Document, data};
+use crate::report::text::by_rule;
 
 /// Width of a bar, in units of its own.
 const BAR: u64 = 1000;
@@ -97,7 +100,7 @@ pub(super) fn data(check: &DataCheck) -> Markup {
     html! {
         section #data aria-labelledby="data-heading" {
             h2 #data-heading { "Data check" }
-            p { "The check " (data::scope(check)) "." }
+            p { "The check " (summary::scope(check)) "." }
             dl {
                 @for recording in &check.recordings {
                     (fact(&format!("Broker {}", recording.broker_id), &format!("{}, {}", recording.time, recording.digest)))

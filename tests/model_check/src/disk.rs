@@ -8,7 +8,7 @@ use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::{Epoch, Offset};
 use kraft_bridge_raft::log::LogOutline;
 use kraft_bridge_raft::quorum::outline;
-use kraft_bridge_raft::quorum_state::QuorumState;
+use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
 /// A batch of the log.
 #[derive(Debug, PartialEq, Eq, Hash)]

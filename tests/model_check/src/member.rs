@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::wire::LogBytes;
-use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
-use kraft_bridge_raft::endpoint::Endpoint;
+use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, Timestamp, Uuid};
 use kraft_bridge_raft::quorum::{
-    Answer, AppendId, CallId, Effect, Fault, Found, Input, Listener, NoAnswer, Now, Raft, RaftConfig,
-    ReplicaKey, RequestId, RoleName, Timeouts, Timer, Voter, VoterHistory, VoterSet,
+    Answer, AppendId, CallId, Effect, Fault, Found, Input, Listener, NoAnswer, Raft, RaftConfig, ReplicaKey,
+    RequestId, RoleName, Timeouts, Timer, Voter, VoterHistory, VoterSet,
 };
 
 use crate::bounds::{Bounds, Flaw};

@@ -7,19 +7,18 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::capture::data_dir::{SnapshotReader, StoredZnode, TxnLogReader};
-use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureFile, DataDir, SinkError, ZnodeSink};
+use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureFile, DataDir};
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::ControlRecord;
-use kraft_bridge_raft::meta_properties::MetaProperties;
-use kraft_bridge_raft::quorum_state::QuorumState;
-use kraft_bridge_raft::reader::{BatchFile, Entry, ReadError};
-
-use crate::paths::PATHS;
-
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
+use kraft_bridge_raft::storage::quorum_state::QuorumState;
 pub(crate) use rpc::answer_header_bytes;
 pub use rpc::{answer, request};
+
+use crate::paths::PATHS;
 
 /// Opens the sealed captures among the seeds.
 pub const PASSPHRASE: &str = "open sesame";

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
-use kraft_bridge_migration::capture::{Capture, DataDir, SinkError, ZnodeSink};
-use kraft_bridge_migration::znode::Znode;
+use kraft_bridge_migration::capture::{Capture, DataDir};
+use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::batch_length;
 use kraft_bridge_protocol::messages::Message;
@@ -13,7 +13,7 @@ use kraft_bridge_protocol::rpc::{
     APIS, FetchPartitionResponse, FetchResponse, FetchTopicResponse, QuorumTopic,
 };
 use kraft_bridge_protocol::wire::LogBytes;
-use kraft_bridge_raft::reader::{BatchFile, Entry, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 
 use crate::feed::{FILES, PASSPHRASE, answer_header_bytes};
 use crate::mend;

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_raft::quorum::Now;
+use kraft_bridge_protocol::{Now, Timestamp};
 
 /// What the wall clocks show when a world begins, in milliseconds.
 const BEGINNING: i64 = 1_700_000_000_000;

@@ -1,10 +1,9 @@
 //! The command line, and playing many seeds at once.
 
-use std::fmt;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
-use std::thread;
+use std::{fmt, thread};
 
 use crate::run::{Outcome, run};
 use crate::scenario::Cast;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ApiVersionsResponse, RequestHeader, SupportedFeature,
 };
 use kraft_bridge_protocol::wire::Reader;
-use kraft_bridge_raft::endpoint::Endpoint;
 use kraft_bridge_raft::quorum::{CallId, Input, KRAFT_VERSIONS, NoAnswer, RequestId};
 
 use crate::host::{Caller, LISTENER, Outstanding, Peer, Running, endpoint};

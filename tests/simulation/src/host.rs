@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_protocol::control::VoterEndpoint;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::AnyRequest;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Uuid};
-use kraft_bridge_raft::endpoint::Endpoint;
 use kraft_bridge_raft::log::{Fault, LogOutline, MemoryDisk};
 use kraft_bridge_raft::node::{Node, NodeError, Outgoing};
 use kraft_bridge_raft::quorum::{

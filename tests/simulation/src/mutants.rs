@@ -1,11 +1,9 @@
 //! Whether the simulation finds what it is for: faults are put into the protocol, one after the other, and seeds played until
 //! an invariant is violated.
 
-use std::fmt;
-use std::sync::Mutex;
-use std::sync::PoisonError;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+use std::sync::{Mutex, PoisonError};
+use std::{fmt, thread};
 
 use kraft_bridge_controller::mutants as controller;
 use kraft_bridge_migration::mutants as migration;

@@ -13,10 +13,10 @@ use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::control::{ControlRecord, Voter};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
-use kraft_bridge_raft::checkpoint::{CheckpointHeader, CheckpointWriter};
 use kraft_bridge_raft::log::{Disk, MemoryDisk};
-use kraft_bridge_raft::names::checkpoint;
 use kraft_bridge_raft::quorum::VoterSet;
+use kraft_bridge_raft::storage::file_names::checkpoint;
+use kraft_bridge_raft::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 use crate::batches::{Stored, StoredBatch};
 use crate::digest::Digest;

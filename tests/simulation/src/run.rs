@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::Epoch;
 
-use crate::batches;
 use crate::invariants::Violation;
 use crate::ledger::Fate;
-use crate::migration;
 use crate::scenario::Cast;
 use crate::world::{Statistics, World};
+use crate::{batches, migration};
 
 /// How long a quorum may take to come right once nothing breaks any more.
 const PATIENCE: Duration = Duration::from_secs(40);

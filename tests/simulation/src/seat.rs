@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use kraft_bridge_controller::{Begun, Controller, Decision, Requester, Settings};
+use kraft_bridge_controller::{Begun, Controller, Decision, Settings};
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::{AclOperation, MetadataRecord, ResourceType};
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};

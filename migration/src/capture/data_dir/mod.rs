@@ -30,20 +30,19 @@ mod tests;
 
 use std::path::{Path, PathBuf};
 
+use coverage::{Coverage, coverage};
+use files::{Files, Logs, NamedFile};
+use overlay::Overlay;
+use scan::{Delivery, Scan};
 pub use snapshot::{SnapshotReader, StoredZnode};
 pub use snapshot_file::SnapshotFile;
 pub use synthetic::write_synthetic;
 pub use txn::{Multi, Paths, Txn, TxnHeader};
 pub use txn_log::TxnLogReader;
 
-use super::chroot;
 use super::staleness::Staleness;
-use super::{Capture, CaptureError, Summary, ZnodeSink};
-use crate::znode::Zxid;
-use coverage::{Coverage, coverage};
-use files::{Files, Logs, NamedFile};
-use overlay::Overlay;
-use scan::{Delivery, Scan};
+use super::{Capture, CaptureError, Summary, chroot};
+use crate::znode::{ZnodeSink, Zxid};
 
 /// A ZooKeeper server's data directory.
 #[derive(Clone, Debug)]

@@ -6,9 +6,9 @@ use std::path::Path;
 use super::overlay::{Node, Overlay, parent_of};
 use super::snapshot::{SnapshotReader, StoredZnode};
 use super::txn;
+use crate::capture::CaptureError;
 use crate::capture::chroot::{self, ChrootFinder};
-use crate::capture::{CaptureError, SinkError, ZnodeSink};
-use crate::znode::{Stat, Znode, Zxid};
+use crate::znode::{SinkError, Stat, Znode, ZnodeSink, Zxid};
 
 /// What the first reading learned.
 #[derive(Debug, Default)]

@@ -6,7 +6,8 @@ use super::overlay::Overlay;
 use super::stream::Stream;
 use super::{deliver, files, scan, snapshot};
 use crate::capture::staleness::Staleness;
-use crate::capture::{Capture, CaptureError, Summary, ZnodeSink, chroot};
+use crate::capture::{Capture, CaptureError, Summary, chroot};
+use crate::znode::ZnodeSink;
 
 /// A snapshot file that is read without transaction logs.
 #[derive(Clone, Debug)]

@@ -35,7 +35,6 @@ mod writer;
 mod tests;
 
 use bincode::{BorrowDecode, Encode};
-
 pub use reader::CaptureFile;
 pub use writer::{CaptureFileError, CaptureFileWriter};
 

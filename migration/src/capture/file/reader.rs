@@ -9,8 +9,8 @@ use sha2::{Digest, Sha256};
 use super::frame::{HEAD_BYTES, Head, Kind};
 use super::seal::Seal;
 use super::{Event, FORMAT_VERSION, HEADER_BYTES, MAGIC, SecretsKind, Trailer, bincode_config};
-use crate::capture::{Capture, CaptureError, SinkError, Summary, ZnodeSink};
-use crate::znode::Znode;
+use crate::capture::{Capture, CaptureError, Summary};
+use crate::znode::{SinkError, Znode, ZnodeSink};
 
 /// A capture file as a source.
 pub struct CaptureFile {

@@ -5,9 +5,9 @@ use std::path::Path;
 use proptest::prelude::*;
 
 use super::*;
-use crate::capture::{Capture, CaptureError, SinkError, ZnodeSink};
-use crate::secrets::LEFT_OUT;
-use crate::znode::Znode;
+use crate::capture::{Capture, CaptureError};
+use crate::znode::redacted::LEFT_OUT;
+use crate::znode::{SinkError, Znode, ZnodeSink};
 
 const SALT: [u8; 16] = [7; 16];
 

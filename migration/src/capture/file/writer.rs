@@ -10,9 +10,9 @@ use sha2::{Digest, Sha256};
 use super::frame::{self, EVENTS_BYTES_MAX, EVENTS_BYTES_TARGET, Kind};
 use super::seal::Seal;
 use super::{Event, FORMAT_VERSION, MAGIC, Secrets, SecretsKind, Trailer, bincode_config};
+use crate::capture::Summary;
 use crate::capture::redact::redact;
-use crate::capture::{SinkError, Summary, ZnodeSink};
-use crate::znode::Znode;
+use crate::znode::{SinkError, Znode, ZnodeSink};
 
 /// Permissions of a file with secrets, which only who may read all of the ensemble sees there.
 const OWNER_ALONE: u32 = 0o600;

@@ -16,7 +16,8 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_metadata::release::Release;
 
-use crate::parity::{Kind, Verdict};
+use crate::diff::Kind;
+use crate::parity::Verdict;
 use crate::testing::{Pair, Side, Znodes};
 
 /// A file of the catalogue.

@@ -8,8 +8,9 @@ use proptest::prelude::*;
 
 use super::catalogue::cluster;
 use super::equal_pairs::any_side;
+use crate::diff::Kind;
 use crate::finding::{Finding, Severity};
-use crate::parity::{Ignore, Kind, Terms, Verdict};
+use crate::parity::{Ignore, Terms, Verdict};
 use crate::testing::{Pair, Side, Znodes, any_legacy_cluster};
 
 const SIDE: Side = Side::Copied(Release::V3_9);

@@ -3,7 +3,8 @@
 use kraft_bridge_metadata::image::Features;
 use proptest::prelude::*;
 
-use crate::parity::{Relation, Verdict};
+use crate::diff::Relation;
+use crate::parity::Verdict;
 use crate::testing::{Pair, Side, Znodes, any_legacy_cluster};
 
 const CLUSTER: &str = r#"

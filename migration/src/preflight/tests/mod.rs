@@ -10,10 +10,9 @@ use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;
 
 use super::*;
-use crate::capture::ZnodeSink;
 use crate::finding::Severity::{self, Blocker, Info, Warning};
 use crate::legacy::Decoder;
-use crate::znode::{Stat, Znode};
+use crate::znode::{Stat, Znode, ZnodeSink};
 
 const CLUSTER_ID: (&str, &str) = ("/cluster/id", r#"{"version":"1","id":"my-cluster"}"#);
 const BROKER: &str = r#"{"version":1,"host":"h","port":9092,"jmx_port":-1,"timestamp":"1"}"#;

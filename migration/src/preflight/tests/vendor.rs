@@ -1,7 +1,8 @@
 //! Vendor features, unknown configs, and what fails only with Kafka 4.
 
+use kraft_bridge_protocol::Secret;
+
 use super::*;
-use crate::legacy::Secret;
 
 const TOPIC: &str = "/config/topics/t";
 const ALL_BROKERS: &str = "/config/brokers/<default>";

@@ -6,9 +6,9 @@ use super::access::acls;
 use super::ensemble::{Ensemble, Outcome, Payload, Refusal, Unread, Why, Write};
 use super::error::Found;
 use crate::capture::CaptureError;
-use crate::plan::Operation;
 use crate::zk::options::ConnectOptions;
 use crate::zk::session::{Session, answered};
+use crate::znode::Operation;
 
 /// An ensemble that runs, as a controller writes to it.
 ///

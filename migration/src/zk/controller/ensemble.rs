@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::error::Found;
 use crate::capture::CaptureError;
-use crate::plan::Operation;
+use crate::znode::Operation;
 
 /// Payload and data version of a znode, if it is there.
 pub type Payload = Option<(Vec<u8>, i32)>;

@@ -40,7 +40,7 @@ pub use self::role::Leader;
 pub(super) use self::role::{CONTROLLER, MIGRATION};
 use self::role::{Guard, Standing, Step};
 use self::writer::Hold;
-use crate::plan::Unit;
+use crate::znode::Unit;
 
 /// A way to an ensemble for the controller that leads the quorum. A future of its that is dropped before it is done gives up
 /// the claim.

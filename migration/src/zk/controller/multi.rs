@@ -7,7 +7,7 @@ use super::ensemble::{Ensemble, Outcome, Refusal, Why, Write};
 use super::error::{Found, WriteError};
 use super::role::{CONTROLLER_EPOCH, Guard, MIGRATION, Read};
 use crate::legacy::MigrationZnode;
-use crate::plan::{Operation, Unit};
+use crate::znode::{Operation, Unit};
 
 /// Writes that come in together or not at all.
 #[derive(Clone, Copy)]

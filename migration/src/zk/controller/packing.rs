@@ -1,6 +1,6 @@
 //! Units packed into requests: many in each, since every request costs the ensemble a write to its disks, but none cut.
 
-use crate::plan::Unit;
+use crate::znode::Unit;
 
 /// Writes of one request.
 const OPERATIONS_MAX: usize = 1000;
@@ -39,7 +39,7 @@ pub(super) fn bytes(units: &[Unit]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::Operation;
+    use crate::znode::Operation;
 
     fn unit(operations: usize, bytes: usize) -> Unit {
         let operation = Operation::Set {

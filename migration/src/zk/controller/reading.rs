@@ -6,7 +6,8 @@ use super::error::WriteError;
 use super::role::{CONTROLLER, CONTROLLER_EPOCH, MIGRATION, Read, Standing};
 use crate::finding::Finding;
 use crate::legacy::{ControllerZnode, MigrationZnode};
-use crate::plan::{Operation, TOP_LEVEL, Unit};
+use crate::znode::layout::TOP_LEVEL;
+use crate::znode::{Operation, Unit};
 
 impl<E: Ensemble> ControllerSession<E> {
     /// Reads who has the role, from a server that knows all that was committed before.

@@ -13,11 +13,11 @@ use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch, Timestamp};
 
 use super::error::WriteError;
 use crate::legacy::{ControllerZnode, MigrationZnode};
-use crate::plan::{Operation, Unit};
+use crate::znode::{Operation, Unit};
 
 pub(super) const CONTROLLER_EPOCH: &str = "/controller_epoch";
-pub(in crate::zk) const CONTROLLER: &str = "/controller";
-pub(in crate::zk) const MIGRATION: &str = "/migration";
+pub(crate) const CONTROLLER: &str = "/controller";
+pub(crate) const MIGRATION: &str = "/migration";
 
 /// A controller of the quorum, in an epoch in which it leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

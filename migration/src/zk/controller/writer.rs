@@ -11,7 +11,7 @@ use super::packing::{bytes, pack};
 use super::role::{Guard, Leader, Read};
 use super::{Attempts, ControllerSession, Ensemble, Reached};
 use crate::legacy::MigrationZnode;
-use crate::plan::Unit;
+use crate::znode::Unit;
 
 /// Multis that are under way at once.
 const IN_FLIGHT: usize = 8;

@@ -25,10 +25,9 @@ use super::outline::{Change, Comparison, Fingerprint, Outline};
 use super::own_writes::OwnWrites;
 use super::session::Session;
 use super::walk::{Answer, Seen, Step};
-use crate::capture::{CaptureError, Follow, SinkError, Summary, ZnodeSink};
+use crate::capture::{CaptureError, Follow, Summary};
 use crate::legacy::ControllerZnode;
-use crate::plan::Unit;
-use crate::znode::{Stat, Znode, Zxid};
+use crate::znode::{SinkError, Stat, Unit, Znode, ZnodeSink, Zxid};
 
 /// Follows the changes of an ensemble.
 ///

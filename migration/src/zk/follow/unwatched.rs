@@ -15,10 +15,9 @@ use zookeeper_client::EventType;
 
 use super::{Follower, Told, told};
 use crate::capture::CaptureError;
-use crate::plan::{Operation, Unit};
 use crate::zk::controller::MIGRATION;
 use crate::zk::walk::Answer;
-use crate::znode::Stat;
+use crate::znode::{Operation, Stat, Unit};
 
 /// With more znodes than these for each write, what is spared is not worth the walk that it may come to.
 const ZNODES_PER_WRITE_MAX: u64 = 32;

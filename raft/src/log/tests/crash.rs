@@ -10,7 +10,7 @@ use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Timestamp};
 use super::support::{Bed, append, at, batches, bytes, checkpoint, try_append, voted, write_checkpoint};
 use crate::log::checkpoints::UNSYNCED_BYTES_MAX;
 use crate::log::{Disk, Fault, Log, LogError, MemoryDisk, Survivors};
-use crate::quorum_state::QuorumState;
+use crate::storage::quorum_state::QuorumState;
 
 /// What the log promised.
 #[derive(Clone, Debug, Default)]
@@ -123,9 +123,10 @@ fn keep(log: &mut Log, ledger: &mut Ledger, id: OffsetAndEpoch, time: i64) -> Re
     let mut file = log.create_checkpoint(id)?;
     let written = write_checkpoint(&mut file, time);
     written.map_err(|error| {
-        LogError::File(crate::durable::FileError::at("checkpoint".as_ref(), "write")(
-            error,
-        ))
+        LogError::File(crate::storage::atomic_file::FileError::at(
+            "checkpoint".as_ref(),
+            "write",
+        )(error))
     })?;
     log.freeze_checkpoint(&file)?;
     ledger.checkpoint = Some(id);
@@ -147,9 +148,10 @@ fn replace(log: &mut Log, ledger: &mut Ledger, id: OffsetAndEpoch) -> Result<(),
     ledger.underway = Some((id.offset, Vec::new()));
     let written = write_checkpoint(&mut file, 0);
     written.map_err(|error| {
-        LogError::File(crate::durable::FileError::at("checkpoint".as_ref(), "write")(
-            error,
-        ))
+        LogError::File(crate::storage::atomic_file::FileError::at(
+            "checkpoint".as_ref(),
+            "write",
+        )(error))
     })?;
     log.freeze_checkpoint(&file)?;
     ledger.checkpoint = Some(id);

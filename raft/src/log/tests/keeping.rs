@@ -7,7 +7,7 @@ use kraft_bridge_protocol::{Offset, Timestamp};
 
 use super::support::{Bed, SMALL, append, at, both, bytes, checkpoint, fill, receive, write_checkpoint};
 use crate::log::{Disk as _, FetchPosition, Log, LogConfig, LogError, MemoryDisk};
-use crate::names;
+use crate::storage::file_names;
 
 #[test]
 fn a_checkpoint_is_written_while_records_are_appended() {
@@ -105,7 +105,10 @@ fn a_checkpoint_without_a_header_is_removed_at_the_next_start_unless_the_log_nee
         }
         log.flush().unwrap();
         log.close().unwrap();
-        disk.open(&names::checkpoint(id)).unwrap().truncate(0).unwrap();
+        disk.open(&file_names::checkpoint(id))
+            .unwrap()
+            .truncate(0)
+            .unwrap();
 
         let opened = Log::open(Arc::new(disk.clone()), LogConfig::default());
         assert_eq!(
@@ -115,7 +118,7 @@ fn a_checkpoint_without_a_header_is_removed_at_the_next_start_unless_the_log_nee
             is_needed.then_some(true)
         );
         let names = disk.list().unwrap();
-        assert_eq!(names.contains(&names::checkpoint(id)), is_needed);
+        assert_eq!(names.contains(&file_names::checkpoint(id)), is_needed);
     }
 }
 
@@ -123,7 +126,7 @@ fn a_checkpoint_without_a_header_is_removed_at_the_next_start_unless_the_log_nee
 #[test]
 fn a_checkpoint_without_a_header_stays_if_nothing_else_reaches_it() {
     let disk = MemoryDisk::default();
-    let name = names::checkpoint(at(9, 1));
+    let name = file_names::checkpoint(at(9, 1));
     disk.create(&name).unwrap().sync().unwrap();
     assert!(Log::open(Arc::new(disk.clone()), LogConfig::default()).is_err());
     assert_eq!(disk.list().unwrap(), [name]);

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
 
-use crate::checkpoint::{CheckpointHeader, CheckpointWriter};
 use crate::log::{Appended, CheckpointFile, Directory, Disk, Log, LogConfig, LogError, MemoryDisk, io};
-use crate::quorum_state::{Form, QuorumState};
+use crate::storage::quorum_state::{Form, QuorumState};
+use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
 
 /// A disk with a log on it.
 pub(super) struct Bed {

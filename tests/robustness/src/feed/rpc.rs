@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, Api, RequestHeader};
 use kraft_bridge_protocol::wire::{Reader, WireError};
-use kraft_bridge_raft::endpoint::Endpoint;
 use kraft_bridge_raft::observer::{Observer, ObserverError, ObserverOptions};
-use kraft_bridge_raft::reader::Entry;
+use kraft_bridge_raft::storage::batch_reader::Entry;
 
 use super::{ENCODED_BYTES_MAX, Outcome, of_wire};
 

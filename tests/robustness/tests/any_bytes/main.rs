@@ -12,12 +12,11 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use damage::any_damage;
 use kraft_bridge_protocol::rpc::APIS;
 use kraft_bridge_robustness::{ANSWER, KINDS, Kind, REQUEST, SEALED_CAPTURE};
-use proptest::prelude::*;
-
-use damage::any_damage;
 use memory::{allowed, alone, peak};
+use proptest::prelude::*;
 
 /// Feeds the bytes, and fails if that takes more memory than it may.
 fn feed(kind: &Kind, bytes: &[u8]) -> Result<(), String> {

@@ -3,9 +3,8 @@
 //! A payload is decoded in one piece, through JSON values, and what comes of it stays. ZooKeeper lets no payload be
 //! longer than a mebibyte unless it is told to, and one is decoded at a time.
 
-use kraft_bridge_migration::capture::ZnodeSink;
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use kraft_bridge_robustness::{DATA_DIR, mend};
 
 use crate::memory::{alone, peak};

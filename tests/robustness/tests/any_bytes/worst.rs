@@ -2,9 +2,9 @@
 
 use std::io::Write;
 
+use kraft_bridge_migration::capture::Summary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
-use kraft_bridge_migration::capture::{Summary, ZnodeSink};
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use kraft_bridge_robustness::feed::PASSPHRASE;
 use kraft_bridge_robustness::{
     BATCH, CAPTURE, CHECKPOINT, CONTROL_RECORD, META_PROPERTIES, METADATA_RECORD, QUORUM_STATE, REQUEST,

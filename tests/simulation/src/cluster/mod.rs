@@ -21,20 +21,19 @@ mod metadata_log;
 mod partitions;
 mod plan;
 
+use acked::Acked;
+use brokers::Broker;
+use clients::Client;
 use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
+use metadata_log::MetadataLog;
+use plan::Plan;
 
 use crate::invariants::Violation;
 use crate::random::Random;
 use crate::seat::Office;
 use crate::world::{Event, World};
-
-use acked::Acked;
-use brokers::Broker;
-use clients::Client;
-use metadata_log::MetadataLog;
-use plan::Plan;
 
 /// A partition of a topic.
 type Key = (Uuid, PartitionId);

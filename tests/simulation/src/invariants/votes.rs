@@ -7,9 +7,9 @@ use std::fmt;
 
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
-use kraft_bridge_raft::names::QUORUM_STATE;
 use kraft_bridge_raft::quorum::ReplicaKey;
-use kraft_bridge_raft::quorum_state::QuorumState;
+use kraft_bridge_raft::storage::file_names::QUORUM_STATE;
+use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
 use super::{Invariant, Seen, View};
 use crate::words::{of_request, of_response};

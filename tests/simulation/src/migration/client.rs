@@ -4,9 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use kraft_bridge_migration::capture::{CaptureError, Follow, ZnodeSink};
+use kraft_bridge_migration::capture::{CaptureError, Follow};
 use kraft_bridge_migration::zk::{self, Outcome, OwnWrites, Payload, Unread, Write};
-use kraft_bridge_migration::znode::{Stat, Znode};
+use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 
 use super::ensemble::{By, Ensemble, Read, Request};
 use super::slot::Slot;

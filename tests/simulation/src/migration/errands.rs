@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_migration::control_requests::{Errand, Outcome};
+use kraft_bridge_migration::online::control_requests::{Errand, Outcome};
 
 use super::brokers::Broker;
 use super::ensemble::Fate;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kraft_bridge_controller::{Controller, Settings};
 use kraft_bridge_metadata::records::{FeatureLevelRecord, MigrationState};
-use kraft_bridge_migration::driver::{NotMigrated, Order};
+use kraft_bridge_migration::online::driver::{NotMigrated, Order};
 use kraft_bridge_protocol::Epoch;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::AnyRequest;

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::control_requests::{ClaimedImage, LegacyBrokers, Unheeded};
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_migration::driver::{Consent, Driver, Host, NotMigrated, Order, Progress, Terms};
+use kraft_bridge_migration::online::control_requests::{ClaimedImage, LegacyBrokers, Unheeded};
+use kraft_bridge_migration::online::driver::{Consent, Driver, Host, NotMigrated, Order, Progress, Terms};
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch};
 
 use super::brokers::LISTENER;

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 
 use kraft_bridge_migration::legacy::ControllerZnode;
-use kraft_bridge_migration::plan::Operation;
 use kraft_bridge_migration::testing::ZooKeeper;
 use kraft_bridge_migration::zk::Write;
+use kraft_bridge_migration::znode::Operation;
 use kraft_bridge_protocol::{Timestamp, Uuid};
 
 use super::cluster::broker;

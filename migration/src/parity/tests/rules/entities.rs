@@ -8,7 +8,8 @@ use kraft_bridge_metadata::records::{
 use kraft_bridge_protocol::{NodeId, ProducerId, Uuid};
 
 use super::{TO_3_9, TO_4_3, cluster, said, said_after, with};
-use crate::parity::{Difference, Terms, Verdict};
+use crate::diff::Difference;
+use crate::parity::{Terms, Verdict};
 use crate::testing::{NOW, Pair, Side, Znodes};
 
 fn removed(records: &mut Vec<MetadataRecord>, key: &str) {

@@ -17,7 +17,7 @@ const TO_3_9: Side = Side::Copied(Release::V3_9);
 const TO_4_3: Side = Side::Copied(Release::V4_3);
 
 fn said(report: &Report, entity: &str) -> Vec<String> {
-    let of_entity = |difference: &&crate::parity::Difference| difference.entity == entity;
+    let of_entity = |difference: &&crate::diff::Difference| difference.entity == entity;
     let all = report
         .differences
         .iter()

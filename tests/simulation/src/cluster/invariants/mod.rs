@@ -10,12 +10,12 @@ mod registrations;
 use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage, Partition};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
+pub(super) use leaders::Leaders;
 
 use super::acked::Acked;
 use super::brokers::Broker;
 use super::{Key, index, partition};
 use crate::invariants::Violation;
-pub(super) use leaders::Leaders;
 
 /// A record that has just been committed, and the world at that moment.
 pub(super) struct Committed<'a> {

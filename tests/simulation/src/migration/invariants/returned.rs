@@ -5,9 +5,9 @@
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::legacy::{LegacyCluster, MigrationZnode};
-use kraft_bridge_migration::plan::Operation;
 use kraft_bridge_migration::testing::differences;
 use kraft_bridge_migration::zk::Write;
+use kraft_bridge_migration::znode::Operation;
 use kraft_bridge_protocol::Epoch;
 
 use super::{Memory, Written};

@@ -1,8 +1,7 @@
 //! KAFKA-16411: brokers in ZooKeeper mode look for the quotas of a user or client under its sanitized name, and nowhere else.
 
-use kraft_bridge_migration::plan::Operation;
-use kraft_bridge_migration::sanitizer;
 use kraft_bridge_migration::zk::Write;
+use kraft_bridge_migration::znode::{Operation, sanitizer};
 
 use super::{Memory, Written};
 

@@ -1,8 +1,8 @@
 //! KAFKA-16428, and a crash between a write and its notification: brokers in ZooKeeper mode learn that configs and quotas have
 //! changed by a notification alone, and nobody finds out later that one is missing.
 
-use kraft_bridge_migration::plan::Operation;
 use kraft_bridge_migration::zk::Write;
+use kraft_bridge_migration::znode::Operation;
 
 use super::{Memory, Written};
 

@@ -1,8 +1,8 @@
 //! KAFKA-17146: until ZooKeeper is copied nothing in the log says what a cluster holds, and whoever writes it back deletes all.
 
 use kraft_bridge_metadata::records::MigrationState;
-use kraft_bridge_migration::plan::Operation;
 use kraft_bridge_migration::zk::Write;
+use kraft_bridge_migration::znode::Operation;
 
 use super::{Memory, Written};
 

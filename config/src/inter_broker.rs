@@ -1,0 +1,145 @@
+//! How a controller reaches brokers that are in ZooKeeper mode still: as these reach each other.
+//!
+//! | what | taken from |
+//! |---|---|
+//! | the listener | `control.plane.listener.name`, else `inter.broker.listener.name`, else as `security.inter.broker.protocol` is called |
+//! | `security.protocol` | `listener.security.protocol.map` by that name, or `security.inter.broker.protocol` itself |
+//! | `sasl.mechanism` | `sasl.mechanism.inter.broker.protocol` |
+//! | `request.timeout.ms` | `controller.socket.timeout.ms` |
+//!
+//! The rest is taken from where it is for the controllers' own listener.
+//!
+//! Source: Kafka's documentation of these keys; KIP-103, KIP-291 (control plane).
+
+use std::time::Duration;
+
+use kraft_bridge_metadata::records::SecurityProtocol;
+
+use crate::client::milliseconds;
+use crate::listeners::parse_protocol;
+use crate::{ClientConfig, ConfigError, KafkaConfig};
+
+const CONTROL_PLANE: &str = "control.plane.listener.name";
+const INTER_BROKER: &str = "inter.broker.listener.name";
+const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
+const MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
+const TIMEOUT: &str = "controller.socket.timeout.ms";
+
+impl KafkaConfig {
+    /// Name of the listener by which brokers in ZooKeeper mode are reached, and how.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] names the file, the key and the remedy.
+    pub fn brokers(&self) -> Result<(String, ClientConfig), ConfigError> {
+        let InterBrokerListener { name, protocol } = self.inter_broker_listener()?;
+        let config = self.client_of(&name, protocol, MECHANISM)?;
+        let config = ClientConfig {
+            client_id: self.node_id.to_string(),
+            request_timeout: milliseconds(&self.properties, TIMEOUT)?.unwrap_or(Duration::from_secs(30)),
+            ..config
+        };
+        Ok((name, config))
+    }
+
+    /// Returns the name and security protocol of the listener for control requests.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] names the file, the key and the remedy.
+    pub fn inter_broker_listener(&self) -> Result<InterBrokerListener, ConfigError> {
+        let file = &self.properties;
+        let (named, protocol) = (file.plain(INTER_BROKER)?, file.plain(INTER_BROKER_PROTOCOL)?);
+        if named.is_some() && protocol.is_some() {
+            let problem = format!("{INTER_BROKER} is set as well: keep one of the two");
+            return Err(file.invalid(INTER_BROKER_PROTOCOL, problem));
+        }
+        for (key, name) in [(CONTROL_PLANE, file.plain(CONTROL_PLANE)?), (INTER_BROKER, named)] {
+            let Some(name) = name.map(str::to_uppercase) else {
+                continue;
+            };
+            return match self.listeners.security.get(&name) {
+                Some(&protocol) => Ok(InterBrokerListener { name, protocol }),
+                None => {
+                    let problem = "it has no security protocol: add it to listener.security.protocol.map";
+                    Err(file.invalid(key, problem))
+                }
+            };
+        }
+        let name = protocol.unwrap_or("PLAINTEXT").to_uppercase();
+        let protocol = parse_protocol(&name).ok_or_else(|| {
+            file.invalid(
+                INTER_BROKER_PROTOCOL,
+                "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+            )
+        })?;
+        Ok(InterBrokerListener { name, protocol })
+    }
+}
+
+/// Listener on which the controller sends control requests to ZooKeeper-mode brokers.
+#[derive(Clone, Debug)]
+pub struct InterBrokerListener {
+    /// Name, in upper case.
+    pub name: String,
+    /// Security protocol that the controller's configuration maps the name to.
+    pub protocol: SecurityProtocol,
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::Properties;
+
+    fn brokers(more: &str) -> Result<(String, ClientConfig), ConfigError> {
+        let text = format!(
+            "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n\
+             controller.quorum.voters=3000@c1:9093\nlisteners=CONTROLLER://c1:9093\n\
+             listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:SASL_PLAINTEXT,PLANE:SSL\n\
+             sasl.mechanism.inter.broker.protocol=PLAIN\n\
+             listener.name.inside.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+             required username=\"controller\" password=\"hush\";\n{more}\n"
+        );
+        KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap())?
+            .brokers()
+    }
+
+    #[test]
+    fn brokers_are_reached_as_they_reach_each_other_unless_they_have_a_listener_for_controllers() {
+        let (listener, config) = brokers("inter.broker.listener.name=inside").unwrap();
+        assert_eq!(listener, "INSIDE");
+        assert_eq!(config.login.unwrap().user, "controller");
+        assert_eq!(
+            (config.client_id.as_str(), config.request_timeout),
+            ("3000", Duration::from_secs(30))
+        );
+
+        let both = "inter.broker.listener.name=INSIDE\ncontrol.plane.listener.name=PLANE";
+        let (listener, config) = brokers(both).unwrap();
+        assert_eq!(listener, "PLANE");
+        assert!(config.tls.is_some() && config.login.is_none());
+
+        assert_eq!(brokers("").unwrap().0, "PLAINTEXT");
+        assert_eq!(brokers("security.inter.broker.protocol=SSL").unwrap().0, "SSL");
+    }
+
+    #[test]
+    fn a_listener_that_cannot_be_told_is_refused() {
+        for (more, expected) in [
+            (
+                "inter.broker.listener.name=OTHER",
+                "add it to listener.security.protocol.map",
+            ),
+            (
+                "inter.broker.listener.name=INSIDE\nsecurity.inter.broker.protocol=SSL",
+                "keep one of the two",
+            ),
+            ("security.inter.broker.protocol=TLS", "expected PLAINTEXT"),
+        ] {
+            let error = brokers(more).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The ZooKeeper keys of broker and controller configuration files.
+
+mod online_migration;
+mod zk_broker;
+mod zookeeper;
+
+pub use online_migration::OnlineMigration;
+pub use zk_broker::{ALLOW_EVERYONE, LegacyBroker};

@@ -1,0 +1,63 @@
+//! A blocking client for read-only requests to brokers, with one connection per broker.
+
+use std::collections::BTreeMap;
+
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_network::ConnectionError;
+use kraft_bridge_network::client::{Connection, Settings, within};
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::rpc::Request;
+use tokio::runtime::Runtime;
+
+use super::QuorumError;
+
+/// Connections to brokers, opened on first use. Must not be used inside an asynchronous runtime.
+pub(crate) struct BrokerClient {
+    // Declared before the runtime, so that they are dropped first.
+    connections: BTreeMap<Endpoint, Connection>,
+    settings: Settings,
+    runtime: Runtime,
+}
+
+impl BrokerClient {
+    /// Creates a client without connecting.
+    ///
+    /// # Errors
+    ///
+    /// [`QuorumError`] if a key store or trust store is invalid.
+    pub(crate) fn new(config: &ClientConfig) -> Result<BrokerClient, QuorumError> {
+        let mut settings = Settings::new(config)?;
+        settings.wants_controllers = false;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        Ok(BrokerClient {
+            connections: BTreeMap::new(),
+            settings,
+            runtime: runtime.map_err(QuorumError::Runtime)?,
+        })
+    }
+
+    /// Sends a request and waits up to `request.timeout.ms` for the response.
+    ///
+    /// # Errors
+    ///
+    /// [`ConnectionError`]. The connection is closed, and the next request opens a new one.
+    pub(crate) fn send<R: Request>(
+        &mut self,
+        broker: &Endpoint,
+        request: &R,
+    ) -> Result<R::Response, ConnectionError> {
+        let open = self.connections.remove(broker);
+        let exchange = async {
+            let mut connection = match open.filter(|connection| !connection.is_to_be_renewed()) {
+                Some(connection) => connection,
+                None => Connection::open(broker, &self.settings).await?,
+            };
+            Ok((connection.ask(request).await?, connection))
+        };
+        let (response, connection) = self
+            .runtime
+            .block_on(within(self.settings.request_timeout, exchange))?;
+        self.connections.insert(broker.clone(), connection);
+        Ok(response)
+    }
+}

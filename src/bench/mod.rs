@@ -1,0 +1,40 @@
+//! Benchmarks of a quorum on the local disk, run by `kraft-bridge bench`.
+
+mod commits;
+mod disk;
+mod failover;
+mod nodes;
+mod replay;
+mod report;
+mod snapshots;
+
+use std::path::Path;
+
+use report::Report;
+
+/// Runs all benchmarks below `dir`.
+pub(crate) fn measure(
+    dir: &Path,
+    commits: u32,
+    kills: u32,
+    records: u32,
+    observers: u32,
+) -> anyhow::Result<Report> {
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()?;
+    let one = runtime.block_on(commits::measure(&dir.join("one"), 1, commits))?;
+    let three = runtime.block_on(commits::measure(&dir.join("three"), 3, commits))?;
+    let failover = failover::measure(&dir.join("failover"), kills)?;
+    let formatted = nodes::format(&dir.join("replay"), 1)?;
+    let (replay, checkpoint) = replay::measure(&formatted.log_dirs[0], records)?;
+    let snapshots = runtime.block_on(snapshots::measure(&formatted, checkpoint, observers))?;
+    Ok(Report {
+        one,
+        three,
+        failover,
+        replay,
+        snapshots,
+    })
+}

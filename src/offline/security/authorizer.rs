@@ -1,0 +1,133 @@
+//! The authorizer: its class, its default decision and its super users.
+
+use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig, super_users};
+use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
+use kraft_bridge_migration::config::{ALLOW_EVERYONE, LegacyBroker};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
+
+use super::FileFindings;
+
+const ANONYMOUS: &str = "User:ANONYMOUS";
+
+/// Returns the evidence that the cluster restricts access; `None` if there is none. An authorizer may keep its rules outside
+/// ZooKeeper, or have only super users.
+pub(crate) fn guard(cluster: &LegacyCluster, old: Option<&LegacyBroker>) -> Option<String> {
+    if !cluster.acls.is_empty() {
+        return Some("the cluster has ACLs".to_owned());
+    }
+    let authorizer = old?.authorizer.as_ref()?;
+    Some(format!("the old brokers use the authorizer {authorizer}"))
+}
+
+pub(super) fn check(
+    config: &KafkaConfig,
+    cluster: &LegacyCluster,
+    old: Option<&LegacyBroker>,
+    findings: &mut FileFindings,
+) {
+    let guard = guard(cluster, old);
+    match (config.properties.get(AUTHORIZER_CLASS), &guard) {
+        // An empty value is the operator's explicit choice.
+        (Some(""), _) | (None, None) => {}
+        (None, Some(guard)) => missing(config, guard, findings),
+        (Some(name), _) => {
+            class(name, findings);
+            if guard.is_some() {
+                allow_everyone(config, old, findings);
+            }
+            added_super_users(config, old, findings);
+        }
+    }
+}
+
+fn missing(config: &KafkaConfig, guard: &str, findings: &mut FileFindings) {
+    let problem =
+        format!("{guard}, but {AUTHORIZER_CLASS} is not set, so this node would allow every request");
+    let action = format!(
+        "set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER} and super.users, or set {AUTHORIZER_CLASS} to an empty value to run \
+         without an authorizer"
+    );
+    if config.roles.controller {
+        findings.blocker("controller-without-authorizer", problem, &action);
+    } else {
+        findings.blocker("broker-without-authorizer", problem, &action);
+    }
+}
+
+fn class(name: &str, findings: &mut FileFindings) {
+    if ZOOKEEPER_AUTHORIZERS.contains(&name) {
+        findings.blocker(
+            "zookeeper-authorizer",
+            format!("the authorizer {name} requires ZooKeeper and cannot be used in KRaft mode"),
+            &format!("set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER}. Do not remove the line: no ACL would be enforced"),
+        );
+    } else if name != STANDARD_AUTHORIZER {
+        findings.warning(
+            "authorizer-not-checked",
+            format!("the authorizer {name} is not part of Apache Kafka, and its decisions were not checked"),
+            "make sure that the class is installed, supports KRaft mode and enforces the same rules",
+        );
+    }
+}
+
+fn allow_everyone(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &mut FileFindings) {
+    let value = config.properties.get(ALLOW_EVERYONE);
+    if !value.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+        return;
+    }
+    let problem = format!("{ALLOW_EVERYONE}=true gives every principal access to resources without ACLs");
+    match old.map(|old| old.decision_options().allow_everyone) {
+        Some(Some(false)) => findings.blocker(
+            "allow-everyone-enabled",
+            format!("{problem}, which the old brokers deny"),
+            "remove the line, and add the principals of brokers and controllers to super.users",
+        ),
+        Some(_) => {}
+        None => findings.warning(
+            "allow-everyone-not-compared",
+            format!("{problem}, and the old brokers' value is not known"),
+            "pass the old server.properties with --old-config to compare the two",
+        ),
+    }
+}
+
+fn added_super_users(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &mut FileFindings) {
+    let mut added = super_users(config.properties.get("super.users").unwrap_or_default());
+    let is_anonymous = added.remove(ANONYMOUS);
+    let before = old
+        .filter(|old| old.authorizer.is_some())
+        .map(|old| old.decision_options().super_users);
+    if is_anonymous {
+        let is_new = before.as_ref().is_some_and(|before| !before.contains(ANONYMOUS));
+        anonymous(config, is_new, findings);
+    }
+    let Some(before) = before else { return };
+    let added: Vec<&str> = added.difference(&before).map(String::as_str).collect();
+    if !added.is_empty() {
+        findings.warning(
+            "super-users-added",
+            format!(
+                "super.users has principals that the old file does not have: {}",
+                added.join("; ")
+            ),
+            "no ACL applies to them: keep only those of brokers, controllers and administrators",
+        );
+    }
+}
+
+fn anonymous(config: &KafkaConfig, is_new: bool, findings: &mut FileFindings) {
+    let problem = format!(
+        "super.users contains {ANONYMOUS}: every client of a listener without authentication is a super user"
+    );
+    let action = "make the controller listener authenticate brokers and controllers, and list their principals instead";
+    let is_open_to_clients = config.protected_listeners().iter().any(|listener| {
+        !listener.protection.authenticates && !config.listeners.is_controller_listener(&listener.name)
+    });
+    if is_new && is_open_to_clients {
+        let problem = format!("{problem}, unlike on the old brokers");
+        findings.blocker("anonymous-super-user-added", problem, action);
+    } else {
+        findings.warning("anonymous-super-user", problem, action);
+    }
+}

@@ -1,0 +1,107 @@
+//! Listeners that lose their authentication or encryption.
+
+use kraft_bridge_config::{KafkaConfig, Properties, ProtectedListener, Protection, legacy_listeners};
+use kraft_bridge_migration::config::LegacyBroker;
+
+use super::FileFindings;
+
+const REMEDY: &str =
+    "restore the old protocol in listeners and listener.security.protocol.map, and the old ssl.client.auth";
+
+pub(super) fn check(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &mut FileFindings) {
+    let (of_controllers, of_brokers): (Vec<_>, Vec<_>) = config
+        .protected_listeners()
+        .into_iter()
+        .partition(|listener| config.listeners.is_controller_listener(&listener.name));
+    let Some((old, before)) = old.and_then(|old| Some((old, legacy_listeners(&old.properties)?))) else {
+        return of_brokers
+            .iter()
+            .for_each(|listener| against_name(listener, findings));
+    };
+    for listener in &of_brokers {
+        if let Some(lost) = lost(predecessors(listener, &before), listener.protection) {
+            let problem = format!(
+                "listener {} on port {} has no {lost}, unlike in {}",
+                listener.name,
+                listener.port,
+                old.path.display()
+            );
+            findings.blocker("listener-security-weakened", problem, REMEDY);
+        }
+    }
+    for listener in &of_controllers {
+        if let Some(lost) = lost(&before, listener.protection) {
+            findings.warning(
+                "controller-listener-unprotected",
+                format!("controller listener {} has no {lost}, unlike every listener of the old broker", listener.name),
+                "it serves the metadata log with all credentials: secure it in listener.security.protocol.map",
+            );
+        }
+    }
+    let was = inter_broker(&old.properties, &before);
+    if let Some(now) = inter_broker(&config.properties, &of_brokers)
+        && was.is_some_and(|was| was.name != now.name)
+        && let Some(lost) = lost(was, now.protection)
+    {
+        findings.blocker(
+            "listener-security-weakened",
+            format!(
+                "brokers would replicate over listener {}, without the {lost} that they had",
+                now.name
+            ),
+            "set inter.broker.listener.name or security.inter.broker.protocol as in the old file",
+        );
+    }
+}
+
+/// Checks a listener whose old protocol is not known, but is implied by a name such as `SASL_SSL`.
+fn against_name(listener: &ProtectedListener, findings: &mut FileFindings) {
+    let implied = Protection::implied_by_name(&listener.name).map(|protection| ProtectedListener {
+        protection,
+        ..listener.clone()
+    });
+    if let Some(lost) = lost(&implied, listener.protection) {
+        let problem = format!(
+            "listener {} has no {lost}, although its name implies it",
+            listener.name
+        );
+        findings.blocker("listener-security-weakened", problem, REMEDY);
+    }
+}
+
+/// Returns the old listeners that a new one replaces: the one with its name, else with its port, else all of them.
+fn predecessors<'a>(new: &ProtectedListener, old: &'a [ProtectedListener]) -> &'a [ProtectedListener] {
+    let by_name = old.iter().find(|old| old.name == new.name);
+    let same = by_name.or_else(|| old.iter().find(|old| old.port == new.port));
+    same.map_or(old, std::slice::from_ref)
+}
+
+/// Returns what all old listeners have and the new one lacks; `None` if nothing, or if there is no old listener.
+fn lost<'a>(old: impl IntoIterator<Item = &'a ProtectedListener>, new: Protection) -> Option<&'static str> {
+    let old = old.into_iter().map(|listener| listener.protection);
+    let common = old.reduce(|a, b| Protection {
+        encrypts: a.encrypts && b.encrypts,
+        authenticates: a.authenticates && b.authenticates,
+    })?;
+    match (
+        common.authenticates && !new.authenticates,
+        common.encrypts && !new.encrypts,
+    ) {
+        (true, true) => Some("authentication or encryption"),
+        (true, false) => Some("authentication"),
+        (false, true) => Some("encryption"),
+        (false, false) => None,
+    }
+}
+
+fn inter_broker<'a>(file: &Properties, listeners: &'a [ProtectedListener]) -> Option<&'a ProtectedListener> {
+    let keys = ["inter.broker.listener.name", "security.inter.broker.protocol"];
+    let name = keys
+        .into_iter()
+        .filter_map(|key| file.get(key))
+        .find(|name| !name.is_empty());
+    let name = name.unwrap_or("PLAINTEXT");
+    listeners
+        .iter()
+        .find(|listener| listener.name.eq_ignore_ascii_case(name))
+}

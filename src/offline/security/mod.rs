@@ -1,0 +1,59 @@
+//! Ways in which the configuration file of a KRaft node is less secure than the ZooKeeper-mode cluster.
+//!
+//! `migrate` checks the controllers' files and `prepare-broker` the broker's. Most checks need the old broker's file.
+
+mod authorizer;
+mod listeners;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+pub(super) use authorizer::guard;
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::legacy::LegacyCluster;
+
+/// Returns a finding for each protection of the old cluster that a node with this file would lack.
+pub(crate) fn weakened_security(
+    config: &KafkaConfig,
+    cluster: &LegacyCluster,
+    old: Option<&LegacyBroker>,
+) -> Vec<Finding> {
+    let mut findings = FileFindings {
+        path: config.properties.path().display().to_string(),
+        all: Vec::new(),
+    };
+    authorizer::check(config, cluster, old, &mut findings);
+    listeners::check(config, old, &mut findings);
+    if let Some(old) = old {
+        settings::check(config, &old.properties, &mut findings);
+    }
+    findings.all
+}
+
+/// Findings about one configuration file.
+struct FileFindings {
+    path: String,
+    all: Vec<Finding>,
+}
+
+impl FileFindings {
+    fn blocker(&mut self, code: &'static str, problem: String, action: &str) {
+        self.add(Severity::Blocker, code, problem, action);
+    }
+
+    fn warning(&mut self, code: &'static str, problem: String, action: &str) {
+        self.add(Severity::Warning, code, problem, action);
+    }
+
+    fn add(&mut self, severity: Severity, code: &'static str, problem: String, action: &str) {
+        self.all.push(Finding {
+            severity,
+            path: self.path.clone(),
+            code,
+            problem,
+            action: action.to_owned(),
+        });
+    }
+}
