@@ -1,7 +1,7 @@
-//! kraft-bridge: moves an Apache Kafka cluster off ZooKeeper and onto KRaft.
+//! kraft-bridge: migrates an Apache Kafka cluster from ZooKeeper to KRaft.
 //!
-//! This package knows how the crates fit together: the command line, the nodes' configuration files, progress
-//! and reports. What is decided, is decided in `migration`, `metadata` and `raft`.
+//! This package contains the command line and the workflows that span several crates. The core logic is in
+//! `migration`, `metadata` and `raft`.
 
 mod admin;
 mod bench;

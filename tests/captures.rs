@@ -1,19 +1,19 @@
-//! The captures of real clusters in `fixtures/captures`: each is migrated, and the records are as many as the facts that
-//! Kafka's own tools told about the cluster while it ran.
+//! Migrates each capture in `fixtures/captures` and compares the record counts with what Kafka's own tools
+//! reported for the live cluster.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::path::{Path, PathBuf};
 
-/// What was marked for deletion after the tools had described the cluster.
-const DOOMED: &str = "doomed";
+/// Topic that was marked for deletion after the tools described the cluster.
+const DELETED_TOPIC: &str = "doomed";
 
 fn fixture(version: &str, suffix: &str) -> PathBuf {
     let captures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captures");
     captures.join(format!("kafka-{version}.{suffix}"))
 }
 
-/// The answer of `migrate --dry-run` for Kafka 4.3.
+/// Returns the JSON output of `migrate --dry-run` for Kafka 4.3.
 fn migrate(version: &str) -> serde_json::Value {
     let assert = assert_cmd::Command::cargo_bin("kraft-bridge")
         .unwrap()
@@ -33,19 +33,22 @@ fn migrate(version: &str) -> serde_json::Value {
     serde_json::from_slice(&assert.get_output().stdout).unwrap()
 }
 
-/// How many facts of a kind the tools told.
-fn facts(told: &str, kind: &str) -> usize {
-    let doomed = [format!("topic {DOOMED}:"), format!("partition {DOOMED}-")];
-    let kept = told
+/// Counts the lines of one kind in the tools' description.
+fn count_facts(description: &str, kind: &str) -> usize {
+    let deleted = [
+        format!("topic {DELETED_TOPIC}:"),
+        format!("partition {DELETED_TOPIC}-"),
+    ];
+    let kept = description
         .lines()
-        .filter(|fact| !doomed.iter().any(|doomed| fact.starts_with(doomed)));
+        .filter(|fact| !deleted.iter().any(|deleted| fact.starts_with(deleted)));
     kept.filter(|fact| fact.starts_with(&format!("{kind} "))).count()
 }
 
-fn the_records_are_what_the_tools_told(version: &str) {
-    let told = std::fs::read_to_string(fixture(version, "txt")).unwrap();
+fn assert_record_counts(version: &str) {
+    let description = std::fs::read_to_string(fixture(version, "txt")).unwrap();
 
-    let answer = migrate(version);
+    let output = migrate(version);
 
     for (kind, record) in [
         ("topic", "TopicRecord"),
@@ -55,28 +58,32 @@ fn the_records_are_what_the_tools_told(version: &str) {
         ("quota", "ClientQuotaRecord"),
         ("token", "DelegationTokenRecord"),
     ] {
-        let written = answer["records"][record].as_u64().unwrap_or(0);
-        assert_eq!(usize::try_from(written).unwrap(), facts(&told, kind), "{record}");
+        let written = output["records"][record].as_u64().unwrap_or(0);
+        assert_eq!(
+            usize::try_from(written).unwrap(),
+            count_facts(&description, kind),
+            "{record}"
+        );
     }
-    assert!(facts(&told, "partition") >= 200);
+    assert!(count_facts(&description, "partition") >= 200);
 }
 
 #[test]
-fn a_cluster_of_0_11() {
-    the_records_are_what_the_tools_told("0.11.0.3");
+fn record_counts_match_kafka_0_11() {
+    assert_record_counts("0.11.0.3");
 }
 
 #[test]
-fn a_cluster_of_1_1() {
-    the_records_are_what_the_tools_told("1.1.1");
+fn record_counts_match_kafka_1_1() {
+    assert_record_counts("1.1.1");
 }
 
 #[test]
-fn a_cluster_of_2_8() {
-    the_records_are_what_the_tools_told("2.8.2");
+fn record_counts_match_kafka_2_8() {
+    assert_record_counts("2.8.2");
 }
 
 #[test]
-fn a_cluster_of_3_9() {
-    the_records_are_what_the_tools_told("3.9.2");
+fn record_counts_match_kafka_3_9() {
+    assert_record_counts("3.9.2");
 }

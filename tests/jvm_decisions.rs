@@ -1,8 +1,8 @@
-//! What our authorizer decides, against Kafka's own classes: both releases of KRaft mode's, and ZooKeeper mode's last.
+//! Compares the authorizer's decisions with Kafka's authorizers for KRaft mode and ZooKeeper mode.
 //!
 //! ```text
 //! generated ACLs, settings and requests ─┬─ Authorizer                         ─┐
-//!                                        ├─ StandardAuthorizer 3.9.2 and 4.3.1 ─┼─ the same answers
+//!                                        ├─ StandardAuthorizer 3.9.2 and 4.3.1 ─┼─ same decisions
 //!                                        └─ AclAuthorizer 3.9.2                ─┘
 //! ```
 
@@ -15,7 +15,7 @@ use std::path::Path;
 
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
-use kraft_bridge_metadata::authorizer::{Authorizer, Mode, Request};
+use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission, PatternType, ResourceType};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -23,27 +23,27 @@ use proptest::sample::select;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 
-/// So many sets of ACLs are asked, each so many times.
+/// Number of generated ACL sets, and of requests per set.
 const AUTHORIZERS: usize = 120;
 const REQUESTS: usize = 50;
 
 const SUPER_USER: &str = "User:root";
 
-/// One authorizer and what it is asked.
+/// An authorizer's configuration and the requests to evaluate.
 #[derive(Clone, Debug)]
 struct Case {
     allow_everyone: bool,
     acls: Vec<(ResourcePattern, Acl)>,
-    requests: Vec<Request<'static>>,
+    requests: Vec<AccessRequest<'static>>,
 }
 
-/// Few and similar names, so that patterns nest and most requests meet some ACL. None sorts before `*`, since
-/// `StandardAuthorizer` fails or hangs on these.
+/// Generates few, similar names, so that patterns nest and most requests match an ACL. Avoids names on which
+/// `StandardAuthorizer` throws or hangs.
 fn any_name() -> impl Strategy<Value = String> {
     prop_oneof![6 => "[a-c]{1,4}", 2 => "[aé*ü字]{1,3}", 1 => Just("*".to_owned())]
 }
 
-/// Who asks. Not `User:*`, for whom 4.3.1 fails.
+/// Generates the requesting principal. Excludes `User:*`, on which Kafka 4.3.1 throws.
 fn any_principal() -> impl Strategy<Value = &'static str> {
     select(vec!["User:a", "User:b:c", "User:d", "Group:a", SUPER_USER])
 }
@@ -76,8 +76,8 @@ prop_compose! {
         operation in select(AclOperation::ALL),
         resource_type in any_resource_type(),
         name in any_name(),
-    ) -> Request<'static> {
-        Request {
+    ) -> AccessRequest<'static> {
+        AccessRequest {
             principal: principal.into(),
             host: host.into(),
             operation,
@@ -97,25 +97,25 @@ prop_compose! {
     }
 }
 
-/// The same cases every time.
+/// Generates the cases deterministically.
 fn cases() -> Vec<Case> {
     let mut runner = TestRunner::deterministic();
     let cases = vec(any_case(), AUTHORIZERS);
     cases.new_tree(&mut runner).unwrap().current()
 }
 
-/// The cases in the form that `Decisions.java` reads.
-fn questions(cases: &[Case]) -> String {
+/// Renders the cases as input for `Decisions.java`.
+fn render_input(cases: &[Case]) -> String {
     let mut text = String::new();
     for case in cases {
         writeln!(text, "authorizer\t{SUPER_USER}\t{}", case.allow_everyone).unwrap();
         for (pattern, acl) in &case.acls {
-            let (kind, form) = (pattern.resource_type.code(), pattern.pattern_type.code());
+            let (kind, pattern_code) = (pattern.resource_type.code(), pattern.pattern_type.code());
             let (operation, permission) = (acl.operation.code(), acl.permission.code());
             let (name, principal, host) = (&pattern.name, &acl.principal, &acl.host);
             writeln!(
                 text,
-                "acl\t{kind}\t{form}\t{name}\t{principal}\t{host}\t{operation}\t{permission}"
+                "acl\t{kind}\t{pattern_code}\t{name}\t{principal}\t{host}\t{operation}\t{permission}"
             )
             .unwrap();
         }
@@ -128,67 +128,67 @@ fn questions(cases: &[Case]) -> String {
     text
 }
 
-/// What we decide, in the words of `Decisions.java`.
-fn answers(mode: Mode, cases: &[Case]) -> Vec<&'static str> {
-    let mut answers = Vec::new();
+/// Returns kraft-bridge's decisions in the output format of `Decisions.java`.
+fn bridge_decisions(mode: AuthorizerMode, cases: &[Case]) -> Vec<&'static str> {
+    let mut results = Vec::new();
     for case in cases {
         let super_users = BTreeSet::from([SUPER_USER.to_owned()]);
         let acls = case.acls.iter().cloned().collect();
         let authorizer = Authorizer::new(mode, super_users, case.allow_everyone, acls);
-        let decisions = case.requests.iter().map(|request| authorizer.decide(request));
-        answers.extend(decisions.map(|decision| if decision.allowed { "allowed" } else { "denied" }));
+        let decisions = case.requests.iter().map(|request| authorizer.authorize(request));
+        results.extend(decisions.map(|decision| if decision.allowed { "allowed" } else { "denied" }));
     }
-    answers
+    results
 }
 
-/// What Kafka's authorizer of this release and mode decides, if it does.
-fn kafkas_answers(version: &str, mode: Mode, questions: &Path) -> anyhow::Result<Vec<String>> {
+/// Returns the decisions of Kafka's authorizer for this version and mode, or its failure.
+fn kafka_decisions(version: &str, mode: AuthorizerMode, input: &Path) -> anyhow::Result<Vec<String>> {
     let mode = match mode {
-        Mode::Zookeeper => "zookeeper",
-        Mode::Kraft => "kraft",
+        AuthorizerMode::Zookeeper => "zookeeper",
+        AuthorizerMode::Kraft => "kraft",
     };
-    let call = Call::new(Tool::Decisions, mode).and(questions.display().to_string());
-    let printed = Tools::of(version)?.run(&[call])?.concat();
-    Ok(printed.lines().map(str::to_owned).collect())
+    let call = Call::new(Tool::Decisions, mode).and(input.display().to_string());
+    let output = Tools::new(version)?.run(&[call])?.concat();
+    Ok(output.lines().map(str::to_owned).collect())
 }
 
 #[test]
-fn kafkas_authorizers_of_both_modes_decide_as_ours_does() {
+fn decisions_match_kafka_in_both_modes() {
     let cases = cases();
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("questions");
-    fs::write(&file, questions(&cases)).unwrap();
+    fs::write(&file, render_input(&cases)).unwrap();
     let requests = || {
         cases
             .iter()
             .flat_map(|case| case.requests.iter().map(move |request| (case, request)))
     };
     for (version, mode) in [
-        ("3.9.2", Mode::Zookeeper),
-        ("3.9.2", Mode::Kraft),
-        ("4.3.1", Mode::Kraft),
+        ("3.9.2", AuthorizerMode::Zookeeper),
+        ("3.9.2", AuthorizerMode::Kraft),
+        ("4.3.1", AuthorizerMode::Kraft),
     ] {
-        let (ours, theirs) = (
-            answers(mode, &cases),
-            kafkas_answers(version, mode, &file).unwrap(),
+        let (actual, expected) = (
+            bridge_decisions(mode, &cases),
+            kafka_decisions(version, mode, &file).unwrap(),
         );
-        assert_eq!(theirs.len(), ours.len(), "{version} {mode:?}");
-        for (((case, request), ours), theirs) in requests().zip(&ours).zip(&theirs) {
-            assert_eq!(ours, theirs, "{version} {mode:?}: {request:?} of {case:?}");
+        assert_eq!(expected.len(), actual.len(), "{version} {mode:?}");
+        for (((case, request), actual), expected) in requests().zip(&actual).zip(&expected) {
+            assert_eq!(actual, expected, "{version} {mode:?}: {request:?} of {case:?}");
         }
-        let allowed = ours.iter().filter(|answer| **answer == "allowed").count();
-        let telling = ours.len() / 5..ours.len() / 5 * 4;
+        let allowed = actual.iter().filter(|decision| **decision == "allowed").count();
+        let balanced = actual.len() / 5..actual.len() / 5 * 4;
         assert!(
-            telling.contains(&allowed),
-            "{allowed} of {} prove little",
-            ours.len()
+            balanced.contains(&allowed),
+            "{allowed} of {} requests were allowed; the sample is too one-sided",
+            actual.len()
         );
     }
 }
 
-/// It may also not come back at all, as when the ACL is for `$zzz`.
+/// Preflight reports the affected ACLs, because `StandardAuthorizer` can throw or hang on them.
 #[test]
-fn kafkas_authorizer_of_kraft_mode_fails_on_names_that_sort_before_the_asterisk() {
+fn standard_authorizer_throws_on_affected_acl_names() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("questions");
     for pattern_type in PatternType::ALL {
@@ -203,7 +203,7 @@ fn kafkas_authorizer_of_kraft_mode_fails_on_names_that_sort_before_the_asterisk(
             operation: AclOperation::Read,
             permission: AclPermission::Allow,
         };
-        let request = Request {
+        let request = AccessRequest {
             principal: "User:a".into(),
             host: "10.0.0.1".into(),
             operation: AclOperation::Read,
@@ -215,14 +215,14 @@ fn kafkas_authorizer_of_kraft_mode_fails_on_names_that_sort_before_the_asterisk(
             acls: vec![(pattern, acl)],
             requests: vec![request],
         };
-        fs::write(&file, questions(&[case])).unwrap();
-        let answered = kafkas_answers("3.9.2", Mode::Zookeeper, &file).unwrap();
-        assert_eq!(answered, ["denied"]);
+        fs::write(&file, render_input(&[case])).unwrap();
+        let decisions = kafka_decisions("3.9.2", AuthorizerMode::Zookeeper, &file).unwrap();
+        assert_eq!(decisions, ["denied"]);
         for version in ["3.9.2", "4.3.1"] {
-            let failed = kafkas_answers(version, Mode::Kraft, &file).unwrap_err();
+            let error = kafka_decisions(version, AuthorizerMode::Kraft, &file).unwrap_err();
             assert!(
-                format!("{failed:?}").contains("StringIndexOutOfBoundsException"),
-                "{version} {pattern_type:?}: {failed:?}"
+                format!("{error:?}").contains("StringIndexOutOfBoundsException"),
+                "{version} {pattern_type:?}: {error:?}"
             );
         }
     }

@@ -1,4 +1,4 @@
-//! Controllers of one program, and brokers that they know.
+//! A quorum of controllers of one implementation, with simulated brokers.
 
 use std::path::PathBuf;
 
@@ -11,31 +11,31 @@ use tempfile::TempDir;
 use crate::shared::brokers::{register, registration};
 use crate::shared::connection::Connection;
 use crate::shared::controllers::{Program, format, memory, wait_until_listening};
-use crate::shared::leader::ask_leader;
+use crate::shared::leader::send_to_leader;
 
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
-/// Brokers that are spoken for.
+/// Number of simulated brokers.
 pub(crate) const BROKERS: i32 = 6;
 
-/// A controller.
+/// A controller's port, configuration file and process.
 pub(crate) struct Controller {
     pub(crate) port: u16,
     config: PathBuf,
     pub(crate) process: Option<Process>,
 }
 
-/// Controllers that find each other.
+/// A quorum of controllers.
 pub(crate) struct Cluster {
     program: Program,
     pub(crate) controllers: Vec<Controller>,
-    /// Goes with it.
+    /// Deleted on drop.
     _dir: TempDir,
 }
 
 impl Cluster {
-    /// Formats and starts so many.
+    /// Formats and starts `count` controllers.
     pub(crate) fn start(program: Program, count: usize) -> anyhow::Result<Cluster> {
-        // Beside the build, on a real disk: what is below /tmp may be memory.
+        // Use the target directory, which is on a real disk: /tmp may be a tmpfs.
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
         let ports: Vec<u16> = (0..count).map(|_| free_port()).collect::<anyhow::Result<_>>()?;
         let settings = Properties::new().with("auto.leader.rebalance.enable", false);
@@ -51,36 +51,39 @@ impl Cluster {
             controllers: controllers.collect(),
             _dir: dir,
         };
-        for at in 0..count {
-            cluster.spawn(at)?;
+        for index in 0..count {
+            cluster.spawn(index)?;
         }
-        for at in 0..count {
-            cluster.wait_until_listening(at)?;
+        for index in 0..count {
+            cluster.wait_until_listening(index)?;
         }
         Ok(cluster)
     }
 
-    /// Starts a controller that does not run.
-    pub(crate) fn spawn(&mut self, at: usize) -> anyhow::Result<()> {
-        let controller = &mut self.controllers[at];
+    /// Starts a stopped controller.
+    pub(crate) fn spawn(&mut self, index: usize) -> anyhow::Result<()> {
+        let controller = &mut self.controllers[index];
         let command = self.program.command(&controller.config)?;
         let output = controller.config.with_extension("out");
         controller.process = Some(Process::start("a controller", command, &output)?);
         Ok(())
     }
 
-    pub(crate) fn wait_until_listening(&mut self, at: usize) -> anyhow::Result<()> {
-        let controller = &mut self.controllers[at];
-        let process = controller.process.as_mut().context("it does not run")?;
+    pub(crate) fn wait_until_listening(&mut self, index: usize) -> anyhow::Result<()> {
+        let controller = &mut self.controllers[index];
+        let process = controller
+            .process
+            .as_mut()
+            .context("the controller is not running")?;
         wait_until_listening(process, controller.port)
     }
 
-    /// A connection to the active controller, on which it has answered this.
-    pub(crate) fn ask_leader(
+    /// Sends `request` to the active controller. Returns the connection, response and its index.
+    pub(crate) fn send_to_leader(
         &self,
         request: &AnyRequest,
     ) -> anyhow::Result<(Connection, AnyResponse, usize)> {
-        ask_leader(&self.ports(), request)
+        send_to_leader(&self.ports(), request)
     }
 
     fn ports(&self) -> Vec<u16> {
@@ -90,21 +93,24 @@ impl Cluster {
             .collect()
     }
 
-    /// Brokers that are registered and in service, each with its epoch.
+    /// Registers and unfences the brokers. Returns each broker's id and epoch.
     pub(crate) fn register_brokers(&self) -> anyhow::Result<Vec<(NodeId, BrokerEpoch)>> {
         let ports = self.ports();
         let ids = (1..=BROKERS).map(NodeId);
         ids.map(|id| Ok((id, register(&ports, broker(id))?))).collect()
     }
 
-    /// Resident memory of a controller, in bytes.
-    pub(crate) fn resident(&self, at: usize) -> anyhow::Result<u64> {
-        let process = self.controllers[at].process.as_ref().context("it does not run")?;
+    /// Returns a controller's resident memory in bytes.
+    pub(crate) fn resident(&self, index: usize) -> anyhow::Result<u64> {
+        let process = self.controllers[index]
+            .process
+            .as_ref()
+            .context("the controller is not running")?;
         memory(process, "VmRSS")
     }
 }
 
-/// One of Kafka 4.3.
+/// Builds the registration of a Kafka 4.3 broker.
 fn broker(id: NodeId) -> BrokerRegistrationRequest {
     let feature = |name: &str, min, max| SupportedFeature::new(name, min, max);
     BrokerRegistrationRequest {

@@ -1,35 +1,35 @@
-//! The leader of three is killed: from the last answer of the old one to the first of the new.
+//! Failover time with three voters: from the killed leader's last response to the new leader's first.
 
 use kraft_bridge_harness::{now, pause};
 
 use crate::cluster::Cluster;
-use crate::figures::Figures;
+use crate::results::Results;
 use crate::shared::controllers::Program;
 use crate::shared::topics::{check_created, create};
 
 const KILLS: u32 = 5;
 
-pub(crate) fn measure(program: Program, figures: &mut Figures) -> anyhow::Result<()> {
+pub(crate) fn measure(program: Program, results: &mut Results) -> anyhow::Result<()> {
     let mut cluster = Cluster::start(program, 3)?;
     cluster.register_brokers()?;
-    let mut taken = Vec::new();
+    let mut latencies = Vec::new();
     for kill in 0..KILLS {
-        let name = |which: &str| std::iter::once(format!("{which}-{kill}"));
-        let (_, answer, leader) = cluster.ask_leader(&create(name("before"), 1))?;
-        check_created(&answer)?;
-        let last = now();
+        let name = |prefix: &str| std::iter::once(format!("{prefix}-{kill}"));
+        let (_, response, leader) = cluster.send_to_leader(&create(name("before"), 1))?;
+        check_created(&response)?;
+        let last_response = now();
         if let Some(process) = cluster.controllers[leader].process.take() {
             process.kill()?;
         }
-        let (_, answer, _) = cluster.ask_leader(&create(name("after"), 1))?;
-        check_created(&answer)?;
-        taken.push(last.elapsed().as_secs_f64() * 1000.0);
+        let (_, response, _) = cluster.send_to_leader(&create(name("after"), 1))?;
+        check_created(&response)?;
+        latencies.push(last_response.elapsed().as_secs_f64() * 1000.0);
         cluster.spawn(leader)?;
         cluster.wait_until_listening(leader)?;
         pause(std::time::Duration::from_secs(5));
     }
-    taken.sort_by(f64::total_cmp);
-    figures.cost("the leader is killed, median", 3, taken[taken.len() / 2], "ms");
-    figures.cost("the leader is killed, longest", 3, taken[taken.len() - 1], "ms");
+    latencies.sort_by(f64::total_cmp);
+    results.cost("failover, median", 3, latencies[latencies.len() / 2], "ms");
+    results.cost("failover, maximum", 3, latencies[latencies.len() - 1], "ms");
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! A large cluster: created in bulk, read by an observer, a broker of it fenced, and started from cold.
+//! Large-cluster benchmarks: bulk creation, observer fetch, broker fencing and cold start.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -12,23 +12,23 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 
 use crate::cluster::Cluster;
-use crate::figures::Figures;
+use crate::results::Results;
 use crate::shared::brokers::heartbeat;
 use crate::shared::connection::Connection;
 use crate::shared::controllers::Program;
 use crate::shared::topics::{check_created, create};
 
-/// Partitions of a topic, and topics of a request.
+/// Partitions per topic, and topics per request.
 const PARTITIONS: i32 = 100;
 const TOPICS: u32 = 90;
-/// So many partitions have a log that is read from offset 0 on.
-const WHOLE_LOG_MAX: u32 = 100_000;
-/// How long the log is read.
-const READING: Duration = Duration::from_secs(2);
-/// Bytes that a fetch asks for.
+/// Largest partition count at which the log can still be read from offset 0.
+const FULL_LOG_PARTITIONS_MAX: u32 = 100_000;
+/// Duration of the fetch benchmark.
+const READ_DURATION: Duration = Duration::from_secs(2);
+/// Maximum bytes per fetch.
 const FETCH_BYTES: i32 = 8 * 1024 * 1024;
 
-pub(crate) fn measure(program: Program, partitions: u32, figures: &mut Figures) -> anyhow::Result<()> {
+pub(crate) fn measure(program: Program, partitions: u32, results: &mut Results) -> anyhow::Result<()> {
     let mut cluster = Cluster::start(program, 1)?;
     let brokers = cluster.register_brokers()?;
     let port = cluster.controllers[0].port;
@@ -36,41 +36,49 @@ pub(crate) fn measure(program: Program, partitions: u32, figures: &mut Figures) 
     let (created, time) = timed(|| create_in_bulk(&mut connection, partitions));
     created?;
     let rate = f64::from(partitions) / time.as_secs_f64();
-    figures.rate("create in bulk", partitions, rate, "partitions/s");
+    results.rate("bulk creation", partitions, rate, "partitions/s");
 
-    // A longer log has lost its beginning to checkpoints.
-    if partitions <= WHOLE_LOG_MAX {
+    // In a longer log, the first segments are deleted after a snapshot.
+    if partitions <= FULL_LOG_PARTITIONS_MAX {
         let rate = read_log(port)?;
-        figures.rate("metadata log to an observer", partitions, rate / 1e9, "GB/s");
+        results.rate("observer fetch", partitions, rate / 1e9, "GB/s");
     }
 
     let (broker, epoch) = brokers[0];
     let (other, other_epoch) = brokers[1];
-    let (taken, longest) = beside_heartbeats(port, &heartbeat(other, other_epoch, false), || {
-        let (answer, time) = timed(|| connection.ask(&heartbeat(broker, epoch, true)));
-        match answer? {
-            AnyResponse::BrokerHeartbeat(answer) if answer.error_code == ErrorCode::None => Ok(time),
-            answer => bail!("{answer:?}"),
+    let (elapsed, longest) = with_heartbeats(port, &heartbeat(other, other_epoch, false), || {
+        let (response, time) = timed(|| connection.call(&heartbeat(broker, epoch, true)));
+        match response? {
+            AnyResponse::BrokerHeartbeat(response) if response.error_code == ErrorCode::None => Ok(time),
+            response => bail!("{response:?}"),
         }
     })?;
-    figures.cost("a broker of six is fenced", partitions, millis(taken), "ms");
-    figures.cost("another's heartbeat meanwhile", partitions, millis(longest), "ms");
+    results.cost("fence one of six brokers", partitions, millis(elapsed), "ms");
+    results.cost(
+        "max heartbeat latency during fencing",
+        partitions,
+        millis(longest),
+        "ms",
+    );
 
-    let process = cluster.controllers[0].process.take().context("it runs")?;
+    let process = cluster.controllers[0]
+        .process
+        .take()
+        .context("the controller is not running")?;
     process.stop()?;
-    let begun = now();
+    let start = now();
     cluster.spawn(0)?;
     let request = create(std::iter::once("after".to_owned()), 1);
-    let (_, answer, _) = cluster.ask_leader(&request)?;
-    check_created(&answer)?;
-    figures.cost(
+    let (_, response, _) = cluster.send_to_leader(&request)?;
+    check_created(&response)?;
+    results.cost(
         "cold start to the first create",
         partitions,
-        millis(begun.elapsed()),
+        millis(start.elapsed()),
         "ms",
     );
     let resident = cluster.resident(0)? as f64 / 1e6;
-    figures.cost("resident memory then", partitions, resident, "MB");
+    results.cost("resident memory after cold start", partitions, resident, "MB");
     Ok(())
 }
 
@@ -84,31 +92,35 @@ fn create_in_bulk(connection: &mut Connection, partitions: u32) -> anyhow::Resul
     while next < topics {
         let end = topics.min(next + TOPICS);
         let names = (next..end).map(|number| format!("topic-{number}"));
-        check_created(&connection.ask(&create(names, PARTITIONS))?)?;
+        check_created(&connection.call(&create(names, PARTITIONS))?)?;
         next = end;
     }
     Ok(())
 }
 
-/// Reads the whole log as an observer, again and again; bytes a second.
+/// Repeatedly fetches the whole log as an observer. Returns bytes per second.
 fn read_log(port: u16) -> anyhow::Result<f64> {
     let mut connection = Connection::open(port)?;
-    let (mut read, begun) = (0, now());
-    while begun.elapsed() < READING {
+    let (mut read, start) = (0, now());
+    while start.elapsed() < READ_DURATION {
         read += read_once(&mut connection)?;
     }
-    Ok(read as f64 / begun.elapsed().as_secs_f64())
+    Ok(read as f64 / start.elapsed().as_secs_f64())
 }
 
 fn read_once(connection: &mut Connection) -> anyhow::Result<usize> {
     let (mut next, mut epoch, mut read) = (Offset(0), Epoch(0), 0);
     let mut leader_epoch = Epoch(1);
     loop {
-        let AnyResponse::Fetch(mut answer) = connection.ask(&fetch(leader_epoch, next, epoch))? else {
-            bail!("no answer to a Fetch");
+        let AnyResponse::Fetch(mut response) = connection.call(&fetch(leader_epoch, next, epoch))? else {
+            bail!("expected a Fetch response");
         };
-        ensure!(answer.error_code == ErrorCode::None, "{:?}", answer.error_code);
-        let partition = answer.responses.remove(0).partitions.remove(0);
+        ensure!(
+            response.error_code == ErrorCode::None,
+            "{:?}",
+            response.error_code
+        );
+        let partition = response.responses.remove(0).partitions.remove(0);
         if partition.error_code == ErrorCode::FencedLeaderEpoch {
             leader_epoch.0 += 1;
             continue;
@@ -120,14 +132,14 @@ fn read_once(connection: &mut Connection) -> anyhow::Result<usize> {
         );
         let records = partition.records.unwrap_or_default().0;
         let mut rest: &[u8] = &records;
-        // The last batch may be cut off; it comes with the next answer.
-        while let Some((end, its_epoch, length)) = header(rest) {
-            (next, epoch) = (end, its_epoch);
+        // The last batch may be truncated; the next response contains it.
+        while let Some((end, batch_epoch, length)) = header(rest) {
+            (next, epoch) = (end, batch_epoch);
             rest = &rest[length..];
         }
         ensure!(
             rest.len() < records.len(),
-            "no batch in an answer from offset {next} on"
+            "the response for offset {next} contains no batch"
         );
         read += records.len() - rest.len();
         if next >= partition.high_watermark {
@@ -136,10 +148,10 @@ fn read_once(connection: &mut Connection) -> anyhow::Result<usize> {
     }
 }
 
-/// End, epoch and length of a batch that is there whole. Nothing else of it is looked at: the server is measured.
+/// Returns a complete batch's end offset, epoch and length. Skips the rest, to measure only the server.
 fn header(bytes: &[u8]) -> Option<(Offset, Epoch, usize)> {
-    let field = |at: usize| -> Option<i32> {
-        let bytes = bytes.get(at..at + 4)?.try_into().ok()?;
+    let field = |position: usize| -> Option<i32> {
+        let bytes = bytes.get(position..position + 4)?.try_into().ok()?;
         Some(i32::from_be_bytes(bytes))
     };
     let base = i64::from_be_bytes(bytes.get(..8)?.try_into().ok()?);
@@ -171,30 +183,30 @@ fn fetch(current_leader_epoch: Epoch, offset: Offset, last_epoch: Epoch) -> AnyR
     })
 }
 
-/// Does something while another broker heartbeats; what came of it, and how long the slowest of those took.
-fn beside_heartbeats<T>(
+/// Runs `act` while another broker sends heartbeats. Returns its result and the highest heartbeat latency.
+fn with_heartbeats<T>(
     port: u16,
     heartbeat: &AnyRequest,
     act: impl FnOnce() -> anyhow::Result<T>,
 ) -> anyhow::Result<(T, Duration)> {
-    let is_over = AtomicBool::new(false);
+    let stop = AtomicBool::new(false);
     let beat = || -> anyhow::Result<Duration> {
         let mut connection = Connection::open(port)?;
         let mut longest = Duration::ZERO;
-        while !is_over.load(Ordering::Relaxed) {
-            let (answer, time) = timed(|| connection.ask(heartbeat));
-            answer?;
+        while !stop.load(Ordering::Relaxed) {
+            let (response, time) = timed(|| connection.call(heartbeat));
+            response?;
             longest = longest.max(time);
             pause(Duration::from_millis(5));
         }
         Ok(longest)
     };
     std::thread::scope(|scope| {
-        let beating = scope.spawn(beat);
+        let thread = scope.spawn(beat);
         pause(Duration::from_millis(50));
-        let done = act();
-        is_over.store(true, Ordering::Relaxed);
-        let longest = beating.join().expect("a broker does not panic")?;
-        Ok((done?, longest))
+        let result = act();
+        stop.store(true, Ordering::Relaxed);
+        let longest = thread.join().expect("the heartbeat thread does not panic")?;
+        Ok((result?, longest))
     })
 }

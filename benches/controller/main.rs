@@ -1,33 +1,34 @@
-//! What a controller of ours does beside Kafka's, in one run, asked by the same client.
+//! Compares a kraft-bridge controller with Apache Kafka's, in one run and with the same client.
 //!
 //! ```text
 //! cargo bench --bench controller                          all rows, against Kafka 4.3.1
-//! cargo bench --bench controller -- --partitions 100000   the largest cluster of the rows that need one (default 1000000)
+//! cargo bench --bench controller -- --partitions 100000   maximum cluster size (default 1000000)
 //! cargo bench --bench controller -- --rows create,failover
-//! cargo bench --bench controller -- --ours                ours alone: quick, and without ratios
+//! cargo bench --bench controller -- --ours                kraft-bridge only: quick, no ratios
 //! ```
 //!
-//! Both are started on directories of their own, one after the other; brokers are a client that registers and heartbeats.
-//! Times are one host's and one moment's: what counts are the ratios within one run.
+//! The two run one after the other in separate directories. Brokers are simulated by a client that registers
+//! and sends heartbeats. Absolute times depend on the host and its load, so compare only the ratios within
+//! one run.
 
-#![expect(clippy::print_stdout, reason = "a benchmark says what it measured")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 mod cluster;
 mod failover;
-mod figures;
 mod large;
+mod results;
 #[path = "../shared/mod.rs"]
 mod shared;
 mod single;
 
 use anyhow::{Context, bail};
-use figures::{Figures, table};
+use results::{Results, table};
 use shared::controllers::Program;
 
-/// The release that ours is held against.
+/// Kafka release to compare against.
 const KAFKA: &str = "4.3.1";
 
-/// What is asked for.
+/// Command-line options.
 struct Options {
     rows: Vec<String>,
     partitions: u32,
@@ -35,37 +36,37 @@ struct Options {
 }
 
 fn main() -> anyhow::Result<()> {
-    let options = options(std::env::args().skip(1))?;
-    let mut columns: Vec<Figures> = Vec::new();
+    let options = parse_options(std::env::args().skip(1))?;
+    let mut columns: Vec<Results> = Vec::new();
     for program in options.programs {
         println!("{program}:");
-        let mut figures = Figures::default();
-        let wants = |row: &str| options.rows.is_empty() || options.rows.iter().any(|asked| asked == row);
+        let mut results = Results::default();
+        let wants = |row: &str| options.rows.is_empty() || options.rows.iter().any(|name| name == row);
         if wants("create") {
-            single::measure(program, 1, &mut figures).context("create, one controller")?;
-            single::measure(program, 3, &mut figures).context("create, three controllers")?;
+            single::measure(program, 1, &mut results).context("create, one controller")?;
+            single::measure(program, 3, &mut results).context("create, three controllers")?;
         }
         if wants("failover") {
-            failover::measure(program, &mut figures).context("failover")?;
+            failover::measure(program, &mut results).context("failover")?;
         }
         for partitions in [100_000, 1_000_000] {
             if wants("large") && partitions <= options.partitions {
-                large::measure(program, partitions, &mut figures).context("large")?;
+                large::measure(program, partitions, &mut results).context("large")?;
             }
         }
-        columns.push(figures);
+        columns.push(results);
     }
-    if let [kafkas, ours] = columns.as_slice() {
-        println!("{}", table(kafkas, ours));
+    if let [kafka, bridge] = columns.as_slice() {
+        println!("{}", table(kafka, bridge));
     }
     Ok(())
 }
 
-fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
+fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
     let mut options = Options {
         rows: Vec::new(),
         partitions: 1_000_000,
-        programs: vec![Program::Kafka(KAFKA), Program::Ours],
+        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge],
     };
     while let Some(argument) = arguments.next() {
         let mut value = || {
@@ -76,11 +77,14 @@ fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Option
         match argument.as_str() {
             "--rows" => options.rows = value()?.split(',').map(str::to_owned).collect(),
             "--partitions" => options.partitions = value()?.parse()?,
-            "--ours" => options.programs = vec![Program::Ours],
-            // What `cargo bench` says to every benchmark.
+            "--ours" => options.programs = vec![Program::KraftBridge],
+            // `cargo bench` passes this to every benchmark.
             "--bench" => {}
             other => {
-                bail!("{other} is not understood: --rows create,failover,large, --partitions N or --ours")
+                bail!(
+                    "unknown argument {other}; expected --rows create,failover,large, --partitions N or \
+                     --ours"
+                )
             }
         }
     }

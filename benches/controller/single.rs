@@ -1,4 +1,4 @@
-//! One topic at a time, by one client and by 64 at once.
+//! Latency and throughput of single-topic creation, with 1 and with 64 concurrent clients.
 
 use std::time::{Duration, Instant};
 
@@ -7,103 +7,103 @@ use kraft_bridge_protocol::rpc::AnyRequest;
 use rustix::event::{PollFd, PollFlags, poll};
 
 use crate::cluster::Cluster;
-use crate::figures::Figures;
+use crate::results::Results;
 use crate::shared::connection::Connection;
 use crate::shared::controllers::Program;
 use crate::shared::topics::{check_created, create};
 
-/// How long each client goes on, and before it counts.
-const MEASURED: Duration = Duration::from_secs(5);
-const WARMING: Duration = Duration::from_secs(3);
+/// Durations of the measurement and of the warm-up before it.
+const MEASURE_DURATION: Duration = Duration::from_secs(5);
+const WARMUP: Duration = Duration::from_secs(3);
 const CLIENTS: usize = 64;
 
-/// Measures a quorum of so many.
-pub(crate) fn measure(program: Program, controllers: usize, figures: &mut Figures) -> anyhow::Result<()> {
+/// Measures a quorum of `controllers` voters.
+pub(crate) fn measure(program: Program, controllers: usize, results: &mut Results) -> anyhow::Result<()> {
     let cluster = Cluster::start(program, controllers)?;
     cluster.register_brokers()?;
     let first = create(std::iter::once("first".to_owned()), 1);
-    let (_, _, leader) = cluster.ask_leader(&first)?;
+    let (_, _, leader) = cluster.send_to_leader(&first)?;
     let port = cluster.controllers[leader].port;
     let size = u32::try_from(controllers)?;
-    drop(create_for(port, WARMING, CLIENTS, "warm")?);
-    let mut alone = create_for(port, MEASURED, 1, "one")?;
-    figures.cost(
+    drop(create_for(port, WARMUP, CLIENTS, "warm")?);
+    let mut single = create_for(port, MEASURE_DURATION, 1, "one")?;
+    results.cost(
         "create one topic, 1 client, median",
         size,
-        median(&mut alone),
+        median(&mut single),
         "ms",
     );
-    let mut many = create_for(port, MEASURED, CLIENTS, "many")?;
-    let rate = many.len() as f64 / MEASURED.as_secs_f64();
-    figures.cost(
+    let mut many = create_for(port, MEASURE_DURATION, CLIENTS, "many")?;
+    let rate = many.len() as f64 / MEASURE_DURATION.as_secs_f64();
+    results.cost(
         "create one topic, 64 clients, median",
         size,
         median(&mut many),
         "ms",
     );
-    figures.rate("create one topic, 64 clients", size, rate, "/s");
+    results.rate("create one topic, 64 clients", size, rate, "/s");
     Ok(())
 }
 
-/// Has clients create topics for a while, each the next one when it has its answer; how long each took, in milliseconds.
+/// Creates topics for `time`, with one request in flight per client. Returns latencies in milliseconds.
 ///
-/// All are on one thread, which leaves the machine to the controller.
+/// All clients share one thread, which leaves the other cores to the controller.
 fn create_for(port: u16, time: Duration, clients: usize, prefix: &str) -> anyhow::Result<Vec<f64>> {
     let mut requests = (0..).map(|number| create(std::iter::once(format!("{prefix}-{number}")), 1));
-    let until = now() + time;
-    let mut taken = Vec::new();
+    let deadline = now() + time;
+    let mut latencies = Vec::new();
     let mut waiting = Vec::with_capacity(clients);
     for request in requests.by_ref().take(clients) {
-        waiting.push(Asked::ask(Connection::open(port)?, request)?);
+        waiting.push(InFlight::send(Connection::open(port)?, request)?);
     }
     while !waiting.is_empty() {
-        for at in answered(&waiting)?.into_iter().rev() {
-            let Asked {
+        for index in poll_ready(&waiting)?.into_iter().rev() {
+            let InFlight {
                 mut connection,
                 request,
-                since,
-            } = waiting.swap_remove(at);
-            let answer = connection.receive(&request)?;
-            taken.push(since.elapsed().as_secs_f64() * 1000.0);
-            check_created(&answer)?;
-            if now() < until
+                sent_at,
+            } = waiting.swap_remove(index);
+            let response = connection.receive(&request)?;
+            latencies.push(sent_at.elapsed().as_secs_f64() * 1000.0);
+            check_created(&response)?;
+            if now() < deadline
                 && let Some(request) = requests.next()
             {
-                waiting.push(Asked::ask(connection, request)?);
+                waiting.push(InFlight::send(connection, request)?);
             }
         }
     }
-    Ok(taken)
+    Ok(latencies)
 }
 
-/// A client that waits for its answer.
-struct Asked {
+/// A request that is waiting for its response.
+struct InFlight {
     connection: Connection,
     request: AnyRequest,
-    since: Instant,
+    sent_at: Instant,
 }
 
-impl Asked {
-    fn ask(mut connection: Connection, request: AnyRequest) -> anyhow::Result<Asked> {
-        let since = now();
+impl InFlight {
+    fn send(mut connection: Connection, request: AnyRequest) -> anyhow::Result<InFlight> {
+        let sent_at = now();
         connection.send(&request)?;
-        Ok(Asked {
+        Ok(InFlight {
             connection,
             request,
-            since,
+            sent_at,
         })
     }
 }
 
-/// Waits until some have their answer; where they are.
-fn answered(waiting: &[Asked]) -> anyhow::Result<Vec<usize>> {
+/// Blocks until at least one response is readable. Returns the indexes of those requests.
+fn poll_ready(waiting: &[InFlight]) -> anyhow::Result<Vec<usize>> {
     let mut sockets: Vec<_> = waiting
         .iter()
-        .map(|asked| PollFd::new(&asked.connection, PollFlags::IN))
+        .map(|pending| PollFd::new(&pending.connection, PollFlags::IN))
         .collect();
     poll(&mut sockets, None)?;
-    let is_answered = |(at, socket): (usize, &PollFd<'_>)| (!socket.revents().is_empty()).then_some(at);
-    Ok(sockets.iter().enumerate().filter_map(is_answered).collect())
+    let ready_index = |(index, socket): (usize, &PollFd<'_>)| (!socket.revents().is_empty()).then_some(index);
+    Ok(sockets.iter().enumerate().filter_map(ready_index).collect())
 }
 
 fn median(values: &mut [f64]) -> f64 {

@@ -1,4 +1,4 @@
-//! Brokers in ZooKeeper mode, as far as controllers know them: they register, listen, and agree to whatever they are told.
+//! Simulated ZooKeeper-mode brokers that register and acknowledge every control request.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
@@ -16,17 +16,21 @@ use kraft_bridge_protocol::wire::Reader;
 use crate::controllers::CLUSTER_ID;
 use crate::shared::brokers::{register, registration};
 
-/// As many as the made-up cluster has.
+/// Number of brokers in the synthetic cluster.
 const BROKERS: i32 = 5;
 /// 3.9-IV0
-const LEVEL: i16 = 21;
+const METADATA_VERSION: i16 = 21;
 
-/// Has them listen, registers them with the controllers at these ports, and has them in service.
+/// Starts the brokers, registers them with the controllers at these ports, and unfences them.
 pub(crate) fn start(controllers: &[u16]) -> anyhow::Result<Vec<NodeId>> {
     let registered = (0..BROKERS).map(NodeId).map(|id| {
         let mut broker = BrokerRegistrationRequest {
             is_migrating_zk_broker: true,
-            features: vec![SupportedFeature::new("metadata.version", LEVEL, LEVEL)],
+            features: vec![SupportedFeature::new(
+                "metadata.version",
+                METADATA_VERSION,
+                METADATA_VERSION,
+            )],
             ..registration(id, CLUSTER_ID)
         };
         broker.listeners[0].port = listen()?;
@@ -36,15 +40,17 @@ pub(crate) fn start(controllers: &[u16]) -> anyhow::Result<Vec<NodeId>> {
     registered.collect()
 }
 
-/// Listens until the program ends; returns the port.
+/// Listens until the process exits. Returns the port.
 fn listen() -> anyhow::Result<u16> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let port = listener.local_addr()?.port();
     spawn(move || {
         for stream in listener.incoming().flatten() {
             spawn(move || match serve(stream) {
-                // Controllers are killed when they have been measured.
-                Err(error) if !error.is::<std::io::Error>() => println!("a broker cannot answer: {error:#}"),
+                // I/O errors are expected: controllers are killed after the measurement.
+                Err(error) if !error.is::<std::io::Error>() => {
+                    println!("simulated broker failed to respond: {error:#}")
+                }
                 _ => {}
             });
         }
@@ -61,13 +67,13 @@ fn serve(stream: TcpStream) -> anyhow::Result<()> {
         request.resize(usize::try_from(i32::from_be_bytes(length))?, 0);
         stream.read_exact(&mut request)?;
         let header = RequestHeader::decode(&mut Reader::new(&request))?;
-        let frame = agreement(header.api_key)?.frame(header.api_version, header.correlation_id)?;
+        let frame = success_response(header.api_key)?.frame(header.api_version, header.correlation_id)?;
         stream.get_mut().write_all(&frame)?;
     }
     Ok(())
 }
 
-fn agreement(api_key: i16) -> anyhow::Result<AnyResponse> {
+fn success_response(api_key: i16) -> anyhow::Result<AnyResponse> {
     Ok(match api_key.try_into()? {
         ApiVersionsRequest::KEY => AnyResponse::ApiVersions(ApiVersionsResponse {
             api_keys: APIS.iter().filter_map(Api::versions).collect(),
@@ -76,6 +82,6 @@ fn agreement(api_key: i16) -> anyhow::Result<AnyResponse> {
         LeaderAndIsrRequest::KEY => AnyResponse::LeaderAndIsr(Default::default()),
         StopReplicaRequest::KEY => AnyResponse::StopReplica(Default::default()),
         UpdateMetadataRequest::KEY => AnyResponse::UpdateMetadata(Default::default()),
-        _ => bail!("API {api_key} is none that controllers tell brokers by"),
+        _ => bail!("API {api_key} is not a control request"),
     })
 }

@@ -1,15 +1,15 @@
-//! Many clients at once.
+//! Concurrent clients.
 
-/// Has so many do the same at once, each on a thread of its own; returns what all of them have noted.
-pub(crate) fn at_once<T: Send>(
+/// Runs `act` on `clients` threads at once and concatenates the results.
+pub(crate) fn run_concurrently<T: Send>(
     clients: usize,
     act: impl Fn() -> anyhow::Result<Vec<T>> + Sync,
 ) -> anyhow::Result<Vec<T>> {
     std::thread::scope(|scope| {
-        let running: Vec<_> = (0..clients).map(|_| scope.spawn(&act)).collect();
+        let threads: Vec<_> = (0..clients).map(|_| scope.spawn(&act)).collect();
         let mut all = Vec::new();
-        for one in running {
-            all.extend(one.join().expect("a client does not panic")?);
+        for thread in threads {
+            all.extend(thread.join().expect("client threads do not panic")?);
         }
         Ok(all)
     })

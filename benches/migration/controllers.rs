@@ -8,18 +8,18 @@ use kraft_bridge_migration::online::driver::event;
 
 use crate::shared::controllers::{Program, format, memory, wait_until_listening};
 
-/// Of the made-up cluster.
+/// Id of the synthetic cluster.
 pub(crate) const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
 const COUNT: usize = 3;
-/// Longest time that a comparison takes.
-const COMPARED: Duration = Duration::from_mins(10);
-/// What the one that leads logs once the copy is made: ours and Kafka's, each with what stands before the milliseconds.
-const COPIED: [(&str, &str); 2] = [
+/// Timeout for a parity check.
+const PARITY_TIMEOUT: Duration = Duration::from_mins(10);
+/// Log message that ends the initial copy, and the prefix of its duration in ms: kraft-bridge, then Kafka.
+const COPY_LOG_PATTERNS: [(&str, &str); 2] = [
     ("the log holds what ZooKeeper does", "took_ms="),
     ("Completed migration of metadata from ZooKeeper", "generated in "),
 ];
 
-/// Those, with what they log.
+/// The controller processes and their ports.
 pub(crate) struct Controllers {
     pub(crate) ports: Vec<u16>,
     processes: Vec<Process>,
@@ -48,38 +48,40 @@ impl Controllers {
         Ok(Controllers { ports, processes })
     }
 
-    /// Waits until ours have found both stores equal as a whole.
+    /// Waits until a kraft-bridge controller logs a successful full parity check.
     pub(crate) fn wait_for_parity(&self) -> anyhow::Result<()> {
-        wait_for(COMPARED, || {
+        wait_for(PARITY_TIMEOUT, || {
             for process in &self.processes {
                 let output = process.output().map_err(|error| error.to_string())?;
                 if output.contains(event::PARITY_EQUAL) {
                     return Ok(());
                 }
             }
-            Err("no controller has found both stores equal".to_owned())
+            Err("no controller has passed a parity check".to_owned())
         })
     }
 
-    /// The most bytes that any of them has had resident until now.
+    /// Returns the peak resident memory of any controller, in bytes.
     pub(crate) fn peak_memory(&self) -> anyhow::Result<u64> {
         let mut processes = self.processes.iter();
-        processes.try_fold(0, |most, process| Ok(memory(process, "VmHWM")?.max(most)))
+        processes.try_fold(0, |peak, process| Ok(memory(process, "VmHWM")?.max(peak)))
     }
 
-    /// How long the copy took.
-    pub(crate) fn copy_took(&self) -> anyhow::Result<Duration> {
+    /// Returns the duration of the initial copy, from the logs.
+    pub(crate) fn copy_duration(&self) -> anyhow::Result<Duration> {
         for process in &self.processes {
             let output = process.output()?;
             let mut copied = output.lines().filter_map(|line| {
-                let (_, before) = COPIED.iter().find(|(copied, _)| line.contains(copied))?;
-                Some(line.split_once(before)?.1)
+                let (_, prefix) = COPY_LOG_PATTERNS
+                    .iter()
+                    .find(|(copied, _)| line.contains(copied))?;
+                Some(line.split_once(prefix)?.1)
             });
-            if let Some(took) = copied.next() {
-                let digits: String = took.chars().take_while(char::is_ascii_digit).collect();
+            if let Some(rest) = copied.next() {
+                let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
                 return Ok(Duration::from_millis(digits.parse()?));
             }
         }
-        anyhow::bail!("no controller says how long a copy took")
+        anyhow::bail!("no controller logged the duration of the initial copy")
     }
 }

@@ -1,4 +1,4 @@
-//! What dual write takes: how long after its answer a change is in ZooKeeper, too, and how fast a burst of znodes gets there.
+//! Dual-write performance: the lag from response to ZooKeeper write, and the time to write a burst.
 
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,46 +10,46 @@ use kraft_bridge_protocol::rpc::{
     AlterableConfig, AlterableResource, AnyRequest, AnyResponse, ErrorCode, IncrementalAlterConfigsRequest,
 };
 
-use crate::clients::at_once;
+use crate::clients::run_concurrently;
 use crate::ensemble::Ensemble;
 use crate::shared::connection::Connection;
-use crate::shared::leader::ask_leader;
+use crate::shared::leader::send_to_leader;
 use crate::shared::topics::{check_created, create};
 
-/// Topics that are changed, one after the other, and how long after each other that is asked for.
-const CHANGED: usize = 1_000;
-pub(crate) const BETWEEN: Duration = Duration::from_millis(1);
-/// So many are created at once: the answer tells all configs of each.
-const AT_ONCE: usize = 100;
-/// How often each topic is changed while everybody warms up, and how often then.
-const WARMING: u32 = 7;
+/// Number of topics to alter, and the interval between requests.
+const CHANGED_TOPICS: usize = 1_000;
+pub(crate) const CHANGE_INTERVAL: Duration = Duration::from_millis(1);
+/// Topics per CreateTopics request. Limited because the response lists every config of each topic.
+const TOPICS_PER_REQUEST: usize = 100;
+/// Number of warm-up rounds and of measured rounds. Each round alters every topic once.
+const WARMUP_ROUNDS: u32 = 7;
 const ROUNDS: u32 = 6;
-/// As many as controllers that answer late need for that.
+/// Enough clients to sustain the rate against slow controllers.
 const CLIENTS: usize = 64;
-/// Kafka's number of topics among what has configs.
+/// Kafka's config resource type for topics.
 const TOPIC: i8 = 2;
 
-/// Topics that are created one after the other, and partitions of each, which have two znodes.
+/// Topics per burst, and partitions per topic. Each partition has two znodes.
 const LARGE_TOPICS: usize = 10;
-const LARGE: i32 = 5_000;
+const LARGE_PARTITIONS: i32 = 5_000;
 
-/// What was measured.
+/// Dual-write measurements.
 pub(crate) struct DualWrite {
-    /// After the answer, for half of the changes.
-    pub(crate) half: Duration,
-    /// The same for 99 of 100.
-    pub(crate) most: Duration,
-    /// From the request for the first large topic until ZooKeeper has the last; the same of another burst right after it.
+    /// Median lag after the response.
+    pub(crate) p50: Duration,
+    /// 99th percentile of the lag.
+    pub(crate) p99: Duration,
+    /// For two consecutive bursts, the time from the first request until ZooKeeper has the last topic.
     pub(crate) bursts: [Duration; 2],
 }
 
 impl DualWrite {
-    /// Of how long each change took, and the bursts.
-    pub(crate) fn of(mut behind: Vec<Duration>, bursts: [Duration; 2]) -> DualWrite {
-        behind.sort_unstable();
+    /// Computes the percentiles of the lags.
+    pub(crate) fn new(mut samples: Vec<Duration>, bursts: [Duration; 2]) -> DualWrite {
+        samples.sort_unstable();
         DualWrite {
-            half: behind[behind.len() / 2],
-            most: behind[behind.len() * 99 / 100],
+            p50: samples[samples.len() / 2],
+            p99: samples[samples.len() * 99 / 100],
             bursts,
         }
     }
@@ -59,75 +59,78 @@ impl fmt::Display for DualWrite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "half of the changes are in ZooKeeper {:.1?} after the answer, 99 of 100 {:.1?}, 100,000 new znodes after {:.2?}",
-            self.half, self.most, self.bursts
+            "dual-write lag p50 {:.1?}, p99 {:.1?}, 100,000 new znodes in {:.2?}",
+            self.p50, self.p99, self.bursts
         )
     }
 }
 
-/// Measures controllers at these ports that write to both sides.
+/// Measures the controllers at `ports`, which must be in dual-write mode.
 pub(crate) fn measure(ensemble: &Ensemble, ports: &[u16]) -> anyhow::Result<DualWrite> {
-    let names: Vec<String> = (0..CHANGED).map(|at| format!("changed-{at}")).collect();
+    let names: Vec<String> = (0..CHANGED_TOPICS)
+        .map(|index| format!("changed-{index}"))
+        .collect();
     let mut port = 0;
-    for names in names.chunks(AT_ONCE) {
-        let (_, created, leader) = ask_leader(ports, &create(names.iter().cloned(), 1))?;
+    for names in names.chunks(TOPICS_PER_REQUEST) {
+        let (_, created, leader) = send_to_leader(ports, &create(names.iter().cloned(), 1))?;
         check_created(&created)?;
         port = ports[leader];
     }
     ensemble.wait_for_topics(&names, 1)?;
-    let mut behind = Vec::new();
-    for round in 0..WARMING + ROUNDS {
+    let mut samples = Vec::new();
+    for round in 0..WARMUP_ROUNDS + ROUNDS {
         let changes = lags(ensemble, port, &names, 100_000 + round)?;
-        if round >= WARMING {
-            behind.extend(changes);
+        if round >= WARMUP_ROUNDS {
+            samples.extend(changes);
         }
     }
     ensemble.collect_garbage()?;
     let bursts = [burst(ensemble, port, "first")?, burst(ensemble, port, "next")?];
-    Ok(DualWrite::of(behind, bursts))
+    Ok(DualWrite::new(samples, bursts))
 }
 
-/// Has these topics retain their records for so many milliseconds; how long after the answer each change was in ZooKeeper.
+/// Sets `retention.ms` on the topics. Returns each change's lag from response to ZooKeeper write.
 fn lags(ensemble: &Ensemble, port: u16, names: &[String], retention: u32) -> anyhow::Result<Vec<Duration>> {
     let change = || change(port, names, retention);
-    let (answered, written) = ensemble.noting_changes("/config/topics/", names.len(), change)?;
-    let behind = answered.into_iter().map(|(name, answered)| {
+    let (responded, written) = ensemble.record_changes("/config/topics/", names.len(), change)?;
+    let samples = responded.into_iter().map(|(name, responded)| {
         let written = written
             .get(&name)
             .with_context(|| format!("{name} was not changed"))?;
-        Ok(written.saturating_duration_since(answered))
+        Ok(written.saturating_duration_since(responded))
     });
-    behind.collect()
+    samples.collect()
 }
 
-/// Changes each of these topics when it is due; when that was answered.
+/// Alters the topics at a fixed rate. Returns the time of each response.
 fn change(port: u16, names: &[String], retention: u32) -> anyhow::Result<Vec<(String, Instant)>> {
-    let (next, begun) = (AtomicUsize::new(0), now());
-    at_once(CLIENTS.min(names.len()), || {
+    let (next, start) = (AtomicUsize::new(0), now());
+    run_concurrently(CLIENTS.min(names.len()), || {
         let mut connection = Connection::open(port)?;
-        let mut answered = Vec::new();
+        let mut responded = Vec::new();
         loop {
-            let at = next.fetch_add(1, Ordering::Relaxed);
-            let Some(name) = names.get(at) else {
-                return Ok(answered);
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(name) = names.get(index) else {
+                return Ok(responded);
             };
-            let due = begun + BETWEEN * u32::try_from(at)?;
+            let due = start + CHANGE_INTERVAL * u32::try_from(index)?;
             pause(due.saturating_duration_since(now()));
-            let AnyResponse::IncrementalAlterConfigs(answer) = connection.ask(&retain(name, retention))?
+            let AnyResponse::IncrementalAlterConfigs(response) =
+                connection.call(&set_retention(name, retention))?
             else {
-                bail!("no answer to a change of configs");
+                bail!("expected an IncrementalAlterConfigs response");
             };
-            answered.push((name.clone(), now()));
-            let problem = answer
+            responded.push((name.clone(), now()));
+            let failed = response
                 .responses
                 .iter()
-                .find(|one| one.error_code != ErrorCode::None);
-            ensure!(problem.is_none(), "{problem:?}");
+                .find(|result| result.error_code != ErrorCode::None);
+            ensure!(failed.is_none(), "{failed:?}");
         }
     })
 }
 
-fn retain(topic: &str, retention: u32) -> AnyRequest {
+fn set_retention(topic: &str, retention: u32) -> AnyRequest {
     AnyRequest::IncrementalAlterConfigs(IncrementalAlterConfigsRequest {
         resources: vec![AlterableResource {
             resource_type: TOPIC,
@@ -144,33 +147,34 @@ fn retain(topic: &str, retention: u32) -> AnyRequest {
 }
 
 fn burst(ensemble: &Ensemble, port: u16, name: &str) -> anyhow::Result<Duration> {
-    let begun = now();
+    let start = now();
     let names = create_large(port, name)?;
-    ensemble.wait_for_topics(&names, LARGE)?;
-    Ok(begun.elapsed())
+    ensemble.wait_for_topics(&names, LARGE_PARTITIONS)?;
+    Ok(start.elapsed())
 }
 
-/// How long ZooKeeper takes to get a burst that was committed while it stood still: dual write alone, without the work of three
-/// controllers that commit on the same cores.
+/// Measures the time to write a burst that was committed while ZooKeeper was paused. This isolates dual write
+/// from the commit work of three controllers on the same cores.
 pub(crate) fn backlog(ensemble: &mut Ensemble, ports: &[u16]) -> anyhow::Result<Duration> {
     ensemble.collect_garbage()?;
-    let names = ensemble.standing_still(|| {
-        // Whoever writes this waits for ZooKeeper, and prepares nothing of the rest meanwhile.
-        let (_, created, leader) = ask_leader(ports, &create(std::iter::once("in-the-way".to_owned()), 1))?;
+    let names = ensemble.while_paused(|| {
+        // The writer blocks on this change, so it cannot prepare the burst in advance.
+        let (_, created, leader) =
+            send_to_leader(ports, &create(std::iter::once("in-the-way".to_owned()), 1))?;
         check_created(&created)?;
         create_large(ports[leader], "backlog")
     })?;
-    let begun = now();
-    ensemble.wait_for_topics(&names, LARGE)?;
-    Ok(begun.elapsed())
+    let start = now();
+    ensemble.wait_for_topics(&names, LARGE_PARTITIONS)?;
+    Ok(start.elapsed())
 }
 
-/// Creates topics that have 100,000 znodes; returns their names.
+/// Creates topics with 100,000 znodes in total. Returns their names.
 fn create_large(port: u16, name: &str) -> anyhow::Result<Vec<String>> {
-    let names: Vec<String> = (0..LARGE_TOPICS).map(|at| format!("{name}-{at}")).collect();
+    let names: Vec<String> = (0..LARGE_TOPICS).map(|index| format!("{name}-{index}")).collect();
     let mut connection = Connection::open(port)?;
     for name in &names {
-        check_created(&connection.ask(&create(std::iter::once(name.clone()), LARGE))?)?;
+        check_created(&connection.call(&create(std::iter::once(name.clone()), LARGE_PARTITIONS))?)?;
     }
     Ok(names)
 }

@@ -1,28 +1,28 @@
-//! How long a cluster has no working controller while others take it over as it runs, and how long they copy: ours, and Kafka's
-//! own migration beside them.
+//! Measures controller downtime and copy time of an online migration, for kraft-bridge and for Apache Kafka.
 //!
 //! ```text
 //! cargo bench --bench migration                   1k, 10k and 100k partitions
 //! cargo bench --bench migration -- 1000000 …      other sizes
-//! cargo bench --bench migration -- --ours …       ours alone
-//! cargo bench --bench migration -- --runs N …     each so often, and not three times
-//! cargo bench --bench migration -- --below DIR …  files there, and not beside the build
+//! cargo bench --bench migration -- --ours …       kraft-bridge only
+//! cargo bench --bench migration -- --runs N …     runs per size (default 3)
+//! cargo bench --bench migration -- --below DIR …  data directory (default: below target/)
 //! ```
 //!
-//! A real ZooKeeper has the cluster, three controllers migrate it; the brokers only register, and agree to what they are told.
-//! The time without a controller is what the ensemble's own clock says: from the transaction that claims `/controller` to the
-//! first that says that both sides hold the same. All the while another client writes a znode every few milliseconds, as
-//! brokers do whose ISRs change, and is to notice little of it.
+//! Three controllers migrate a cluster from a real ZooKeeper. Simulated brokers register and acknowledge
+//! every control request. Downtime is measured on ZooKeeper's clock, from the transaction that claims
+//! `/controller` to the first one that marks ZooKeeper and KRaft as in sync. Meanwhile another client writes
+//! a znode every few milliseconds, like brokers with ISR changes; the migration should barely affect its
+//! latency.
 //!
-//! Then both sides are written: how long after its answer a change is in ZooKeeper, too, and how fast a burst of znodes gets there:
-//! from the first request on, and as a backlog that is committed already.
-//! Of ours that is measured between two of their comparisons of both stores, which take up to a sixth of the time and slow it down.
-//! What ZooKeeper takes for such writes when it does nothing else stands above. Four servers flush to one disk here, which each
-//! has to itself in a real cluster: `--below /dev/shm` leaves the disk out.
+//! Dual write is measured next: the lag between a response and the ZooKeeper write, and the time to write a
+//! burst of znodes, both from the first request and as an already committed backlog. kraft-bridge is measured
+//! between two parity checks, which take up to a sixth of the time and slow dual write down. The first rows
+//! are the baseline of an otherwise idle ZooKeeper. Four servers share one disk here, unlike in a real
+//! cluster; `--below /dev/shm` takes the disk out of the measurement.
 
-#![expect(clippy::print_stdout, reason = "a benchmark says what it measured")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-mod alone;
+mod baseline;
 mod brokers;
 mod clients;
 mod controllers;
@@ -30,7 +30,7 @@ mod dual_write;
 mod ensemble;
 #[path = "../shared/mod.rs"]
 mod shared;
-mod warming;
+mod warmup;
 
 use std::fmt::Debug;
 use std::num::NonZeroUsize;
@@ -44,31 +44,34 @@ use ensemble::Ensemble;
 use kraft_bridge_harness::timed;
 use shared::controllers::Program;
 
-/// The last release that can migrate.
+/// Last Kafka release that supports migration.
 const KAFKA: &str = "3.9.2";
 
-/// What is asked for.
+/// Command-line options.
 struct Options {
     programs: Vec<Program>,
     sizes: Vec<u32>,
-    /// Each size is measured so often, on a cluster of its own.
+    /// Number of runs per size, each on a new cluster.
     runs: usize,
-    below: PathBuf,
+    data_dir: PathBuf,
 }
 
 fn main() -> anyhow::Result<()> {
-    let options = options(std::env::args().skip(1))?;
+    let options = parse_options(std::env::args().skip(1))?;
     let mut table = "| controllers | partitions | | each run | median |\n|---|---|---|---|---|\n".to_owned();
-    for (who, is_watched) in [("a client that only writes", false), ("the same, watched", true)] {
+    for (label, is_watched) in [
+        ("direct client writes", false),
+        ("direct client writes with a watch", true),
+    ] {
         let runs: Vec<DualWrite> = (0..options.runs)
-            .map(|_| write_alone(who, is_watched, &options.below))
+            .map(|_| measure_baseline(label, is_watched, &options.data_dir))
             .collect::<anyhow::Result<_>>()?;
-        table += &dual_write_rows(&format!("none: {who} | 0"), runs.iter());
+        table += &dual_write_rows(&format!("none: {label} | 0"), runs.iter());
     }
     for &partitions in &options.sizes {
         for &program in &options.programs {
             let runs: Vec<Run> = (0..options.runs)
-                .map(|_| migrate(program, partitions, &options.below))
+                .map(|_| migrate(program, partitions, &options.data_dir))
                 .collect::<anyhow::Result<_>>()?;
             table += &migration_rows(&format!("{program} | {partitions}"), &runs);
         }
@@ -77,13 +80,13 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
+fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
     let mut options = Options {
-        programs: vec![Program::Kafka(KAFKA), Program::Ours],
+        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge],
         sizes: Vec::new(),
         runs: 3,
-        // On a real disk: what is below /tmp may be memory.
-        below: PathBuf::from(env!("CARGO_TARGET_TMPDIR")),
+        // Use a real disk: /tmp may be a tmpfs.
+        data_dir: PathBuf::from(env!("CARGO_TARGET_TMPDIR")),
     };
     while let Some(argument) = arguments.next() {
         let mut value = || {
@@ -92,15 +95,15 @@ fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Option
                 .with_context(|| format!("{argument} needs a value"))
         };
         match argument.as_str() {
-            // What `cargo bench` says to every benchmark.
+            // `cargo bench` passes this to every benchmark.
             "--bench" => {}
-            "--ours" => options.programs = vec![Program::Ours],
+            "--ours" => options.programs = vec![Program::KraftBridge],
             "--runs" => options.runs = value()?.parse::<NonZeroUsize>().context("--runs")?.get(),
-            "--below" => options.below = value()?.into(),
+            "--below" => options.data_dir = value()?.into(),
             size => {
                 let partitions = size
                     .parse()
-                    .with_context(|| format!("{size}: no number of partitions"));
+                    .with_context(|| format!("invalid partition count: {size}"));
                 options.sizes.push(partitions?);
             }
         }
@@ -111,89 +114,85 @@ fn options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Option
     Ok(options)
 }
 
-/// What one migration took.
+/// Measurements of one migration.
 struct Run {
-    without_controller: Duration,
+    downtime: Duration,
     copy: Duration,
-    /// The most that a controller has had resident before changes are measured.
+    /// Peak resident memory of any controller before dual write is measured.
     megabytes: u64,
-    /// Within which 99 of 100 writes of another client were made.
-    others_write: Duration,
+    /// p99 write latency of the concurrent client.
+    client_p99: Duration,
     dual_write: DualWrite,
     /// See [`dual_write::backlog`].
     backlog: Duration,
 }
 
-fn migrate(program: Program, partitions: u32, below: &Path) -> anyhow::Result<Run> {
-    let dir = tempfile::tempdir_in(below)?;
+fn migrate(program: Program, partitions: u32, data_dir: &Path) -> anyhow::Result<Run> {
+    let dir = tempfile::tempdir_in(data_dir)?;
     let mut ensemble = Ensemble::start(dir.path(), partitions)?;
     let controllers = Controllers::start(program, dir.path(), ensemble.address())?;
     let brokers = brokers::start(&controllers.ports)?;
     let begin = || {
-        ensemble.announce(&brokers)?;
+        ensemble.register_brokers(&brokers)?;
         ensemble.wait_for_dual_write()
     };
-    let ((migrated, waited), others_write) = ensemble.beside_a_client(|| Ok(timed(begin)))?;
-    let without_controller = migrated?;
-    if program == Program::Ours {
+    let ((migrated, waited), client_p99) = ensemble.with_concurrent_writer(|| Ok(timed(begin)))?;
+    let downtime = migrated?;
+    if program == Program::KraftBridge {
         controllers.wait_for_parity()?;
     }
     let run = Run {
-        without_controller,
-        copy: controllers.copy_took()?,
+        downtime,
+        copy: controllers.copy_duration()?,
         megabytes: controllers.peak_memory()? / 1_000_000,
-        others_write,
+        client_p99,
         dual_write: dual_write::measure(&ensemble, &controllers.ports)?,
         backlog: dual_write::backlog(&mut ensemble, &controllers.ports)?,
     };
     println!(
-        "{program}, {partitions} partitions: without a controller for {:.1?}, copied in {:.1?} with {} MB, in dual write after \
-         {waited:.1?}; another client writes within {:.1?}; {}, a backlog of as many after {:.2?}",
-        run.without_controller, run.copy, run.megabytes, run.others_write, run.dual_write, run.backlog
+        "{program}, {partitions} partitions: controller downtime {:.1?}, copied in {:.1?} with {} MB, dual \
+         write after {waited:.1?}; concurrent client p99 {:.1?}; {}, backlog of the same size in {:.2?}",
+        run.downtime, run.copy, run.megabytes, run.client_p99, run.dual_write, run.backlog
     );
     Ok(run)
 }
 
-/// What ZooKeeper itself takes.
-fn write_alone(who: &str, is_watched: bool, below: &Path) -> anyhow::Result<DualWrite> {
-    let dir = tempfile::tempdir_in(below)?;
-    let written = alone::measure(&Ensemble::start(dir.path(), 1)?, is_watched)?;
-    println!("{who}: {written}");
+/// Measures the baseline: ZooKeeper without controllers.
+fn measure_baseline(label: &str, is_watched: bool, data_dir: &Path) -> anyhow::Result<DualWrite> {
+    let dir = tempfile::tempdir_in(data_dir)?;
+    let written = baseline::measure(&Ensemble::start(dir.path(), 1)?, is_watched)?;
+    println!("{label}: {written}");
     Ok(written)
 }
 
-fn migration_rows(who: &str, runs: &[Run]) -> String {
-    let times = |what: &str, of: fn(&Run) -> Duration| row(who, what, runs.iter().map(of));
+fn migration_rows(label: &str, runs: &[Run]) -> String {
+    let times = |metric: &str, get: fn(&Run) -> Duration| row(label, metric, runs.iter().map(get));
     let rows = [
-        times("claim to dual write", |run| run.without_controller),
+        times("claim to dual write", |run| run.downtime),
         times("copy", |run| run.copy),
-        row(
-            who,
-            "peak memory until then, MB",
-            runs.iter().map(|run| run.megabytes),
-        ),
-        times("99 of 100 writes of another client", |run| run.others_write),
-        dual_write_rows(who, runs.iter().map(|run| &run.dual_write)),
-        times("a backlog of 100,000 is", |run| run.backlog),
+        row(label, "peak memory, MB", runs.iter().map(|run| run.megabytes)),
+        times("concurrent client write latency, p99", |run| run.client_p99),
+        dual_write_rows(label, runs.iter().map(|run| &run.dual_write)),
+        times("backlog of 100,000 znodes", |run| run.backlog),
     ];
     rows.concat()
 }
 
-fn dual_write_rows<'a>(who: &str, runs: impl Iterator<Item = &'a DualWrite> + Clone) -> String {
-    let times = |what: &str, of: fn(&DualWrite) -> Duration| row(who, what, runs.clone().map(of));
+fn dual_write_rows<'a>(label: &str, runs: impl Iterator<Item = &'a DualWrite> + Clone) -> String {
+    let times = |metric: &str, get: fn(&DualWrite) -> Duration| row(label, metric, runs.clone().map(get));
     let rows = [
-        times("half of 1,000 changes a second are in ZooKeeper", |run| run.half),
-        times("99 of 100 are", |run| run.most),
-        times("100,000 new znodes are", |run| run.bursts[0]),
-        times("the next 100,000 are", |run| run.bursts[1]),
+        times("dual-write lag at 1,000 changes/s, p50", |run| run.p50),
+        times("dual-write lag, p99", |run| run.p99),
+        times("first 100,000 znodes", |run| run.bursts[0]),
+        times("next 100,000 znodes", |run| run.bursts[1]),
     ];
     rows.concat()
 }
 
-fn row(who: &str, what: &str, figures: impl Iterator<Item = impl Debug + Ord>) -> String {
-    let mut figures: Vec<_> = figures.collect();
-    let each: Vec<String> = figures.iter().map(|figure| format!("{figure:.2?}")).collect();
-    figures.sort_unstable();
-    let median = &figures[figures.len() / 2];
-    format!("| {who} | {what} | {} | {median:.2?} |\n", each.join(", "))
+fn row(label: &str, metric: &str, values: impl Iterator<Item = impl Debug + Ord>) -> String {
+    let mut values: Vec<_> = values.collect();
+    let each: Vec<String> = values.iter().map(|figure| format!("{figure:.2?}")).collect();
+    values.sort_unstable();
+    let median = &values[values.len() / 2];
+    format!("| {label} | {metric} | {} | {median:.2?} |\n", each.join(", "))
 }

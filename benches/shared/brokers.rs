@@ -1,4 +1,4 @@
-//! Brokers, as far as controllers know them: they register and send heartbeats.
+//! Simulated brokers that register and send heartbeats.
 
 use anyhow::{bail, ensure};
 use kraft_bridge_protocol::rpc::{
@@ -6,9 +6,9 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
-use super::leader::ask_leader;
+use super::leader::send_to_leader;
 
-/// A broker that knows no feature yet.
+/// Builds a registration without supported features.
 pub(crate) fn registration(id: NodeId, cluster_id: &str) -> BrokerRegistrationRequest {
     let number = u128::try_from(id.0).expect("ids are positive");
     BrokerRegistrationRequest {
@@ -26,22 +26,22 @@ pub(crate) fn registration(id: NodeId, cluster_id: &str) -> BrokerRegistrationRe
     }
 }
 
-/// Registers a broker at whichever of these controllers leads, and has it in service.
+/// Registers a broker with the active controller and unfences it.
 pub(crate) fn register(ports: &[u16], broker: BrokerRegistrationRequest) -> anyhow::Result<BrokerEpoch> {
     let id = broker.broker_id;
-    let (mut connection, answer, _) = ask_leader(ports, &AnyRequest::BrokerRegistration(broker))?;
-    let AnyResponse::BrokerRegistration(answer) = answer else {
-        bail!("{answer:?}");
+    let (mut connection, response, _) = send_to_leader(ports, &AnyRequest::BrokerRegistration(broker))?;
+    let AnyResponse::BrokerRegistration(response) = response else {
+        bail!("{response:?}");
     };
-    let beaten = connection.ask(&heartbeat(id, answer.broker_epoch, false))?;
+    let reply = connection.call(&heartbeat(id, response.broker_epoch, false))?;
     ensure!(
-        matches!(&beaten, AnyResponse::BrokerHeartbeat(beaten) if !beaten.is_fenced),
-        "{beaten:?}"
+        matches!(&reply, AnyResponse::BrokerHeartbeat(reply) if !reply.is_fenced),
+        "{reply:?}"
     );
-    Ok(answer.broker_epoch)
+    Ok(response.broker_epoch)
 }
 
-/// A broker lives and has read everything, or wants to be out of service.
+/// Builds the heartbeat of a broker that is caught up, optionally requesting to be fenced.
 pub(crate) fn heartbeat(broker_id: NodeId, broker_epoch: BrokerEpoch, want_fence: bool) -> AnyRequest {
     AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
         broker_id,

@@ -1,4 +1,4 @@
-//! Controllers on this machine: their files, their directories, their processes.
+//! Local controllers: configuration files, formatting and processes.
 
 use std::fmt;
 use std::net::{Ipv4Addr, TcpStream};
@@ -9,12 +9,12 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use kraft_bridge_harness::{Process, Properties, kafka};
 
-const OURS: &str = env!("CARGO_BIN_EXE_kraft-bridge");
-/// The others follow; no broker has any of them.
+const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
+/// Node id of the first controller. Ids are consecutive and do not overlap with broker ids.
 const FIRST_ID: usize = 3000;
-const START: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Writes the configuration of each controller of a quorum at these ports, with some settings more, and formats its directory.
+/// Writes a configuration file with the extra `settings` for each port and formats each log directory.
 pub(crate) fn format(
     dir: &Path,
     ports: &[u16],
@@ -40,49 +40,49 @@ pub(crate) fn format(
             .with("broker.session.timeout.ms", 600_000)
             .and(settings.clone())
             .write(&config)?;
-        let mut format = Command::new(OURS);
+        let mut format = Command::new(KRAFT_BRIDGE);
         format.args(["format", "--cluster-id", cluster_id, "--release-version", release]);
         let formatted = format.arg("--config").arg(&config).output()?;
-        let problem = String::from_utf8_lossy(&formatted.stderr);
-        ensure!(formatted.status.success(), "{problem}");
+        let stderr = String::from_utf8_lossy(&formatted.stderr);
+        ensure!(formatted.status.success(), "{stderr}");
         Ok(config)
     });
     configs.collect()
 }
 
-/// Whose controllers.
+/// A controller implementation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Program {
-    Ours,
-    /// Kafka's, of this release.
+    KraftBridge,
+    /// Apache Kafka of this version.
     Kafka(&'static str),
 }
 
 impl fmt::Display for Program {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Program::Ours => f.write_str("ours"),
+            Program::KraftBridge => f.write_str("ours"),
             Program::Kafka(version) => write!(f, "Kafka {version}"),
         }
     }
 }
 
 impl Program {
-    /// A controller with this configuration file.
+    /// Returns the command that runs a controller with this configuration file.
     pub(crate) fn command(self, config: &Path) -> anyhow::Result<Command> {
         match self {
-            Program::Ours => {
-                let mut command = Command::new(OURS);
+            Program::KraftBridge => {
+                let mut command = Command::new(KRAFT_BRIDGE);
                 command.arg("serve").arg("--config").arg(config);
                 Ok(command)
             }
-            Program::Kafka(version) => kafka::command(version, config, &stock_jvm()),
+            Program::Kafka(version) => kafka::command(version, config, &production_jvm_options()),
         }
     }
 }
 
-/// Kafka's own settings of the JVM, with as much memory as a million partitions need: the tests' are for quick starts.
-fn stock_jvm() -> Vec<String> {
+/// Returns Kafka's default JVM options with a heap for 1M partitions. The tests' options favor startup time.
+fn production_jvm_options() -> Vec<String> {
     let arguments = [
         "-Xmx6g",
         "-XX:-UseSerialGC",
@@ -95,15 +95,18 @@ fn stock_jvm() -> Vec<String> {
 }
 
 pub(crate) fn wait_until_listening(process: &mut Process, port: u16) -> anyhow::Result<()> {
-    process.wait_until(START, |_| {
+    process.wait_until(START_TIMEOUT, |_| {
         Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok())
     })
 }
 
-/// Memory of a controller in bytes, by a line of its status: `VmRSS` is what is resident, `VmHWM` the most that ever was.
+/// Returns a field of `/proc/PID/status` in bytes: `VmRSS` is resident memory, `VmHWM` its peak.
 pub(crate) fn memory(process: &Process, name: &str) -> anyhow::Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{}/status", process.id()))?;
     let line = status.lines().find(|line| line.starts_with(name));
     let kibibytes = line.and_then(|line| line.split_whitespace().nth(1));
-    Ok(kibibytes.with_context(|| format!("no {name}"))?.parse::<u64>()? * 1024)
+    Ok(kibibytes
+        .with_context(|| format!("no {name} in the process status"))?
+        .parse::<u64>()?
+        * 1024)
 }

@@ -1,4 +1,4 @@
-//! Whoever leads a quorum.
+//! Finds the active controller of a quorum.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,37 +10,39 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};
 use super::connection::Connection;
 use super::topics::first_error;
 
-/// How long somebody may take to lead.
-const ELECTION: Duration = Duration::from_secs(120);
-const POLL: Duration = Duration::from_millis(2);
+/// Timeout for a controller to become active.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// A connection to the active one of the controllers at these ports, on which it has answered this; and which of them it is.
-pub(crate) fn ask_leader(
+/// Sends `request` to each port until a controller accepts it. Returns connection, response and index.
+pub(crate) fn send_to_leader(
     ports: &[u16],
     request: &AnyRequest,
 ) -> anyhow::Result<(Connection, AnyResponse, usize)> {
-    let (begun, mut refusals) = (now(), BTreeSet::new());
-    while begun.elapsed() < ELECTION {
-        for (at, port) in ports.iter().enumerate() {
+    let (start, mut errors) = (now(), BTreeSet::new());
+    while start.elapsed() < ELECTION_TIMEOUT {
+        for (index, port) in ports.iter().enumerate() {
             if let Ok(mut connection) = Connection::open(*port)
-                && let Ok(answer) = connection.ask(request)
+                && let Ok(response) = connection.call(request)
             {
-                match error(&answer) {
-                    ErrorCode::None | ErrorCode::TopicAlreadyExists => return Ok((connection, answer, at)),
-                    // It is not the active one, or not ready.
-                    refusal => refusals.insert(format!("{refusal:?}")),
+                match error_code(&response) {
+                    ErrorCode::None | ErrorCode::TopicAlreadyExists => {
+                        return Ok((connection, response, index));
+                    }
+                    // The controller is not active, or not ready.
+                    code => errors.insert(format!("{code:?}")),
                 };
             }
         }
-        pause(POLL);
+        pause(POLL_INTERVAL);
     }
-    bail!("nobody has done it after {ELECTION:?}; they said {refusals:?}")
+    bail!("no controller accepted the request within {ELECTION_TIMEOUT:?}; errors: {errors:?}")
 }
 
-fn error(answer: &AnyResponse) -> ErrorCode {
-    match answer {
-        AnyResponse::BrokerRegistration(answer) => answer.error_code,
-        AnyResponse::CreateTopics(answer) => first_error(answer),
+fn error_code(response: &AnyResponse) -> ErrorCode {
+    match response {
+        AnyResponse::BrokerRegistration(response) => response.error_code,
+        AnyResponse::CreateTopics(response) => first_error(response),
         _ => ErrorCode::None,
     }
 }

@@ -1,4 +1,4 @@
-//! What both benchmarks need of controllers that run, and of the brokers and clients that these believe in.
+//! Controller processes, simulated brokers and clients shared by both benchmarks.
 
 pub(crate) mod brokers;
 pub(crate) mod connection;

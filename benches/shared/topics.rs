@@ -1,11 +1,11 @@
-//! Topics that controllers are asked to create.
+//! CreateTopics requests and responses.
 
 use anyhow::bail;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, CreatableTopic, CreateTopicsRequest, CreateTopicsResponse, ErrorCode,
 };
 
-/// New topics, each with so many partitions of three replicas.
+/// Builds a request for topics with `partitions` partitions and replication factor 3.
 pub(crate) fn create(names: impl Iterator<Item = String>, partitions: i32) -> AnyRequest {
     let topics = names.map(|name| CreatableTopic {
         name,
@@ -20,18 +20,18 @@ pub(crate) fn create(names: impl Iterator<Item = String>, partitions: i32) -> An
     })
 }
 
-/// Whether all topics were created.
-pub(crate) fn check_created(answer: &AnyResponse) -> anyhow::Result<()> {
-    match answer {
-        AnyResponse::CreateTopics(answer) if first_error(answer) == ErrorCode::None => Ok(()),
-        AnyResponse::CreateTopics(answer) => bail!("{:?}", first_error(answer)),
+/// Fails unless every topic was created.
+pub(crate) fn check_created(response: &AnyResponse) -> anyhow::Result<()> {
+    match response {
+        AnyResponse::CreateTopics(response) if first_error(response) == ErrorCode::None => Ok(()),
+        AnyResponse::CreateTopics(response) => bail!("{:?}", first_error(response)),
         other => bail!("{other:?}"),
     }
 }
 
-/// What is wrong with the first topic that was not created.
-pub(super) fn first_error(answer: &CreateTopicsResponse) -> ErrorCode {
-    let mut errors = answer.topics.iter().map(|topic| topic.error_code);
+/// Returns the error code of the first topic that was not created.
+pub(super) fn first_error(response: &CreateTopicsResponse) -> ErrorCode {
+    let mut errors = response.topics.iter().map(|topic| topic.error_code);
     errors
         .find(|error| *error != ErrorCode::None)
         .unwrap_or(ErrorCode::None)

@@ -1,22 +1,22 @@
-//! A client's properties, as Kafka's tools take them by `--command-config`: how to reach a live quorum.
+//! Client properties for connecting to a live quorum, as Kafka's tools accept with `--command-config`.
 //!
-//! | `security.protocol` | TLS | login |
+//! | `security.protocol` | TLS | authentication |
 //! |---|---|---|
-//! | `PLAINTEXT` | no | no |
-//! | `SSL` | yes | no, or by certificate |
-//! | `SASL_PLAINTEXT` | no | yes |
-//! | `SASL_SSL` | yes | yes |
+//! | `PLAINTEXT` | no | none |
+//! | `SSL` | yes | none, or client certificate |
+//! | `SASL_PLAINTEXT` | no | SASL |
+//! | `SASL_SSL` | yes | SASL |
 
 use std::path::Path;
 use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
 
-use crate::jaas::inline_login;
+use crate::jaas::parse_jaas_config;
 use crate::keystore::{
-    KeyMaterial, KeyMaterialKind, KindByDefault, STORES_NOT_FOLLOWED, StoreKeys, key_material,
+    DefaultStoreType, KeyMaterial, KeyMaterialKind, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material,
 };
-use crate::properties::LEFT_OPEN;
+use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties};
 
 const KEY_STORE: StoreKeys = StoreKeys {
@@ -33,84 +33,92 @@ pub(super) const MECHANISM: &str = "sasl.mechanism";
 pub(super) const JAAS: &str = "sasl.jaas.config";
 pub(super) const PROTOCOL: &str = "security.protocol";
 
-/// Keys that say how to log in, in ways that are not followed here.
-const NOT_FOLLOWED: [(&str, &str); 2] = [
+/// Unsupported SASL keys, each with its error message.
+const UNSUPPORTED_KEYS: [(&str, &str); 2] = [
     (
         "sasl.client.callback.handler.class",
-        "Java classes can't be run here: give the login in sasl.jaas.config",
+        "custom Java classes are not supported; set the credentials in sasl.jaas.config",
     ),
     (
         "sasl.login.callback.handler.class",
-        "Java classes can't be run here: give the login in sasl.jaas.config",
+        "custom Java classes are not supported; set the credentials in sasl.jaas.config",
     ),
 ];
 
-/// How long Kafka's clients wait for one answer, and for the whole of what they are asked to do, in milliseconds.
+/// Kafka's defaults for `request.timeout.ms` and `default.api.timeout.ms`.
 const REQUEST_TIMEOUT_MS: u64 = 30_000;
 const API_TIMEOUT_MS: u64 = 60_000;
 
-/// How a client reaches the servers.
+/// Connection settings of a client.
 #[derive(Clone, Debug)]
 pub struct ClientConfig {
     /// `client.id`
     pub client_id: String,
-    /// `request.timeout.ms`: longest wait for one answer.
+    /// `request.timeout.ms`: timeout for one response.
     pub request_timeout: Duration,
-    /// `default.api.timeout.ms`: longest time without any answer that helps.
-    pub patience: Duration,
-    /// Whether, and how, the connection is encrypted.
+    /// `default.api.timeout.ms`: how long to retry without making progress.
+    pub api_timeout: Duration,
+    /// TLS settings, or `None` for plaintext.
     pub tls: Option<ClientTls>,
-    /// SASL login, if any.
-    pub login: Option<Login>,
+    /// SASL credentials, or `None` without SASL.
+    pub credentials: Option<SaslCredentials>,
 }
 
-/// `ssl.*`
+/// A client's `ssl.*` settings.
 #[derive(Clone, Debug)]
 pub struct ClientTls {
-    /// Whom to trust; the system's authorities if `None`.
+    /// Trust store, or `None` for the system's CA certificates.
     pub trust: Option<KeyMaterial>,
-    /// Who we are, for mutual TLS.
+    /// Key store for mutual TLS.
     pub identity: Option<KeyMaterial>,
-    /// Whether the server's certificate must name its host: `ssl.endpoint.identification.algorithm` is not empty.
+    /// Whether to verify the host name. False if `ssl.endpoint.identification.algorithm` is empty.
     pub verify_host_name: bool,
 }
 
-/// A SASL login.
+/// A client's SASL mechanism and credentials.
 #[derive(Clone, Debug)]
-pub struct Login {
+pub struct SaslCredentials {
     /// `sasl.mechanism`
-    pub mechanism: Mechanism,
+    pub mechanism: SaslMechanism,
     /// `username`
     pub user: String,
     /// `password`
     pub password: Secret<String>,
 }
 
-/// A SASL mechanism by user and password; each has its registered name.
+/// A password-based SASL mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mechanism {
+pub enum SaslMechanism {
+    /// PLAIN (RFC 4616).
     Plain,
+    /// SCRAM-SHA-256 (RFC 7677).
     ScramSha256,
+    /// SCRAM-SHA-512.
     ScramSha512,
 }
 
-impl Mechanism {
-    pub const ALL: [Mechanism; 3] = [Mechanism::Plain, Mechanism::ScramSha256, Mechanism::ScramSha512];
+impl SaslMechanism {
+    /// All supported mechanisms.
+    pub const ALL: [SaslMechanism; 3] = [
+        SaslMechanism::Plain,
+        SaslMechanism::ScramSha256,
+        SaslMechanism::ScramSha512,
+    ];
 
-    /// Its registered name.
+    /// Returns the IANA name of the mechanism.
     pub fn name(self) -> &'static str {
         match self {
-            Mechanism::Plain => "PLAIN",
-            Mechanism::ScramSha256 => "SCRAM-SHA-256",
-            Mechanism::ScramSha512 => "SCRAM-SHA-512",
+            SaslMechanism::Plain => "PLAIN",
+            SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
+            SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
         }
     }
 
-    /// The login module that Kafka has for it.
-    pub(super) fn module(self) -> &'static str {
+    /// Returns the class name of Kafka's login module for the mechanism.
+    pub(super) fn login_module(self) -> &'static str {
         match self {
-            Mechanism::Plain => "org.apache.kafka.common.security.plain.PlainLoginModule",
-            Mechanism::ScramSha256 | Mechanism::ScramSha512 => {
+            SaslMechanism::Plain => "org.apache.kafka.common.security.plain.PlainLoginModule",
+            SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => {
                 "org.apache.kafka.common.security.scram.ScramLoginModule"
             }
         }
@@ -118,20 +126,20 @@ impl Mechanism {
 }
 
 impl ClientConfig {
-    /// What `--command-config` names, or Kafka's defaults without it.
+    /// Loads the `--command-config` file, or returns Kafka's defaults if there is none.
     ///
     /// # Errors
     ///
-    /// As [`ClientConfig::load`].
+    /// Same as [`ClientConfig::load`].
     pub fn load_or_default(path: Option<&Path>) -> Result<ClientConfig, ConfigError> {
         Ok(path.map(ClientConfig::load).transpose()?.unwrap_or_default())
     }
 
-    /// Who we are to the servers' authorizer, or else the file with the certificate whose subject says it.
+    /// Returns the client's principal, or the key store path if a certificate subject determines it.
     pub fn principal(&self) -> Result<String, &Path> {
         let identity = self.tls.as_ref().and_then(|tls| tls.identity.as_ref());
-        match (&self.login, identity) {
-            (Some(login), _) => Ok(format!("User:{}", login.user)),
+        match (&self.credentials, identity) {
+            (Some(credentials), _) => Ok(format!("User:{}", credentials.user)),
             (None, Some(identity)) => Err(&identity.path),
             (None, None) => Ok("User:ANONYMOUS".to_owned()),
         }
@@ -139,54 +147,54 @@ impl ClientConfig {
 }
 
 impl Default for ClientConfig {
-    /// Kafka's defaults: clear text, no login.
+    /// Returns Kafka's defaults: plaintext without authentication.
     fn default() -> ClientConfig {
         ClientConfig {
             client_id: "kraft-bridge".to_owned(),
             request_timeout: Duration::from_millis(REQUEST_TIMEOUT_MS),
-            patience: Duration::from_millis(API_TIMEOUT_MS),
+            api_timeout: Duration::from_millis(API_TIMEOUT_MS),
             tls: None,
-            login: None,
+            credentials: None,
         }
     }
 }
 
 impl ClientConfig {
-    /// Reads and checks the file.
+    /// Reads and validates a client properties file.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] names the file, the key and the remedy.
+    /// [`ConfigError`] with the file, the key and the fix.
     pub(crate) fn load(path: &Path) -> Result<ClientConfig, ConfigError> {
         ClientConfig::decode(&Properties::load(path)?)
     }
 
-    /// Checks what a file holds. Keys that have nothing to do with a connection are passed over.
+    /// Validates parsed properties. Keys unrelated to connections are ignored.
     ///
     /// # Errors
     ///
-    /// As [`ClientConfig::load`].
+    /// Same as [`ClientConfig::load`].
     pub fn decode(properties: &Properties) -> Result<ClientConfig, ConfigError> {
         let (is_tls, is_sasl) = protocol(properties)?;
         if is_tls || is_sasl {
-            refuse_what_is_not_followed(properties)?;
+            reject_unsupported_keys(properties)?;
         }
         let default = ClientConfig::default();
-        let client_id = properties.plain("client.id")?.map(str::to_owned);
+        let client_id = properties.string("client.id")?.map(str::to_owned);
         Ok(ClientConfig {
             client_id: client_id.unwrap_or(default.client_id),
             request_timeout: milliseconds(properties, "request.timeout.ms")?
                 .unwrap_or(default.request_timeout),
-            patience: milliseconds(properties, "default.api.timeout.ms")?.unwrap_or(default.patience),
+            api_timeout: milliseconds(properties, "default.api.timeout.ms")?.unwrap_or(default.api_timeout),
             tls: is_tls.then(|| tls(properties)).transpose()?,
-            login: is_sasl.then(|| login(properties)).transpose()?,
+            credentials: is_sasl.then(|| credentials(properties)).transpose()?,
         })
     }
 }
 
-/// Whether there is TLS, and whether there is a login.
+/// Returns whether `security.protocol` uses TLS and whether it uses SASL.
 fn protocol(properties: &Properties) -> Result<(bool, bool), ConfigError> {
-    match properties.plain(PROTOCOL)?.unwrap_or("PLAINTEXT") {
+    match properties.string(PROTOCOL)?.unwrap_or("PLAINTEXT") {
         "PLAINTEXT" => Ok((false, false)),
         "SSL" => Ok((true, false)),
         "SASL_PLAINTEXT" => Ok((false, true)),
@@ -195,94 +203,94 @@ fn protocol(properties: &Properties) -> Result<(bool, bool), ConfigError> {
     }
 }
 
-fn refuse_what_is_not_followed(properties: &Properties) -> Result<(), ConfigError> {
-    let found = STORES_NOT_FOLLOWED
+fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
+    let found = UNSUPPORTED_STORE_KEYS
         .into_iter()
-        .chain(NOT_FOLLOWED)
+        .chain(UNSUPPORTED_KEYS)
         .find(|(key, _)| properties.get(key).is_some_and(|value| !value.is_empty()));
     match found {
-        Some((key, remedy)) => Err(properties.invalid_secret(key, remedy)),
+        Some((key, hint)) => Err(properties.invalid_secret(key, hint)),
         None => Ok(()),
     }
 }
 
-/// A time of at least a millisecond.
+/// Parses a positive duration in milliseconds.
 ///
 /// # Errors
 ///
-/// [`ConfigError::Invalid`] if it is none.
+/// [`ConfigError::Invalid`] if the value is not a positive integer.
 pub(super) fn milliseconds(
     properties: &Properties,
     key: &'static str,
 ) -> Result<Option<Duration>, ConfigError> {
-    let expected = "a number of milliseconds of at least 1";
+    let expected = "a positive number of milliseconds";
     match properties.parsed::<u32>(key, expected)? {
         Some(0) => Err(properties.invalid(key, format!("expected {expected}"))),
         milliseconds => Ok(milliseconds.map(|number| Duration::from_millis(u64::from(number)))),
     }
 }
 
-/// `ssl.keystore.*`: who we are.
+/// Parses `ssl.keystore.*`.
 ///
 /// # Errors
 ///
-/// As [`ClientConfig::load`].
-pub(super) fn identity(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
-    let mut identity = key_material(properties, KEY_STORE, KindByDefault::Jks)?;
+/// Same as [`ClientConfig::load`].
+pub(super) fn key_store(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
+    let mut identity = key_material(properties, KEY_STORE, DefaultStoreType::Jks)?;
     if let Some(identity) = &mut identity
         && identity.kind == KeyMaterialKind::Pem
     {
-        // A PEM file itself is not locked, only the key in it.
-        let password = properties.plain("ssl.key.password")?;
+        // A PEM file has no store password; only the key in it is encrypted.
+        let password = properties.string("ssl.key.password")?;
         identity.password = password.map(|text| Secret(text.to_owned()));
     }
     Ok(identity)
 }
 
-/// `ssl.truststore.*`: whom to trust.
+/// Parses `ssl.truststore.*`.
 ///
 /// # Errors
 ///
-/// As [`ClientConfig::load`].
-pub(super) fn trust(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
-    key_material(properties, TRUST_STORE, KindByDefault::Jks)
+/// Same as [`ClientConfig::load`].
+pub(super) fn trust_store(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
+    key_material(properties, TRUST_STORE, DefaultStoreType::Jks)
 }
 
 fn tls(properties: &Properties) -> Result<ClientTls, ConfigError> {
     let identification = properties.get("ssl.endpoint.identification.algorithm");
     Ok(ClientTls {
-        trust: trust(properties)?,
-        identity: identity(properties)?,
+        trust: trust_store(properties)?,
+        identity: key_store(properties)?,
         verify_host_name: identification.is_none_or(|algorithm| !algorithm.is_empty()),
     })
 }
 
-fn login(properties: &Properties) -> Result<Login, ConfigError> {
-    let name = properties.plain(MECHANISM)?.unwrap_or("GSSAPI");
-    let mechanism = Mechanism::ALL.into_iter().find(|known| known.name() == name);
+fn credentials(properties: &Properties) -> Result<SaslCredentials, ConfigError> {
+    let name = properties.string(MECHANISM)?.unwrap_or("GSSAPI");
+    let mechanism = SaslMechanism::ALL.into_iter().find(|known| known.name() == name);
     let mechanism = mechanism.ok_or_else(|| {
         properties.invalid(
             MECHANISM,
             format!(
-                "{name} is not spoken here, PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are: give a file for a listener \
-                 of the controllers that takes one of these, or SSL"
+                "{name} is not supported; use a controller listener with PLAIN, SCRAM-SHA-256, \
+                 SCRAM-SHA-512 or SSL"
             ),
         )
     })?;
     let Some(text) = properties.get(JAAS).filter(|text| !text.is_empty()) else {
-        let remedy = format!(
-            "write {} required username=\"…\" password=\"…\";",
-            mechanism.module()
+        let hint = format!(
+            "set it to {} required username=\"…\" password=\"…\";",
+            mechanism.login_module()
         );
-        return Err(properties.missing(JAAS, remedy));
+        return Err(properties.missing(JAAS, hint));
     };
     let invalid = |problem: String| properties.invalid_secret(JAAS, problem);
-    let module = inline_login(text).map_err(invalid)?;
-    if module.class != mechanism.module() {
+    let module = parse_jaas_config(text).map_err(invalid)?;
+    if module.class != mechanism.login_module() {
         return Err(invalid(format!(
-            "{} is not the login module of {name}, {} is",
+            "{} is not the login module for {name}; expected {}",
             module.class,
-            mechanism.module()
+            mechanism.login_module()
         )));
     }
     if module
@@ -291,15 +299,17 @@ fn login(properties: &Properties) -> Result<Login, ConfigError> {
         .is_some_and(|value| value == "true")
     {
         return Err(invalid(
-            "a login by delegation token is not spoken here: log in as a user".to_owned(),
+            "delegation token authentication is not supported; authenticate as a user".to_owned(),
         ));
     }
     let option = |key: &str| match module.options.get(key) {
-        Some(value) if properties.is_left_open(value) => Err(invalid(format!("{key}: {LEFT_OPEN}"))),
+        Some(value) if properties.is_unresolved(value) => {
+            Err(invalid(format!("{key}: {UNRESOLVED_REFERENCE}")))
+        }
         Some(value) => Ok(value.clone()),
-        None => Err(invalid(format!("it has no {key}"))),
+        None => Err(invalid(format!("the {key} option is missing"))),
     };
-    Ok(Login {
+    Ok(SaslCredentials {
         mechanism,
         user: option("username")?,
         password: Secret(option("password")?),
@@ -314,7 +324,7 @@ mod tests {
         ClientConfig::decode(&Properties::decode(Path::new("client.properties"), text.as_bytes()).unwrap())
     }
 
-    fn refusal(text: &str) -> String {
+    fn error_message(text: &str) -> String {
         decode(text).unwrap_err().to_string()
     }
 
@@ -323,40 +333,40 @@ mod tests {
         username=\"alice\" password=\"hush; \\\\\"now\\\\\"\";\n";
 
     #[test]
-    fn an_empty_file_means_clear_text_and_kafkas_timeouts() {
+    fn empty_file_yields_plaintext_and_default_timeouts() {
         let config = decode("").unwrap();
-        assert!(config.tls.is_none() && config.login.is_none());
+        assert!(config.tls.is_none() && config.credentials.is_none());
         assert_eq!(config.request_timeout, Duration::from_secs(30));
-        assert_eq!(config.patience, Duration::from_secs(60));
+        assert_eq!(config.api_timeout, Duration::from_secs(60));
         assert_eq!(config.client_id, "kraft-bridge");
     }
 
     #[test]
-    fn keys_that_have_nothing_to_do_with_it_are_passed_over() {
+    fn unrelated_keys_are_ignored() {
         let config =
             decode("client.id=me\nacks=all\nssl.keystore.location=/no/such.jks\nsasl.mechanism=GSSAPI");
         assert_eq!(config.unwrap().client_id, "me");
     }
 
     #[test]
-    fn a_login_is_taken_from_the_jaas_entry() {
+    fn credentials_are_read_from_jaas_config() {
         let config = decode(SCRAM).unwrap();
-        let login = config.login.unwrap();
-        assert_eq!(login.mechanism, Mechanism::ScramSha512);
+        let credentials = config.credentials.unwrap();
+        assert_eq!(credentials.mechanism, SaslMechanism::ScramSha512);
         assert_eq!(
-            (login.user.as_str(), login.password.0.as_str()),
+            (credentials.user.as_str(), credentials.password.0.as_str()),
             ("alice", "hush; \"now\"")
         );
         assert!(config.tls.unwrap().verify_host_name);
     }
 
     #[test]
-    fn a_secret_is_never_shown() {
+    fn password_is_redacted() {
         let config = decode(SCRAM).unwrap();
         assert!(!format!("{config:?}").contains("hush"));
         for broken in ["SCRAM-SHA-512", "PLAIN"] {
             let text = SCRAM.replace("SCRAM-SHA-512", broken).replace("username", "user");
-            let error = refusal(&text);
+            let error = error_message(&text);
             assert!(
                 error.contains("sasl.jaas.config=[redacted]: ") && !error.contains("hush"),
                 "{error}"
@@ -365,17 +375,17 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_spoken_here_is_refused_with_a_remedy() {
+    fn unsupported_settings_are_rejected_with_a_fix() {
         for (text, expected) in [
             ("security.protocol=TLS", "expected PLAINTEXT, SSL"),
-            ("security.protocol=SASL_SSL", "GSSAPI is not spoken here"),
+            ("security.protocol=SASL_SSL", "GSSAPI is not supported"),
             (
                 "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER",
-                "OAUTHBEARER is not spoken here",
+                "OAUTHBEARER is not supported",
             ),
             (
                 "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN",
-                "sasl.jaas.config is missing: write org.",
+                "sasl.jaas.config is missing: set it to org.",
             ),
             (
                 "security.protocol=SSL\nssl.keystore.key=hush",
@@ -383,15 +393,15 @@ mod tests {
             ),
             (
                 "security.protocol=SSL\nssl.engine.factory.class=x.Y",
-                "Java classes can't be run here",
+                "custom Java classes are not supported",
             ),
             (
                 "security.protocol=SSL\nssl.truststore.location=/t\nssl.truststore.type=BCFKS",
                 "set ssl.truststore.type to",
             ),
-            ("request.timeout.ms=0", "a number of milliseconds of at least 1"),
+            ("request.timeout.ms=0", "a positive number of milliseconds"),
         ] {
-            let error = refusal(text);
+            let error = error_message(text);
             assert!(
                 error.starts_with("client.properties: ") && error.contains(expected),
                 "{error}"
@@ -401,13 +411,13 @@ mod tests {
     }
 
     #[test]
-    fn a_login_by_delegation_token_is_refused() {
-        let error = refusal(&SCRAM.replace("username", "tokenauth=true username"));
+    fn delegation_token_authentication_is_rejected() {
+        let error = error_message(&SCRAM.replace("username", "tokenauth=true username"));
         assert!(error.contains("delegation token"), "{error}");
     }
 
     #[test]
-    fn a_pem_store_has_the_password_of_its_key() {
+    fn pem_store_uses_the_key_password() {
         let text = "security.protocol=SSL\nssl.keystore.location=/k\nssl.keystore.type=PEM\nssl.key.password=hush\n\
                     ssl.endpoint.identification.algorithm=";
         let tls = decode(text).unwrap().tls.unwrap();

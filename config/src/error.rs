@@ -1,9 +1,9 @@
-//! What can be wrong with a node's configuration file. Each names the file, the key and the remedy.
+//! Configuration errors. Each names the file, the key and the fix.
 
 use std::io;
 use std::path::PathBuf;
 
-/// Why a configuration file cannot be used.
+/// An error in a configuration file.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be opened or read.
@@ -11,42 +11,42 @@ pub enum ConfigError {
     Io {
         /// The configuration file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// The file is not in the format of Java properties.
-    #[error("{}: not a properties file: {problem}", path.display())]
-    NotProperties {
+    /// The file is not in Java properties format.
+    #[error("{}: invalid properties file: {problem}", path.display())]
+    Syntax {
         /// The configuration file.
         path: PathBuf,
-        /// What is wrong, and in which line where that is known.
+        /// The syntax error, with its line number if known.
         problem: String,
     },
-    /// A key that is needed is not there.
-    #[error("{}: {prefix}{key} is missing: {remedy}", path.display())]
+    /// A required key is not set.
+    #[error("{}: {prefix}{key} is missing: {hint}", path.display())]
     Missing {
         /// The configuration file.
         path: PathBuf,
-        /// What stands before the key where it is a listener's own, else empty.
+        /// The `listener.name.…` prefix of a listener-specific key, otherwise empty.
         prefix: String,
         /// The key.
         key: &'static str,
-        /// What to write there.
-        remedy: String,
+        /// How to set the key.
+        hint: String,
     },
-    /// A value is malformed, or contradicts another.
+    /// A value is malformed or conflicts with another.
     #[error("{}: {prefix}{key}={value}: {problem}", path.display())]
     Invalid {
         /// The configuration file.
         path: PathBuf,
-        /// What stands before the key where it is a listener's own, else empty.
+        /// The `listener.name.…` prefix of a listener-specific key, otherwise empty.
         prefix: String,
         /// The key.
         key: &'static str,
-        /// Its value, or `[redacted]`.
+        /// The value, or `[redacted]`.
         value: String,
-        /// What is wrong and how to mend it.
+        /// The problem and its fix.
         problem: String,
     },
 }

@@ -1,13 +1,13 @@
-//! How a controller reaches brokers that are in ZooKeeper mode still: as these reach each other.
+//! Client settings for connecting to brokers in ZooKeeper mode, derived from the inter-broker settings.
 //!
-//! | what | taken from |
+//! | setting | source |
 //! |---|---|
-//! | the listener | `control.plane.listener.name`, else `inter.broker.listener.name`, else as `security.inter.broker.protocol` is called |
-//! | `security.protocol` | `listener.security.protocol.map` by that name, or `security.inter.broker.protocol` itself |
+//! | listener | `control.plane.listener.name`, else `inter.broker.listener.name`, else the name of `security.inter.broker.protocol` |
+//! | `security.protocol` | the listener's entry in `listener.security.protocol.map`, or `security.inter.broker.protocol` |
 //! | `sasl.mechanism` | `sasl.mechanism.inter.broker.protocol` |
 //! | `request.timeout.ms` | `controller.socket.timeout.ms` |
 //!
-//! The rest is taken from where it is for the controllers' own listener.
+//! All other settings are resolved in the same way as for the controller listener.
 //!
 //! Source: Kafka's documentation of these keys; KIP-103, KIP-291 (control plane).
 
@@ -26,14 +26,14 @@ const MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
 const TIMEOUT: &str = "controller.socket.timeout.ms";
 
 impl KafkaConfig {
-    /// Name of the listener by which brokers in ZooKeeper mode are reached, and how.
+    /// Returns the listener name and the client settings for brokers in ZooKeeper mode.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] names the file, the key and the remedy.
-    pub fn brokers(&self) -> Result<(String, ClientConfig), ConfigError> {
+    /// [`ConfigError`] with the file, the key and the fix.
+    pub fn broker_client(&self) -> Result<(String, ClientConfig), ConfigError> {
         let InterBrokerListener { name, protocol } = self.inter_broker_listener()?;
-        let config = self.client_of(&name, protocol, MECHANISM)?;
+        let config = self.listener_client(&name, protocol, MECHANISM)?;
         let config = ClientConfig {
             client_id: self.node_id.to_string(),
             request_timeout: milliseconds(&self.properties, TIMEOUT)?.unwrap_or(Duration::from_secs(30)),
@@ -46,22 +46,26 @@ impl KafkaConfig {
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] names the file, the key and the remedy.
+    /// [`ConfigError`] with the file, the key and the fix.
     pub fn inter_broker_listener(&self) -> Result<InterBrokerListener, ConfigError> {
         let file = &self.properties;
-        let (named, protocol) = (file.plain(INTER_BROKER)?, file.plain(INTER_BROKER_PROTOCOL)?);
-        if named.is_some() && protocol.is_some() {
-            let problem = format!("{INTER_BROKER} is set as well: keep one of the two");
+        let (listener_name, protocol) = (file.string(INTER_BROKER)?, file.string(INTER_BROKER_PROTOCOL)?);
+        if listener_name.is_some() && protocol.is_some() {
+            let problem = format!("{INTER_BROKER} is also set; set only one of them");
             return Err(file.invalid(INTER_BROKER_PROTOCOL, problem));
         }
-        for (key, name) in [(CONTROL_PLANE, file.plain(CONTROL_PLANE)?), (INTER_BROKER, named)] {
+        for (key, name) in [
+            (CONTROL_PLANE, file.string(CONTROL_PLANE)?),
+            (INTER_BROKER, listener_name),
+        ] {
             let Some(name) = name.map(str::to_uppercase) else {
                 continue;
             };
             return match self.listeners.security.get(&name) {
                 Some(&protocol) => Ok(InterBrokerListener { name, protocol }),
                 None => {
-                    let problem = "it has no security protocol: add it to listener.security.protocol.map";
+                    let problem =
+                        "the listener has no security protocol; add it to listener.security.protocol.map";
                     Err(file.invalid(key, problem))
                 }
             };
@@ -93,24 +97,20 @@ mod tests {
     use super::*;
     use crate::Properties;
 
-    fn brokers(more: &str) -> Result<(String, ClientConfig), ConfigError> {
+    fn brokers(extra: &str) -> Result<(String, ClientConfig), ConfigError> {
         let text = format!(
-            "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n\
-             controller.quorum.voters=3000@c1:9093\nlisteners=CONTROLLER://c1:9093\n\
-             listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:SASL_PLAINTEXT,PLANE:SSL\n\
-             sasl.mechanism.inter.broker.protocol=PLAIN\n\
-             listener.name.inside.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
-             required username=\"controller\" password=\"hush\";\n{more}\n"
+            "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters=3000@c1:9093\nlisteners=CONTROLLER://c1:9093\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:SASL_PLAINTEXT,PLANE:SSL\nsasl.mechanism.inter.broker.protocol=PLAIN\nlistener.name.inside.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+             required username=\"controller\" password=\"hush\";\n{extra}\n"
         );
         KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap())?
-            .brokers()
+            .broker_client()
     }
 
     #[test]
-    fn brokers_are_reached_as_they_reach_each_other_unless_they_have_a_listener_for_controllers() {
+    fn control_plane_listener_overrides_inter_broker_listener() {
         let (listener, config) = brokers("inter.broker.listener.name=inside").unwrap();
         assert_eq!(listener, "INSIDE");
-        assert_eq!(config.login.unwrap().user, "controller");
+        assert_eq!(config.credentials.unwrap().user, "controller");
         assert_eq!(
             (config.client_id.as_str(), config.request_timeout),
             ("3000", Duration::from_secs(30))
@@ -119,26 +119,26 @@ mod tests {
         let both = "inter.broker.listener.name=INSIDE\ncontrol.plane.listener.name=PLANE";
         let (listener, config) = brokers(both).unwrap();
         assert_eq!(listener, "PLANE");
-        assert!(config.tls.is_some() && config.login.is_none());
+        assert!(config.tls.is_some() && config.credentials.is_none());
 
         assert_eq!(brokers("").unwrap().0, "PLAINTEXT");
         assert_eq!(brokers("security.inter.broker.protocol=SSL").unwrap().0, "SSL");
     }
 
     #[test]
-    fn a_listener_that_cannot_be_told_is_refused() {
-        for (more, expected) in [
+    fn ambiguous_or_unknown_listener_is_rejected() {
+        for (extra, expected) in [
             (
                 "inter.broker.listener.name=OTHER",
                 "add it to listener.security.protocol.map",
             ),
             (
                 "inter.broker.listener.name=INSIDE\nsecurity.inter.broker.protocol=SSL",
-                "keep one of the two",
+                "set only one of them",
             ),
             ("security.inter.broker.protocol=TLS", "expected PLAINTEXT"),
         ] {
-            let error = brokers(more).unwrap_err().to_string();
+            let error = brokers(extra).unwrap_err().to_string();
             assert!(error.contains(expected), "{error}");
         }
     }

@@ -1,5 +1,5 @@
-//! JAAS: the login that Kafka gets from `-Djava.security.auth.login.config` and uses towards ZooKeeper, and the value of
-//! `sasl.jaas.config`, which is one login module without a section around it.
+//! Parses JAAS configuration: the file in `-Djava.security.auth.login.config`, which has Kafka's ZooKeeper
+//! credentials, and the value of `sasl.jaas.config`, which is one login module without a section.
 //!
 //! ```text
 //! Client {
@@ -8,9 +8,10 @@
 //! };
 //! ```
 //!
-//! Comments are `//` and `/* */`; values are words, or stand in single or double quotes with backslash escapes.
+//! Comments are `//` and `/* */`. Values are bare words, or single- or double-quoted with backslash escapes.
 //!
-//! Source: the Java documentation of `javax.security.auth.login.Configuration`, and ZooKeeper's on SASL clients.
+//! Source: the Javadoc of `javax.security.auth.login.Configuration`, and ZooKeeper's documentation of SASL
+//! clients.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -19,16 +20,17 @@ use std::{fs, io};
 
 use kraft_bridge_protocol::Secret;
 
-/// The section that ZooKeeper's client reads unless told otherwise.
+/// The section that the ZooKeeper client reads by default.
 const SECTION: &str = "Client";
-/// Login modules that only hold a `username` and a `password`. ZooKeeper's client uses DIGEST-MD5 with each of them.
+/// Login modules that only hold a `username` and a `password`. ZooKeeper's client uses DIGEST-MD5 with each
+/// of them.
 const PASSWORD_MODULES: [&str; 3] = [
     "org.apache.zookeeper.server.auth.DigestLoginModule",
     "org.apache.kafka.common.security.plain.PlainLoginModule",
     "org.apache.kafka.common.security.scram.ScramLoginModule",
 ];
 
-/// Why a JAAS file gives no login. Holds none of its values.
+/// An error reading credentials from a JAAS file. Never contains option values.
 #[derive(Debug, thiserror::Error)]
 pub enum JaasError {
     /// The file cannot be opened or read.
@@ -36,55 +38,57 @@ pub enum JaasError {
     Io {
         /// The JAAS file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// The file is not what Java reads, or not what is needed here.
+    /// The file is malformed or has no supported login module.
     #[error("{}: {problem}", path.display())]
-    Unusable {
+    Invalid {
         /// The JAAS file.
         path: PathBuf,
-        /// What is wrong and what to do.
+        /// The problem and its fix.
         problem: String,
     },
 }
 
-/// The login in the `Client` section of a JAAS file.
+/// Reads the ZooKeeper credentials from the `Client` section of a JAAS file.
 ///
 /// # Errors
 ///
-/// [`JaasError`] when the file cannot be read or parsed, has no such section, or one without a DIGEST-MD5 login.
-pub fn zookeeper_login(path: &Path) -> Result<DigestCredentials, JaasError> {
+/// [`JaasError`] if the file cannot be read or parsed, or has no `Client` section with DIGEST-MD5
+/// credentials.
+pub fn zookeeper_credentials(path: &Path) -> Result<DigestCredentials, JaasError> {
     let text = fs::read_to_string(path).map_err(|source| JaasError::Io {
         path: path.to_owned(),
         source,
     })?;
-    decode(&text).map_err(|problem| JaasError::Unusable {
+    decode(&text).map_err(|problem| JaasError::Invalid {
         path: path.to_owned(),
         problem,
     })
 }
 
 fn decode(text: &str) -> Result<DigestCredentials, String> {
-    let modules = section(&tokens(text)?)?;
+    let modules = client_section(&tokenize(text)?)?;
     let names: Vec<&str> = modules.iter().map(|module| module.class.as_str()).collect();
     let Some(module) = modules
         .iter()
         .find(|module| PASSWORD_MODULES.contains(&module.class.as_str()))
     else {
         return Err(format!(
-            "{SECTION} logs in with {}: only {} are supported; read a ZooKeeper data directory instead",
+            "the {SECTION} section uses {}, but only {} are supported; read a ZooKeeper data directory \
+             instead",
             names.join(" and "),
             PASSWORD_MODULES.join(", ")
         ));
     };
     let option = |key: &str| match module.options.get(key) {
         Some(value) if value.contains("${") => Err(format!(
-            "{key} of {SECTION} refers to a system property: write the value itself"
+            "{key} in the {SECTION} section refers to a system property; set the value directly"
         )),
         Some(value) => Ok(value.clone()),
-        None => Err(format!("{SECTION} has no {key}")),
+        None => Err(format!("the {SECTION} section has no {key}")),
     };
     Ok(DigestCredentials {
         user: option("username")?,
@@ -92,15 +96,15 @@ fn decode(text: &str) -> Result<DigestCredentials, String> {
     })
 }
 
-/// The one login module that `sasl.jaas.config` holds.
+/// Parses the single login module in `sasl.jaas.config`.
 ///
 /// # Errors
 ///
-/// What is wrong, without any of the values.
-pub(super) fn inline_login(text: &str) -> Result<LoginModule, String> {
-    let tokens = tokens(text)?;
+/// Returns a description of the syntax error that contains no option values.
+pub(super) fn parse_jaas_config(text: &str) -> Result<LoginModule, String> {
+    let tokens = tokenize(text)?;
     let modules: Vec<&[Token]> = tokens
-        .split(|token| *token == Token::Mark(';'))
+        .split(|token| *token == Token::Punct(';'))
         .filter(|module| !module.is_empty())
         .collect();
     match modules[..] {
@@ -111,54 +115,56 @@ pub(super) fn inline_login(text: &str) -> Result<LoginModule, String> {
 
 /// A login module with its options.
 pub(super) struct LoginModule {
-    /// Its class.
+    /// Fully qualified class name.
     pub(super) class: String,
-    /// What follows the flag.
+    /// The options after the control flag.
     pub(super) options: BTreeMap<String, String>,
 }
 
-/// The login modules of the section `Client`.
-fn section(tokens: &[Token]) -> Result<Vec<LoginModule>, String> {
+/// Returns the login modules of the `Client` section.
+fn client_section(tokens: &[Token]) -> Result<Vec<LoginModule>, String> {
     let mut rest = tokens;
     let mut names = Vec::new();
-    while let [Token::Text(name), Token::Mark('{'), after @ ..] = rest {
-        let Some(end) = after.iter().position(|token| *token == Token::Mark('}')) else {
+    while let [Token::Text(name), Token::Punct('{'), after @ ..] = rest {
+        let Some(end) = after.iter().position(|token| *token == Token::Punct('}')) else {
             return Err(format!("the section {name} is not closed"));
         };
         if name == SECTION {
             return after[..end]
-                .split(|token| *token == Token::Mark(';'))
+                .split(|token| *token == Token::Punct(';'))
                 .filter(|module| !module.is_empty())
                 .map(|module| login_module(module, SECTION))
                 .collect();
         }
         names.push(name.as_str());
         rest = &after[end + 1..];
-        rest = rest.strip_prefix(&[Token::Mark(';')]).unwrap_or(rest);
+        rest = rest.strip_prefix(&[Token::Punct(';')]).unwrap_or(rest);
     }
     Err(if rest.is_empty() {
         format!(
-            "it has no section {SECTION}, but {}",
+            "no {SECTION} section (found: {})",
             if names.is_empty() {
-                "none at all".to_owned()
+                "no sections".to_owned()
             } else {
                 names.join(", ")
             }
         )
     } else {
-        format!("it is no JAAS file: expected sections of the form {SECTION} {{ … }};")
+        format!("invalid JAAS file: expected sections of the form {SECTION} {{ … }};")
     })
 }
 
-/// `class flag key=value …`
-fn login_module(tokens: &[Token], place: &str) -> Result<LoginModule, String> {
+/// Parses `class flag key=value …`.
+fn login_module(tokens: &[Token], context: &str) -> Result<LoginModule, String> {
     let [Token::Text(class), Token::Text(_flag), options @ ..] = tokens else {
-        return Err(format!("a login module of {place} has no class and flag"));
+        return Err(format!(
+            "a login module in {context} is missing its class or control flag"
+        ));
     };
     let options = options
         .chunks(3)
         .map(|option| match option {
-            [Token::Text(key), Token::Mark('='), Token::Text(value)] => Ok((key.clone(), value.clone())),
+            [Token::Text(key), Token::Punct('='), Token::Text(value)] => Ok((key.clone(), value.clone())),
             _ => Err(format!(
                 "the options of {class} are not of the form key=\"value\""
             )),
@@ -174,19 +180,19 @@ fn login_module(tokens: &[Token], place: &str) -> Result<LoginModule, String> {
 enum Token {
     Text(String),
     /// One of `{};=`.
-    Mark(char),
+    Punct(char),
 }
 
-fn tokens(text: &str) -> Result<Vec<Token>, String> {
+fn tokenize(text: &str) -> Result<Vec<Token>, String> {
     let mut tokens = Vec::new();
     let mut rest = text.chars();
     while let Some(next) = rest.next() {
         match next {
             '/' if rest.as_str().starts_with('/') => skip_past(&mut rest, "\n"),
             '/' if rest.as_str().starts_with('*') => skip_past(&mut rest, "*/"),
-            '{' | '}' | ';' | '=' => tokens.push(Token::Mark(next)),
+            '{' | '}' | ';' | '=' => tokens.push(Token::Punct(next)),
             '"' | '\'' => tokens.push(Token::Text(quoted(&mut rest, next)?)),
-            blank if blank.is_whitespace() => {}
+            space if space.is_whitespace() => {}
             first => tokens.push(Token::Text(word(first, &mut rest))),
         }
     }
@@ -227,12 +233,12 @@ fn word(first: char, rest: &mut Chars<'_>) -> String {
     text
 }
 
-/// A SASL DIGEST-MD5 login, as the `Client` section of a JAAS file gives it.
+/// SASL DIGEST-MD5 credentials from the `Client` section of a JAAS file.
 #[derive(Clone, Debug)]
 pub struct DigestCredentials {
-    /// `username`
+    /// The `username` option.
     pub user: String,
-    /// `password`
+    /// The `password` option.
     pub password: Secret<String>,
 }
 
@@ -242,13 +248,13 @@ mod tests {
 
     use super::*;
 
-    fn login(text: &str) -> (String, String) {
-        let login = decode(text).unwrap();
-        (login.user, login.password.0)
+    fn credentials(text: &str) -> (String, String) {
+        let credentials = decode(text).unwrap();
+        (credentials.user, credentials.password.0)
     }
 
     #[test]
-    fn the_digest_login_of_the_section_client_is_taken() {
+    fn credentials_are_read_from_client_section() {
         let text = r#"
             // of the brokers among themselves
             KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b"; };
@@ -259,39 +265,41 @@ mod tests {
                 password="a \"b\" \\ c";
             };
         "#;
-        assert_eq!(login(text), ("kafka".to_owned(), r#"a "b" \ c"#.to_owned()));
+        assert_eq!(credentials(text), ("kafka".to_owned(), r#"a "b" \ c"#.to_owned()));
     }
 
     #[test]
-    fn values_may_stand_in_single_quotes_or_none() {
-        let text = "Client{org.apache.zookeeper.server.auth.DigestLoginModule required username=kafka password='x y';};";
-        assert_eq!(login(text), ("kafka".to_owned(), "x y".to_owned()));
+    fn values_may_be_single_quoted_or_bare() {
+        let text = "Client{org.apache.zookeeper.server.auth.DigestLoginModule required username=kafka password='x \
+             y';};";
+        assert_eq!(credentials(text), ("kafka".to_owned(), "x y".to_owned()));
     }
 
     #[test]
-    fn what_cannot_be_used_is_named_without_its_values() {
+    fn errors_do_not_contain_option_values() {
         for (text, problem) in [
-            ("", "it has no section Client, but none at all"),
+            ("", "no Client section (found: no sections)"),
             (
                 "KafkaServer { a required; };",
-                "it has no section Client, but KafkaServer",
+                "no Client section (found: KafkaServer)",
             ),
             (
                 "Client { com.sun.security.auth.module.Krb5LoginModule required; };",
-                "Client logs in with com.sun.security.auth.module.Krb5LoginModule: only",
+                "the Client section uses com.sun.security.auth.module.Krb5LoginModule, but only",
             ),
             (
                 "Client { org.apache.zookeeper.server.auth.DigestLoginModule required username=a; };",
-                "Client has no password",
+                "the Client section has no password",
             ),
             (
-                "Client { org.apache.zookeeper.server.auth.DigestLoginModule required username=a password=\"${hush}\"; };",
-                "password of Client refers to a system property",
+                "Client { org.apache.zookeeper.server.auth.DigestLoginModule required username=a \
+                 password=\"${hush}\"; };",
+                "password in the Client section refers to a system property",
             ),
             ("Client { a required;", "the section Client is not closed"),
             ("Client { a required x=\"hush", "a quoted value is not closed"),
             ("Client { a required hush; };", "the options of a are not"),
-            ("zookeeper.connect=hush", "it is no JAAS file"),
+            ("zookeeper.connect=hush", "invalid JAAS file"),
         ] {
             let error = decode(text).unwrap_err();
             assert!(error.starts_with(problem), "{error}");
@@ -300,23 +308,23 @@ mod tests {
     }
 
     #[test]
-    fn an_error_names_the_file() {
-        let error = zookeeper_login(Path::new("/no/such/jaas.conf")).unwrap_err();
+    fn error_names_the_file() {
+        let error = zookeeper_credentials(Path::new("/no/such/jaas.conf")).unwrap_err();
         assert!(error.to_string().starts_with("/no/such/jaas.conf: "), "{error}");
     }
 
     proptest! {
         #[test]
-        fn any_user_and_password_are_read_back(user: String, password: String) {
+        fn credentials_round_trip(user: String, password: String) {
             let quote = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
             prop_assume!(!user.contains("${") && !password.contains("${"));
             let text = format!("Client {{ {} required username={} password={}; }};", PASSWORD_MODULES[0],
                 quote(&user), quote(&password));
-            prop_assert_eq!(login(&text), (user, password));
+            prop_assert_eq!(credentials(&text), (user, password));
         }
 
         #[test]
-        fn any_text_is_read_or_refused(text in "[C{};=/*\"'a\\\\ \n]{0,40}|Client.{0,40}") {
+        fn arbitrary_text_never_panics(text in "[C{};=/*\"'a\\\\ \n]{0,40}|Client.{0,40}") {
             drop(decode(&text));
         }
     }
@@ -327,8 +335,11 @@ mod tests {
             let text = format!(
                 "Client {{ org.apache.kafka.common.security.{class} required username=a password=b; }};"
             );
-            let login = decode(&text).unwrap();
-            assert_eq!((login.user.as_str(), login.password.0.as_str()), ("a", "b"));
+            let credentials = decode(&text).unwrap();
+            assert_eq!(
+                (credentials.user.as_str(), credentials.password.0.as_str()),
+                ("a", "b")
+            );
         }
     }
 }

@@ -1,15 +1,15 @@
-//! A KRaft node's configuration, checked.
+//! The validated configuration of a KRaft node.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::NodeId;
 
-use crate::{ConfigError, Endpoint, Listeners, Properties, Quorum};
+use crate::{ConfigError, ControllerEndpoint, Listeners, Properties, QuorumSettings};
 
-/// What a node is; at least one of the two.
+/// A node's `process.roles`. At least one is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Roles {
+pub struct ProcessRoles {
     /// Stores partitions.
     pub broker: bool,
     /// Votes in the metadata quorum.
@@ -22,35 +22,35 @@ pub struct KafkaConfig {
     /// `node.id`
     pub node_id: NodeId,
     /// `process.roles`
-    pub roles: Roles,
-    /// `log.dirs`, else `log.dir`, else `/tmp/kafka-logs`: as written, so relative ones are relative to the
-    /// directory that Kafka is started in.
+    pub roles: ProcessRoles,
+    /// `log.dirs`, else `log.dir`, else `/tmp/kafka-logs`. Relative paths are relative to Kafka's working
+    /// directory.
     pub log_dirs: Vec<PathBuf>,
     /// `metadata.log.dir`, else the first of the log directories.
     pub metadata_log_dir: PathBuf,
     /// `controller.quorum.*`
-    pub quorum: Quorum,
-    /// `listeners` and what goes with them.
+    pub quorum: QuorumSettings,
+    /// `listeners` and related keys.
     pub listeners: Listeners,
-    /// Every key of the file.
+    /// All keys and values of the file.
     pub properties: Properties,
 }
 
 impl KafkaConfig {
-    /// Reads and checks the file.
+    /// Reads and validates a configuration file.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] names the file, the key and the remedy.
+    /// [`ConfigError`] with the file, the key and the fix.
     pub fn load(path: &Path) -> Result<KafkaConfig, ConfigError> {
         KafkaConfig::decode(Properties::load(path)?)
     }
 
-    /// Checks what a file holds.
+    /// Validates parsed properties.
     ///
     /// # Errors
     ///
-    /// As [`KafkaConfig::load`].
+    /// Same as [`KafkaConfig::load`].
     pub fn decode(properties: Properties) -> Result<KafkaConfig, ConfigError> {
         let roles = roles(&properties)?;
         let log_dirs = log_dirs(&properties)?;
@@ -58,10 +58,10 @@ impl KafkaConfig {
             node_id: node_id(&properties)?,
             roles,
             metadata_log_dir: properties
-                .plain("metadata.log.dir")?
+                .string("metadata.log.dir")?
                 .map_or_else(|| log_dirs[0].clone(), PathBuf::from),
             log_dirs,
-            quorum: Quorum::decode(&properties)?,
+            quorum: QuorumSettings::decode(&properties)?,
             listeners: Listeners::decode(&properties)?,
             properties,
         };
@@ -70,50 +70,52 @@ impl KafkaConfig {
         Ok(config)
     }
 
-    /// Where other nodes reach this controller, one endpoint per controller listener.
+    /// Returns this controller's advertised endpoints, one per controller listener.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Invalid`] if a listener names no host that another node could connect to.
-    pub fn controller_endpoints(&self) -> Result<Vec<Endpoint>, ConfigError> {
+    /// [`ConfigError::Invalid`] if a listener has no host that other nodes can connect to.
+    pub fn controller_endpoints(&self) -> Result<Vec<ControllerEndpoint>, ConfigError> {
         let voter = self.quorum.voters.get(&self.node_id);
         self.listeners.controller_endpoints(&self.properties, voter)
     }
 
-    /// `min.insync.replicas`, if the file sets it.
+    /// Returns `min.insync.replicas`, if set.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Invalid`] if it is no number of at least 1, or if stock controllers could not read it (KAFKA-20532).
+    /// [`ConfigError::Invalid`] if it is not a positive number, or Apache Kafka controllers cannot parse it
+    /// (KAFKA-20532).
     pub fn min_insync_replicas(&self) -> Result<Option<u32>, ConfigError> {
         let key = "min.insync.replicas";
-        if self.properties.has_blanks(key) {
-            let problem = "there is a blank behind the value, at which stock controllers fail: remove it";
+        if self.properties.has_padding(key) {
+            let problem =
+                "the value has trailing whitespace, which makes Apache Kafka controllers fail; remove it";
             return Err(self.properties.invalid(key, problem));
         }
-        match self.properties.parsed(key, "a number of at least 1")? {
-            Some(0) => Err(self.properties.invalid(key, "expected a number of at least 1")),
+        match self.properties.parsed(key, "a positive number")? {
+            Some(0) => Err(self.properties.invalid(key, "expected a positive number")),
             replicas => Ok(replicas),
         }
     }
 
     fn check_voter(&self) -> Result<(), ConfigError> {
         let key = "controller.quorum.voters";
-        let votes = self.quorum.voters.contains_key(&self.node_id);
-        if self.quorum.is_dynamic() || votes == self.roles.controller {
+        let is_voter = self.quorum.voters.contains_key(&self.node_id);
+        if self.quorum.is_dynamic() || is_voter == self.roles.controller {
             return Ok(());
         }
         Err(self.properties.invalid(
             key,
-            if votes {
+            if is_voter {
                 format!(
-                    "node {} is a voter, so process.roles must contain controller; if the voter is another process, give that an id of \
-                     its own",
+                    "node {} is a voter, so process.roles must contain controller; if the voter is a \
+                     different process, give it its own node.id",
                     self.node_id
                 )
             } else {
                 format!(
-                    "controller {0} is not among the voters: add {0}@host:port",
+                    "controller {0} is not listed as a voter; add {0}@host:port",
                     self.node_id
                 )
             },
@@ -121,25 +123,25 @@ impl KafkaConfig {
     }
 
     fn check_listeners(&self) -> Result<(), ConfigError> {
-        let (of_controllers, of_brokers): (Vec<_>, Vec<_>) = self
+        let (controller_listeners, broker_listeners): (Vec<_>, Vec<_>) = self
             .listeners
             .listeners
             .iter()
             .partition(|listener| self.listeners.is_controller_listener(&listener.name));
         let problem = match self.roles {
-            Roles { controller: true, .. } if of_controllers.is_empty() => {
-                "a controller must listen on one of controller.listener.names"
+            ProcessRoles { controller: true, .. } if controller_listeners.is_empty() => {
+                "a controller must have a listener that is in controller.listener.names"
             }
-            Roles { broker: false, .. } if !of_brokers.is_empty() => {
-                "a node that is only a controller may listen on controller.listener.names only"
+            ProcessRoles { broker: false, .. } if !broker_listeners.is_empty() => {
+                "a controller-only node may only have listeners that are in controller.listener.names"
             }
-            Roles {
+            ProcessRoles {
                 controller: false, ..
-            } if !of_controllers.is_empty() => {
-                "a node that is only a broker may not listen on controller.listener.names"
+            } if !controller_listeners.is_empty() => {
+                "a broker-only node must not have listeners that are in controller.listener.names"
             }
-            Roles { broker: true, .. } if of_brokers.is_empty() => {
-                "a broker must listen on more than controller.listener.names"
+            ProcessRoles { broker: true, .. } if broker_listeners.is_empty() => {
+                "a broker must have a listener that is not in controller.listener.names"
             }
             _ => return Ok(()),
         };
@@ -147,13 +149,13 @@ impl KafkaConfig {
     }
 }
 
-fn roles(properties: &Properties) -> Result<Roles, ConfigError> {
+fn roles(properties: &Properties) -> Result<ProcessRoles, ConfigError> {
     let key = "process.roles";
     let names = properties.list(key)?;
     if names.is_empty() {
         return Err(properties.missing(
             key,
-            "without it Kafka runs in ZooKeeper mode; give the file that the KRaft node will be started with",
+            "without it, Kafka runs in ZooKeeper mode; specify the KRaft node's configuration file",
         ));
     }
     let unique: BTreeSet<&str> = names.iter().copied().collect();
@@ -162,17 +164,17 @@ fn roles(properties: &Properties) -> Result<Roles, ConfigError> {
             .iter()
             .any(|name| !matches!(*name, "broker" | "controller"))
     {
-        return Err(properties.invalid(key, "expected broker, controller, or both, each once"));
+        return Err(properties.invalid(key, "expected broker, controller or both, without duplicates"));
     }
-    Ok(Roles {
+    Ok(ProcessRoles {
         broker: unique.contains("broker"),
         controller: unique.contains("controller"),
     })
 }
 
-/// `node.id`, or `broker.id` which stands for it; both may be there if they agree.
+/// Reads `node.id` or its alias `broker.id`. If both are set, they must be equal.
 fn node_id(properties: &Properties) -> Result<NodeId, ConfigError> {
-    let expected = "a number of at least 0";
+    let expected = "a non-negative number";
     let read = |key| -> Result<Option<i32>, ConfigError> {
         match properties.parsed(key, expected)? {
             Some(id) if id < 0 => Err(properties.invalid(key, format!("expected {expected}"))),
@@ -185,22 +187,27 @@ fn node_id(properties: &Properties) -> Result<NodeId, ConfigError> {
     {
         return Err(properties.invalid(
             "broker.id",
-            format!("node.id is {node_id}: both must be the same, the id that the broker always had"),
+            format!("node.id is {node_id}; set both to the broker's existing ID"),
         ));
     }
     node_id.or(broker_id).map(NodeId).ok_or_else(|| {
         properties.missing(
             "node.id",
-            "a broker keeps its broker.id; a new controller takes an id that no broker has",
+            "use the existing broker.id for a broker, or an ID that no broker has for a new controller",
         )
     })
 }
 
+/// Returns the directories in `log.dirs` or `log.dir`.
+///
+/// # Errors
+///
+/// [`ConfigError`] if the value is invalid.
 pub fn log_dirs(properties: &Properties) -> Result<Vec<PathBuf>, ConfigError> {
     for key in ["log.dirs", "log.dir"] {
         let dirs: Vec<PathBuf> = properties.list(key)?.into_iter().map(PathBuf::from).collect();
         if dirs.iter().collect::<BTreeSet<_>>().len() != dirs.len() {
-            return Err(properties.invalid(key, "a directory is there twice"));
+            return Err(properties.invalid(key, "a directory is listed twice"));
         }
         if !dirs.is_empty() {
             return Ok(dirs);
@@ -213,23 +220,23 @@ pub fn log_dirs(properties: &Properties) -> Result<Vec<PathBuf>, ConfigError> {
 mod tests {
     use super::*;
 
-    const BROKER: &str = "node.id=1\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n\
-                          controller.quorum.voters=3000@c1:9093\nlisteners=PLAINTEXT://b1:9092\nlog.dirs=/d1, /d2\n";
+    const BROKER: &str = "node.id=1\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters=3000@c1:9093\nlisteners=PLAINTEXT://b1:9092\nlog.dirs=/d1, \
+         /d2\n";
     const CONTROLLER: &str = "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n\
                               controller.quorum.voters=3000@c1:9093\nlisteners=CONTROLLER://c1:9093\nlog.dirs=/c\n";
 
-    /// The configuration of `base`, then of `more`, which counts where both have a key.
-    fn decode(base: &str, more: &str) -> Result<KafkaConfig, ConfigError> {
-        let text = format!("{base}{more}\n");
+    /// Decodes `base` with the overrides in `extra`.
+    fn decode(base: &str, extra: &str) -> Result<KafkaConfig, ConfigError> {
+        let text = format!("{base}{extra}\n");
         KafkaConfig::decode(Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap())
     }
 
-    fn refused(base: &str, more: &str) -> String {
-        decode(base, more).unwrap_err().to_string()
+    fn error_message(base: &str, extra: &str) -> String {
+        decode(base, extra).unwrap_err().to_string()
     }
 
     #[test]
-    fn a_broker_has_its_directories_and_keeps_metadata_in_the_first() {
+    fn metadata_log_dir_defaults_to_first_log_dir() {
         let config = decode(BROKER, "").unwrap();
 
         assert_eq!(config.node_id, NodeId(1));
@@ -237,7 +244,7 @@ mod tests {
         assert_eq!(config.metadata_log_dir, Path::new("/d1"));
         assert_eq!(
             config.roles,
-            Roles {
+            ProcessRoles {
                 broker: true,
                 controller: false
             }
@@ -245,14 +252,14 @@ mod tests {
     }
 
     #[test]
-    fn metadata_may_have_a_directory_of_its_own() {
+    fn metadata_log_dir_can_be_set() {
         let config = decode(BROKER, "metadata.log.dir=/meta").unwrap();
 
         assert_eq!(config.metadata_log_dir, Path::new("/meta"));
     }
 
     #[test]
-    fn log_dir_counts_only_without_log_dirs() {
+    fn log_dirs_takes_precedence_over_log_dir() {
         assert_eq!(
             decode(CONTROLLER, "log.dir=/x").unwrap().log_dirs,
             [Path::new("/c")]
@@ -268,26 +275,30 @@ mod tests {
     }
 
     #[test]
-    fn broker_id_stands_for_node_id_but_may_not_contradict_it() {
+    fn broker_id_is_an_alias_that_must_match_node_id() {
         assert_eq!(
             decode(BROKER, "node.id=\nbroker.id=1").unwrap().node_id,
             NodeId(1)
         );
         assert!(decode(BROKER, "broker.id=1").is_ok());
-        assert!(refused(BROKER, "broker.id=2").contains("broker.id=2: node.id is 1"));
-        assert!(refused(BROKER, "node.id=-1").contains("node.id=-1"));
-        assert!(refused(BROKER, "node.id=").contains("node.id is missing"));
+        assert!(error_message(BROKER, "broker.id=2").contains("broker.id=2: node.id is 1"));
+        assert!(error_message(BROKER, "node.id=-1").contains("node.id=-1"));
+        assert!(error_message(BROKER, "node.id=").contains("node.id is missing"));
     }
 
     #[test]
-    fn a_file_of_zookeeper_mode_is_told_from_one_of_kraft_mode() {
-        assert!(refused("broker.id=1\nzookeeper.connect=z:2181\n", "").contains("ZooKeeper mode"));
+    fn zookeeper_mode_file_is_rejected() {
+        assert!(error_message("broker.id=1\nzookeeper.connect=z:2181\n", "").contains("ZooKeeper mode"));
     }
 
     #[test]
-    fn controllers_vote_and_brokers_do_not() {
-        assert!(refused(CONTROLLER, "controller.quorum.voters=1@c1:9093").contains("add 3000@host:port"));
-        assert!(refused(BROKER, "controller.quorum.voters=1@c1:9093").contains("must contain controller"));
+    fn voters_must_match_process_roles() {
+        assert!(
+            error_message(CONTROLLER, "controller.quorum.voters=1@c1:9093").contains("add 3000@host:port")
+        );
+        assert!(
+            error_message(BROKER, "controller.quorum.voters=1@c1:9093").contains("must contain controller")
+        );
         assert!(
             decode(
                 CONTROLLER,
@@ -298,16 +309,16 @@ mod tests {
     }
 
     #[test]
-    fn each_role_listens_on_its_own_listeners() {
+    fn listeners_must_match_process_roles() {
         let both = "process.roles=broker,controller\nlisteners=";
-        for (base, more) in [
+        for (base, extra) in [
             (CONTROLLER, "listeners=PLAINTEXT://:9092"),
             (CONTROLLER, "listeners=CONTROLLER://c1:9093,PLAINTEXT://:9092"),
             (BROKER, "listeners=CONTROLLER://c1:9093,PLAINTEXT://:9092"),
             (CONTROLLER, &format!("{both}CONTROLLER://c1:9093")),
             (CONTROLLER, &format!("{both}PLAINTEXT://c1:9093")),
         ] {
-            assert!(refused(base, more).contains("listeners="), "{more}");
+            assert!(error_message(base, extra).contains("listeners="), "{extra}");
         }
         assert!(
             decode(
@@ -319,13 +330,13 @@ mod tests {
     }
 
     #[test]
-    fn unknown_roles_and_repeated_directories_are_refused() {
-        for more in [
+    fn unknown_roles_and_duplicates_are_rejected() {
+        for extra in [
             "process.roles=witness",
             "process.roles=broker,broker",
             "log.dirs=/a,/a",
         ] {
-            decode(BROKER, more).unwrap_err();
+            decode(BROKER, extra).unwrap_err();
         }
     }
 
@@ -341,12 +352,12 @@ mod tests {
     }
 
     #[test]
-    fn min_insync_replicas_is_a_number_of_at_least_one() {
-        let read = |more| decode(BROKER, more).unwrap().min_insync_replicas();
+    fn min_insync_replicas_must_be_positive() {
+        let read = |extra| decode(BROKER, extra).unwrap().min_insync_replicas();
         assert_eq!(read("").unwrap(), None);
         assert_eq!(read("min.insync.replicas=2").unwrap(), Some(2));
         assert!(read("min.insync.replicas=0").is_err());
-        let blank = read("min.insync.replicas=2 ").unwrap_err().to_string();
-        assert!(blank.contains("blank"), "{blank}");
+        let error = read("min.insync.replicas=2 ").unwrap_err().to_string();
+        assert!(error.contains("blank"), "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! Listeners: where a node listens, what it advertises, how each is secured, and which are for controllers.
+//! Listener settings: bound and advertised addresses, security protocols and controller listener names.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,45 +15,45 @@ pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
 /// One listener, `NAME://host:port`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listener {
-    /// Name, in capitals as Kafka compares it.
+    /// Listener name, normalized to upper case as in Kafka.
     pub name: String,
-    /// Host, IPv6 without brackets; `None` where the file leaves it open (all interfaces).
+    /// Host, or `None` for all interfaces. IPv6 addresses have no brackets.
     pub(crate) host: Option<String>,
     /// Port.
     pub(crate) port: u16,
 }
 
-/// Where other nodes reach a controller: what a voter's record names.
+/// A controller's advertised endpoint, as stored in the voter set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Endpoint {
-    /// Name of the listener.
+pub struct ControllerEndpoint {
+    /// Listener name.
     pub name: String,
-    /// Host, IPv6 without brackets.
+    /// Host. IPv6 addresses have no brackets.
     pub host: String,
     /// Port.
     pub port: u16,
 }
 
-/// All that the file says of listeners, Kafka's defaults filled in.
+/// All listener settings, with Kafka's defaults applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listeners {
     /// `listeners`, by default `PLAINTEXT://:9092`.
     pub listeners: Vec<Listener>,
-    /// `advertised.listeners`; empty if the file has none.
+    /// `advertised.listeners`; empty if not set.
     pub(crate) advertised: Vec<Listener>,
-    /// `controller.listener.names`; a broker uses the first to talk to the controllers.
+    /// `controller.listener.names`. Outgoing connections to controllers use the first.
     pub controller_names: Vec<String>,
     /// `listener.security.protocol.map` by name, or Kafka's defaults.
     pub security: BTreeMap<String, SecurityProtocol>,
 }
 
 impl Listeners {
-    /// Reads the keys.
+    /// Parses and validates the listener keys.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] if a listener is malformed, listed twice or has no security protocol, or if the
-    /// controllers' listener has no name.
+    /// [`ConfigError`] if a listener is malformed, duplicated or has no security protocol, or if
+    /// `controller.listener.names` is not set.
     pub(crate) fn decode(properties: &Properties) -> Result<Listeners, ConfigError> {
         let controller_names = controller_names(properties)?;
         let mut listeners = listener_list(properties, LISTENERS)?;
@@ -75,22 +75,22 @@ impl Listeners {
         Ok(all)
     }
 
-    /// Whether `name` is one of the controllers' listeners.
+    /// Returns whether `name` is in `controller.listener.names`.
     pub fn is_controller_listener(&self, name: &str) -> bool {
         self.controller_names.iter().any(|controller| controller == name)
     }
 
-    /// Where this controller is reached, one endpoint per controller listener: as advertised, else as it listens; if that is
-    /// everywhere, where `controller.quorum.voters` has it.
+    /// Returns one endpoint per controller listener: the advertised address, else the bound address, else
+    /// (for a wildcard) the address in `controller.quorum.voters`.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Invalid`] if a listener names no host that another node could connect to.
+    /// [`ConfigError::Invalid`] if a listener has no host that other nodes can connect to.
     pub(super) fn controller_endpoints(
         &self,
         properties: &Properties,
         voter: Option<&HostPort>,
-    ) -> Result<Vec<Endpoint>, ConfigError> {
+    ) -> Result<Vec<ControllerEndpoint>, ConfigError> {
         self.listeners
             .iter()
             .filter(|listener| self.is_controller_listener(&listener.name))
@@ -103,32 +103,37 @@ impl Listeners {
         listener: &Listener,
         properties: &Properties,
         voter: Option<&HostPort>,
-    ) -> Result<Endpoint, ConfigError> {
+    ) -> Result<ControllerEndpoint, ConfigError> {
         let advertised = self.advertised.iter().find(|other| other.name == listener.name);
-        let shown = advertised.unwrap_or(listener);
-        let host = shown
+        let effective = advertised.unwrap_or(listener);
+        let host = effective
             .host
             .as_deref()
             .filter(|host| !matches!(*host, "0.0.0.0" | "::"));
-        let of_voter = voter.filter(|_| advertised.is_none());
-        let is_first = self.controller_names.first() == Some(&shown.name);
-        let reached = match (host, of_voter) {
-            (Some(host), _) => Some((host, shown.port)),
-            // The port may be a mapped one, too.
+        let voter_address = voter.filter(|_| advertised.is_none());
+        let is_first = self.controller_names.first() == Some(&effective.name);
+        let address = match (host, voter_address) {
+            (Some(host), _) => Some((host, effective.port)),
+            // Use the voter's port too, since it may be forwarded.
             (None, Some(voter)) if is_first => Some((&*voter.host, voter.port)),
-            (None, voter) => voter.map(|voter| (&*voter.host, shown.port)),
+            (None, voter) => voter.map(|voter| (&*voter.host, effective.port)),
         };
-        match reached {
-            Some((host, port)) => Ok(Endpoint {
-                name: shown.name.clone(),
+        match address {
+            Some((host, port)) => Ok(ControllerEndpoint {
+                name: effective.name.clone(),
                 host: host.to_owned(),
                 port,
             }),
             None => Err(properties.invalid(
-                if advertised.is_some() { ADVERTISED } else { LISTENERS },
+                if advertised.is_some() {
+                    ADVERTISED
+                } else {
+                    LISTENERS
+                },
                 format!(
-                    "other controllers cannot connect to {shown}: give {} a host name in advertised.listeners",
-                    shown.name
+                    "other controllers cannot connect to {effective}; set a host name for {} in \
+                     advertised.listeners",
+                    effective.name
                 ),
             )),
         }
@@ -172,13 +177,13 @@ fn controller_names(properties: &Properties) -> Result<Vec<String>, ConfigError>
         Some(name) => Err(properties.invalid(
             CONTROLLER_NAMES,
             format!(
-                "Kafka turns listener names into capitals: write {}",
+                "Kafka converts listener names to upper case; use {}",
                 name.to_uppercase()
             ),
         )),
         None if names.is_empty() => Err(properties.missing(
             CONTROLLER_NAMES,
-            "name the listener of the controllers, usually CONTROLLER",
+            "set it to the controller listener's name, usually CONTROLLER",
         )),
         None => Ok(names),
     }
@@ -197,14 +202,14 @@ pub(super) fn listener_list(
             .iter()
             .any(|other| other.name == listener.name && same_family(other, &listener))
         {
-            return Err(properties.invalid(key, format!("listener {} is there twice", listener.name)));
+            return Err(properties.invalid(key, format!("listener {} is listed twice", listener.name)));
         }
         listeners.push(listener);
     }
     Ok(listeners)
 }
 
-/// A name may stand twice: once for IPv4 and once for IPv6.
+/// Returns whether both use the same IP version. A name may appear once for IPv4 and once for IPv6.
 fn same_family(a: &Listener, b: &Listener) -> bool {
     let is_ipv6 = |listener: &Listener| listener.host.as_deref().is_some_and(|host| host.contains(':'));
     is_ipv6(a) == is_ipv6(b)
@@ -227,8 +232,8 @@ fn parse_listener(text: &str) -> Option<Listener> {
     .filter(|listener| !listener.name.is_empty())
 }
 
-/// Kafka's default map; in KRaft mode the controllers' listeners are plaintext by default, unless some listener
-/// bears the name of a protocol that is not.
+/// Parses the protocol map. If it is not set, Kafka's default applies, in which controller listeners are
+/// plaintext unless any listener is named after a secure protocol.
 fn security_map(
     properties: &Properties,
     controller_names: &[String],
@@ -242,7 +247,7 @@ fn security_map(
             .ok_or_else(|| {
                 let problem = match entry.split_once(':') {
                     Some((name, protocol)) => format!(
-                        "{entry:?} has no security protocol of Apache Kafka: {}",
+                        "{entry:?} has an unknown security protocol: {}",
                         protocol_advice(name.trim(), protocol.trim())
                     ),
                     None => format!("{entry:?} is not of the form NAME:PROTOCOL"),
@@ -269,9 +274,10 @@ fn security_map(
     Ok(map)
 }
 
-/// Returns advice for a listener's map entry. Suggests a protocol only if `hint` implies one: a guess could disable authentication.
+/// Returns advice for a listener's map entry. Suggests a protocol only if `hint` implies one: a guess could
+/// disable authentication.
 fn protocol_advice(listener: &str, hint: &str) -> String {
-    match protocol_of_listener_name(hint) {
+    match protocol_for_listener_name(hint) {
         Some(protocol) => format!("use the entry {listener}:{protocol}"),
         None => format!("map {listener} to the protocol that its clients use"),
     }
@@ -284,7 +290,7 @@ const PROTOCOLS: [(&str, SecurityProtocol); 4] = [
     ("SASL_SSL", SecurityProtocol::SaslSsl),
 ];
 
-/// The security protocol of that name, in letters of either kind.
+/// Parses a security protocol name, ignoring case.
 pub(super) fn parse_protocol(name: &str) -> Option<SecurityProtocol> {
     let known = PROTOCOLS
         .iter()
@@ -292,13 +298,14 @@ pub(super) fn parse_protocol(name: &str) -> Option<SecurityProtocol> {
     known.map(|(_, protocol)| *protocol)
 }
 
-/// Returns Apache Kafka's name for the security protocol that a listener is named after; `None` for any other name.
-pub fn protocol_of_listener_name(name: &str) -> Option<&'static str> {
+/// Returns Apache Kafka's name for the security protocol that a listener is named after; `None` for any other
+/// name.
+pub fn protocol_for_listener_name(name: &str) -> Option<&'static str> {
     match name.to_uppercase().as_str() {
         "PLAINTEXT" => Some("PLAINTEXT"),
         "SSL" => Some("SSL"),
         "SASL_SSL" => Some("SASL_SSL"),
-        // The second is the name in Hortonworks Data Platform.
+        // Hortonworks Data Platform uses the second name.
         "SASL_PLAINTEXT" | "PLAINTEXTSASL" => Some("SASL_PLAINTEXT"),
         _ => None,
     }
@@ -323,7 +330,7 @@ mod tests {
         let endpoints = Listeners::decode(&properties)?.controller_endpoints(&properties, voter)?;
         Ok(endpoints
             .iter()
-            .map(|at| format!("{} {} {}", at.name, at.host, at.port))
+            .map(|endpoint| format!("{} {} {}", endpoint.name, endpoint.host, endpoint.port))
             .collect())
     }
 
@@ -347,19 +354,19 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_is_reached_where_it_advertises_itself_else_where_it_listens() {
-        let listens = "controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://c1:9093\n";
-        let advertises = format!("{listens}advertised.listeners=CONTROLLER://[2001:db8::1]:19093\n");
+    fn advertised_address_takes_precedence_over_bound_address() {
+        let bound = "controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://c1:9093\n";
+        let advertised = format!("{bound}advertised.listeners=CONTROLLER://[2001:db8::1]:19093\n");
 
-        assert_eq!(endpoints(listens, None).unwrap(), ["CONTROLLER c1 9093"]);
+        assert_eq!(endpoints(bound, None).unwrap(), ["CONTROLLER c1 9093"]);
         assert_eq!(
-            endpoints(&advertises, None).unwrap(),
+            endpoints(&advertised, None).unwrap(),
             ["CONTROLLER 2001:db8::1 19093"]
         );
     }
 
     #[test]
-    fn a_controller_that_listens_everywhere_and_is_named_nowhere_is_refused() {
+    fn wildcard_listener_requires_a_voter_address() {
         for address in [
             "CONTROLLER://:9093",
             "CONTROLLER://0.0.0.0:9093",
@@ -373,14 +380,14 @@ mod tests {
                 ),
                 "{address}"
             );
-            // Releases before 3.9 let no controller advertise anything: there the list of voters says it.
+            // Before Kafka 3.9, controllers cannot advertise listeners, so the voter list has the address.
             let voter: HostPort = "c1:19093".parse().unwrap();
             assert_eq!(endpoints(&text, Some(&voter)).unwrap(), ["CONTROLLER c1 19093"]);
         }
     }
 
     #[test]
-    fn without_a_map_controller_listeners_are_plaintext() {
+    fn controller_listener_defaults_to_plaintext() {
         let listeners =
             decode("controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://c1:9093\n").unwrap();
 
@@ -388,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_map_nothing_is_assumed_beside_a_secured_listener() {
+    fn no_plaintext_default_alongside_a_secure_listener() {
         let text = "controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://c1:9093,SSL://c1:9092\n";
 
         assert!(matches!(
@@ -401,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_map_replaces_the_defaults() {
+    fn protocol_map_replaces_the_defaults() {
         let text = "controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://c1:9093,INSIDE://:9092\n\
                     listener.security.protocol.map=CONTROLLER:SASL_SSL,inside:SASL_PLAINTEXT\n";
         let listeners = decode(text).unwrap();
@@ -411,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_name_may_stand_twice_only_for_two_address_families() {
+    fn duplicate_name_requires_different_ip_versions() {
         let text = |hosts: &str| format!("controller.listener.names=CONTROLLER\nlisteners={hosts}\n");
 
         assert!(decode(&text("PLAINTEXT://1.2.3.4:9092,PLAINTEXT://[::1]:9092")).is_ok());
@@ -419,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_listeners_are_refused() {
+    fn malformed_listeners_are_rejected() {
         for entry in [
             "c1:9093",
             "CONTROLLER://c1",
@@ -436,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn the_controllers_listener_needs_a_name_in_capitals() {
+    fn controller_listener_name_is_required_in_upper_case() {
         assert!(matches!(
             decode("node.id=1\n"),
             Err(ConfigError::Missing {

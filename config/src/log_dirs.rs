@@ -1,4 +1,5 @@
-//! Checks that a configuration file sets its log directories, so that no command uses Kafka's default below `/tmp`.
+//! Checks that a configuration file sets its log directories, so that no command uses Kafka's default below
+//! `/tmp`.
 
 use crate::{ConfigError, KafkaConfig};
 
@@ -20,7 +21,8 @@ impl KafkaConfig {
         else {
             return Err(file.missing(
                 LOG_DIRS,
-                "Kafka would use a temporary directory that other users can read; set log.dirs to a persistent directory",
+                "Kafka would use a temporary directory that other users can read; set log.dirs to a \
+                 persistent directory",
             ));
         };
         if file.list(key)?.is_empty() {
@@ -29,7 +31,8 @@ impl KafkaConfig {
         if file.get(METADATA_LOG_DIR) == Some("") {
             return Err(file.invalid(
                 METADATA_LOG_DIR,
-                "the value is empty; set it to a persistent directory, or remove the line to use the first of log.dirs",
+                "the value is empty; set it to a persistent directory, or remove the line to use the first \
+                 of log.dirs",
             ));
         }
         Ok(())
@@ -39,9 +42,9 @@ impl KafkaConfig {
     ///
     /// # Errors
     ///
-    /// As [`KafkaConfig::require_log_dirs`], unless `metadata.log.dir` has a value.
+    /// Same as [`KafkaConfig::require_log_dirs`], unless `metadata.log.dir` has a value.
     pub fn require_metadata_log_dir(&self) -> Result<(), ConfigError> {
-        match self.properties.plain(METADATA_LOG_DIR)? {
+        match self.properties.string(METADATA_LOG_DIR)? {
             Some(_) => Ok(()),
             None => self.require_log_dirs(),
         }

@@ -1,14 +1,15 @@
-//! How a node reaches the controllers of its quorum: what its own file says of their listener, as a client would say it.
+//! Derives the client settings for connecting to the quorum's controllers from a node's own configuration.
 //!
-//! | a client's key | taken from |
+//! | client key | source |
 //! |---|---|
-//! | `security.protocol` | `listener.security.protocol.map`, by the first of `controller.listener.names` |
+//! | `security.protocol` | the `listener.security.protocol.map` entry for the first of `controller.listener.names` |
 //! | `ssl.…` | `listener.name.<listener>.ssl.…`, else `ssl.…` |
 //! | `sasl.mechanism` | `sasl.mechanism.controller.protocol` |
-//! | `sasl.jaas.config` | `listener.name.<listener>.<mechanism>.sasl.jaas.config`: the module's `username` and `password` |
+//! | `sasl.jaas.config` | `username` and `password` in `listener.name.<listener>.<mechanism>.sasl.jaas.config` |
 //! | `request.timeout.ms` | `controller.quorum.request.timeout.ms` |
 //!
-//! Source: Kafka's documentation of these keys; KIP-103 (listener prefixes), KIP-85 and KIP-223 (JAAS by key).
+//! Source: Kafka's documentation of these keys; KIP-103 (listener prefixes), KIP-85 and KIP-223 (JAAS
+//! configuration keys).
 
 use std::time::Duration;
 
@@ -21,18 +22,19 @@ const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const TIMEOUT_MS: u64 = 2_000;
 const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 
-/// A client's keys that mean nothing in a node's file.
-const NOT_A_NODES: [&str; 4] = ["client.id", "request.timeout.ms", "default.api.timeout.ms", JAAS];
+/// Client keys that are ignored in a node's configuration file.
+const CLIENT_ONLY_KEYS: [&str; 4] = ["client.id", "request.timeout.ms", "default.api.timeout.ms", JAAS];
 
 impl KafkaConfig {
-    /// How this node reaches the controllers, those among which it votes as well.
+    /// Returns the client settings for connections to the controllers, including this node's fellow voters.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] names the file, the key and the remedy.
-    pub fn peers(&self) -> Result<ClientConfig, ConfigError> {
+    /// [`ConfigError`] with the file, the key and the fix.
+    pub fn quorum_client(&self) -> Result<ClientConfig, ConfigError> {
         let listener = &self.listeners.controller_names[0];
-        let config = self.client_of(listener, self.listeners.security[listener], CONTROLLER_MECHANISM)?;
+        let config =
+            self.listener_client(listener, self.listeners.security[listener], CONTROLLER_MECHANISM)?;
         Ok(ClientConfig {
             client_id: format!("raft-client-{}", self.node_id),
             request_timeout: milliseconds(&self.properties, TIMEOUT)?
@@ -41,33 +43,33 @@ impl KafkaConfig {
         })
     }
 
-    /// How this node is a client of other nodes by a listener, if that key names its login's mechanism.
+    /// Returns the client settings for a listener of other nodes. `mechanism_key` selects the SASL mechanism.
     ///
     /// # Errors
     ///
-    /// As [`KafkaConfig::peers`].
-    pub(super) fn client_of(
+    /// Same as [`KafkaConfig::quorum_client`].
+    pub(super) fn listener_client(
         &self,
         listener: &str,
         security: SecurityProtocol,
         mechanism_key: &'static str,
     ) -> Result<ClientConfig, ConfigError> {
         let prefix = listener_prefix(listener);
-        let mechanism = self.properties.plain(mechanism_key)?.unwrap_or_default();
+        let mechanism = self.properties.string(mechanism_key)?.unwrap_or_default();
         let jaas_key = format!("{}.{JAAS}", mechanism.to_lowercase());
 
-        let own = [(PROTOCOL, protocol(security)), (MECHANISM, mechanism)];
-        let of_listener = self
+        let derived = [(PROTOCOL, protocol(security)), (MECHANISM, mechanism)];
+        let listener_values = self
             .properties
-            .under(&prefix)
+            .with_prefix(&prefix)
             .filter_map(|(key, value)| match key {
                 key if key == jaas_key => Some((JAAS, value)),
                 key => key.starts_with("ssl.").then_some((key, value)),
             });
-        let nothing = NOT_A_NODES.map(|key| (key, ""));
-        let values = nothing.into_iter().chain(own).chain(of_listener);
-        ClientConfig::decode(&self.properties.overridden(values))
-            .map_err(|error| as_the_file_says(error, mechanism_key, &format!("{prefix}{jaas_key}")))
+        let cleared = CLIENT_ONLY_KEYS.map(|key| (key, ""));
+        let values = cleared.into_iter().chain(derived).chain(listener_values);
+        ClientConfig::decode(&self.properties.with_overrides(values))
+            .map_err(|error| with_source_key(error, mechanism_key, &format!("{prefix}{jaas_key}")))
     }
 }
 
@@ -80,18 +82,16 @@ fn protocol(protocol: SecurityProtocol) -> &'static str {
     }
 }
 
-/// An error about a client's key, with the key that the value came from.
-fn as_the_file_says(mut error: ConfigError, mechanism_key: &'static str, jaas_key: &str) -> ConfigError {
-    if let ConfigError::Missing {
-        key, remedy: text, ..
-    }
+/// Rewrites an error about a client key to name the node's key that the value came from.
+fn with_source_key(mut error: ConfigError, mechanism_key: &'static str, jaas_key: &str) -> ConfigError {
+    if let ConfigError::Missing { key, hint: text, .. }
     | ConfigError::Invalid {
         key, problem: text, ..
     } = &mut error
     {
         match *key {
             MECHANISM => *key = mechanism_key,
-            JAAS => *text = format!("{text} (it is read from {jaas_key})"),
+            JAAS => *text = format!("{text} (read from {jaas_key})"),
             _ => {}
         }
     }
@@ -107,13 +107,14 @@ mod tests {
     use super::*;
     use crate::Properties;
 
-    fn peers(protocol: &str, more: &str) -> Result<ClientConfig, ConfigError> {
+    fn client_config(protocol: &str, extra: &str) -> Result<ClientConfig, ConfigError> {
         let text = format!(
             "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=QUORUM,OTHER\n\
              controller.quorum.voters=3000@c1:9093\nlisteners=QUORUM://c1:9093,OTHER://c1:9094\n\
-             listener.security.protocol.map=QUORUM:{protocol},OTHER:PLAINTEXT\n{more}\n"
+             listener.security.protocol.map=QUORUM:{protocol},OTHER:PLAINTEXT\n{extra}\n"
         );
-        KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap())?.peers()
+        KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap())?
+            .quorum_client()
     }
 
     fn plain(options: &str) -> String {
@@ -125,15 +126,15 @@ mod tests {
     }
 
     #[test]
-    fn a_node_calls_itself_as_kafkas_do_and_waits_as_long() {
-        let config = peers("PLAINTEXT", "client.id=x\nrequest.timeout.ms=no number").unwrap();
+    fn client_id_and_timeout_match_kafka() {
+        let config = client_config("PLAINTEXT", "client.id=x\nrequest.timeout.ms=no number").unwrap();
         assert_eq!(config.client_id, "raft-client-3000");
         assert_eq!(config.request_timeout, Duration::from_secs(2));
-        assert!(config.tls.is_none() && config.login.is_none());
+        assert!(config.tls.is_none() && config.credentials.is_none());
 
-        let config = peers("PLAINTEXT", "controller.quorum.request.timeout.ms=700").unwrap();
+        let config = client_config("PLAINTEXT", "controller.quorum.request.timeout.ms=700").unwrap();
         assert_eq!(config.request_timeout, Duration::from_millis(700));
-        let error = peers("PLAINTEXT", "controller.quorum.request.timeout.ms=0").unwrap_err();
+        let error = client_config("PLAINTEXT", "controller.quorum.request.timeout.ms=0").unwrap_err();
         assert!(
             error
                 .to_string()
@@ -143,54 +144,63 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_of_the_first_controller_listener_comes_before_what_is_said_of_all() {
-        let tls = |more: &str| {
-            let general = "ssl.keystore.location=/all.p12\nssl.keystore.type=PKCS12\nssl.keystore.password=a\n\
+    fn listener_keys_override_global_keys() {
+        let tls = |extra: &str| {
+            let global = "ssl.keystore.location=/all.p12\nssl.keystore.type=PKCS12\nssl.keystore.password=a\n\
                            listener.name.other.ssl.keystore.location=/other.p12\n";
-            peers("SSL", &format!("{general}{more}")).unwrap().tls.unwrap()
+            client_config("SSL", &format!("{global}{extra}"))
+                .unwrap()
+                .tls
+                .unwrap()
         };
-        let general = tls("");
-        assert_eq!(general.identity.unwrap().path, Path::new("/all.p12"));
-        assert!(general.verify_host_name);
+        let global = tls("");
+        assert_eq!(global.identity.unwrap().path, Path::new("/all.p12"));
+        assert!(global.verify_host_name);
 
-        let own = tls("listener.name.quorum.ssl.keystore.location=/own.p12\n\
+        let overridden = tls("listener.name.quorum.ssl.keystore.location=/own.p12\n\
                        listener.name.quorum.ssl.keystore.password=b\n\
                        listener.name.quorum.ssl.endpoint.identification.algorithm=");
-        let identity = own.identity.unwrap();
+        let identity = overridden.identity.unwrap();
         assert_eq!(identity.path, Path::new("/own.p12"));
         assert_eq!(identity.password, Some(Secret("b".to_owned())));
-        assert!(!own.verify_host_name);
+        assert!(!overridden.verify_host_name);
     }
 
     #[test]
-    fn a_node_logs_in_as_the_user_of_its_listeners_login_module() {
+    fn credentials_come_from_listener_jaas_config() {
         let options = "username=\"controller\" password=\"hush\" user_controller=\"hush\" user_alice=\"x\"";
-        let login = peers("SASL_PLAINTEXT", &plain(options)).unwrap().login.unwrap();
-        assert_eq!(login.mechanism.name(), "PLAIN");
+        let credentials = client_config("SASL_PLAINTEXT", &plain(options))
+            .unwrap()
+            .credentials
+            .unwrap();
+        assert_eq!(credentials.mechanism.name(), "PLAIN");
         assert_eq!(
-            (login.user.as_str(), login.password.0.as_str()),
+            (credentials.user.as_str(), credentials.password.0.as_str()),
             ("controller", "hush")
         );
     }
 
     #[test]
-    fn what_is_missing_is_named_as_it_stands_in_a_nodes_file() {
+    fn errors_name_the_keys_of_the_node_file() {
         let jaas_key = "listener.name.quorum.plain.sasl.jaas.config";
-        for (more, expected) in [
+        for (extra, expected) in [
             (
                 String::new(),
-                "sasl.mechanism.controller.protocol=: GSSAPI is not spoken here",
+                "sasl.mechanism.controller.protocol=: GSSAPI is not supported",
             ),
             ("sasl.mechanism.controller.protocol=PLAIN".to_owned(), jaas_key),
-            // Kafka reads neither of these in a node's file.
+            // Kafka ignores the next two keys in a node's file.
             (
                 "sasl.mechanism.controller.protocol=PLAIN\nsasl.jaas.config=x required;".to_owned(),
                 jaas_key,
             ),
-            ("sasl.mechanism=PLAIN".to_owned(), "GSSAPI is not spoken here"),
-            (plain("user_controller=\"hush\""), "it has no username"),
+            ("sasl.mechanism=PLAIN".to_owned(), "GSSAPI is not supported"),
+            (
+                plain("user_controller=\"hush\""),
+                "the username option is missing",
+            ),
         ] {
-            let error = peers("SASL_SSL", &more).unwrap_err().to_string();
+            let error = client_config("SASL_SSL", &extra).unwrap_err().to_string();
             assert!(
                 error.starts_with("c.properties: ") && error.contains(expected),
                 "{error}"

@@ -1,55 +1,56 @@
-//! `ssl.principal.mapping.rules`: what somebody is called whom a certificate names.
+//! `ssl.principal.mapping.rules`: maps a certificate subject to a principal name.
 //!
 //! ```text
 //!  RULE:^CN=(.*?),OU=Ops.*$/$1@ops/L,DEFAULT
-//!       pattern             name    small letters (L), capitals (U) or as it is
+//!       pattern             name   case: lower (L), upper (U) or unchanged
 //! ```
 //!
-//! The first rule that the whole subject matches gives the name, `DEFAULT` the subject itself. As in Kafka, the name takes
-//! the place of each match in the subject, which is one unless the pattern can do with less.
+//! The first rule that matches the whole subject applies; `DEFAULT` yields the subject itself. As in Kafka,
+//! the replacement is then applied to every match in the subject, of which there can be several if the
+//! pattern also matches a substring.
 //!
 //! Source: KIP-371; `SslPrincipalMapper` of Kafka 3.9.
 
 use regex::{Captures, Regex};
 
-/// The rules of a listener, in order.
+/// A listener's principal mapping rules, in order.
 #[derive(Clone, Debug)]
-pub struct NameRules(Vec<Rule>);
+pub struct PrincipalMapper(Vec<Rule>);
 
 #[derive(Clone, Debug)]
 enum Rule {
-    /// The subject is the name.
+    /// Uses the subject as the name.
     Default,
     Pattern {
-        /// Matches whole subjects alone.
-        whole: Regex,
+        /// `pattern`, anchored at both ends.
+        anchored: Regex,
         pattern: Regex,
         replacement: String,
-        letters: Letters,
+        case: Case,
     },
 }
 
-/// What letters a name is written in.
+/// Case conversion applied to the name.
 #[derive(Clone, Copy, Debug)]
-enum Letters {
-    AsTheyAre,
-    Small,
-    Capital,
+enum Case {
+    Unchanged,
+    Lower,
+    Upper,
 }
 
-impl Default for NameRules {
-    fn default() -> NameRules {
-        NameRules(vec![Rule::Default])
+impl Default for PrincipalMapper {
+    fn default() -> PrincipalMapper {
+        PrincipalMapper(vec![Rule::Default])
     }
 }
 
-impl NameRules {
-    /// Reads the rules.
+impl PrincipalMapper {
+    /// Parses the rules.
     ///
     /// # Errors
     ///
-    /// What is wrong, and where.
-    pub(super) fn decode(text: &str) -> Result<NameRules, String> {
+    /// Returns a description of the syntax error, with the offending text.
+    pub(super) fn decode(text: &str) -> Result<PrincipalMapper, String> {
         let mut rules = Vec::new();
         let mut rest = text.trim();
         while !rest.is_empty() {
@@ -57,94 +58,94 @@ impl NameRules {
                 rest = next.trim_start();
                 continue;
             }
-            let (rule, behind) = match rest.strip_prefix("RULE:") {
+            let (rule, remainder) = match rest.strip_prefix("RULE:") {
                 Some(after) => pattern_rule(after)?,
                 None => match rest.strip_prefix("DEFAULT") {
-                    Some(behind) => (Rule::Default, behind),
-                    None => return Err(format!("{rest:?} begins neither with RULE: nor with DEFAULT")),
+                    Some(remainder) => (Rule::Default, remainder),
+                    None => return Err(format!("expected RULE: or DEFAULT at {rest:?}")),
                 },
             };
             rules.push(rule);
-            rest = behind.trim_start();
+            rest = remainder.trim_start();
             if !rest.is_empty() && !rest.starts_with(',') {
                 return Err(format!("expected a comma before {rest:?}"));
             }
         }
-        Ok(NameRules(rules))
+        Ok(PrincipalMapper(rules))
     }
 
-    /// What somebody of this subject is called; `None` if no rule says.
-    pub fn name(&self, subject: &str) -> Option<String> {
-        self.0.iter().find_map(|rule| rule.name(subject))
+    /// Returns the principal name for a subject, or `None` if no rule matches.
+    pub fn map_subject(&self, subject: &str) -> Option<String> {
+        self.0.iter().find_map(|rule| rule.apply(subject))
     }
 }
 
-/// The rule behind `RULE:`, and what follows it.
+/// Parses the rule after `RULE:`. Returns it and the remaining text.
 fn pattern_rule(text: &str) -> Result<(Rule, &str), String> {
-    let unfinished = || format!("RULE:{text}: expected RULE:pattern/name/, and L or U behind it if wanted");
-    let (pattern, rest) = split_at_slash(text).ok_or_else(unfinished)?;
-    let (replacement, rest) = split_at_slash(rest).ok_or_else(unfinished)?;
-    let (letters, rest) = match (rest.strip_prefix('L'), rest.strip_prefix('U')) {
-        (Some(rest), _) => (Letters::Small, rest),
-        (None, Some(rest)) => (Letters::Capital, rest),
-        (None, None) => (Letters::AsTheyAre, rest),
+    let incomplete = || format!("RULE:{text}: expected RULE:pattern/replacement/ with an optional L or U");
+    let (pattern, rest) = split_at_slash(text).ok_or_else(incomplete)?;
+    let (replacement, rest) = split_at_slash(rest).ok_or_else(incomplete)?;
+    let (case, rest) = match (rest.strip_prefix('L'), rest.strip_prefix('U')) {
+        (Some(rest), _) => (Case::Lower, rest),
+        (None, Some(rest)) => (Case::Upper, rest),
+        (None, None) => (Case::Unchanged, rest),
     };
     let compile = |pattern: &str| {
         Regex::new(pattern).map_err(|_| {
-            format!("{pattern}: no pattern that is understood here: look-ahead and the like are not")
+            format!("{pattern}: invalid or unsupported regular expression (look-around is not supported)")
         })
     };
     let rule = Rule::Pattern {
-        whole: compile(&format!("^(?:{pattern})$"))?,
+        anchored: compile(&format!("^(?:{pattern})$"))?,
         pattern: compile(pattern)?,
         replacement: replacement.to_owned(),
-        letters,
+        case,
     };
     Ok((rule, rest))
 }
 
-/// What stands before and behind the first slash that no backslash goes before.
+/// Splits the text at the first unescaped slash.
 fn split_at_slash(text: &str) -> Option<(&str, &str)> {
     let mut is_escaped = false;
     let at = text.find(|char| {
-        let ends = char == '/' && !is_escaped;
+        let is_delimiter = char == '/' && !is_escaped;
         is_escaped = char == '\\' && !is_escaped;
-        ends
+        is_delimiter
     })?;
     Some((&text[..at], &text[at + 1..]))
 }
 
 impl Rule {
-    fn name(&self, subject: &str) -> Option<String> {
+    fn apply(&self, subject: &str) -> Option<String> {
         let Rule::Pattern {
-            whole,
+            anchored,
             pattern,
             replacement,
-            letters,
+            case,
         } = self
         else {
             return Some(subject.to_owned());
         };
-        if !whole.is_match(subject) {
+        if !anchored.is_match(subject) {
             return None;
         }
         let name = replace_all(pattern, subject, replacement);
-        Some(match letters {
-            Letters::AsTheyAre => name,
-            Letters::Small => name.to_lowercase(),
-            Letters::Capital => name.to_uppercase(),
+        Some(match case {
+            Case::Unchanged => name,
+            Case::Lower => name.to_lowercase(),
+            Case::Upper => name.to_uppercase(),
         })
     }
 }
 
-/// Replaces each match as Java does: also an empty one right behind another.
+/// Replaces every match as Java does, including an empty match directly after another match.
 fn replace_all(pattern: &Regex, text: &str, replacement: &str) -> String {
     let mut out = String::new();
     let (mut from, mut copied) = (0, 0);
     while let Some(captures) = pattern.captures_at(text, from) {
         let found = captures.get_match();
         out.push_str(&text[copied..found.start()]);
-        fill_in(replacement, &captures, &mut out);
+        expand(replacement, &captures, &mut out);
         copied = found.end();
         from = match text[copied..].chars().next() {
             _ if !found.is_empty() => copied,
@@ -156,8 +157,8 @@ fn replace_all(pattern: &Regex, text: &str, replacement: &str) -> String {
     out
 }
 
-/// `$1` stands for a group, if there is one of this number; a backslash takes the meaning from what follows it.
-fn fill_in(replacement: &str, captures: &Captures<'_>, out: &mut String) {
+/// Expands `$n` to capture group `n`, if it exists. A backslash escapes the next character.
+fn expand(replacement: &str, captures: &Captures<'_>, out: &mut String) {
     let mut chars = replacement.chars().peekable();
     while let Some(char) = chars.next() {
         match char {
@@ -187,12 +188,12 @@ mod tests {
     use super::*;
 
     fn name(rules: &str, subject: &str) -> Option<String> {
-        NameRules::decode(rules).unwrap().name(subject)
+        PrincipalMapper::decode(rules).unwrap().map_subject(subject)
     }
 
     /// Checked against `SslPrincipalMapper` of Kafka 3.9.2.
     #[test]
-    fn a_name_is_what_the_first_rule_makes_of_the_whole_subject() {
+    fn first_rule_matching_whole_subject_applies() {
         let documented = "RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/, \
                           RULE:^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$/$1@$2/L ,\
                           RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/U,DEFAULT";
@@ -206,7 +207,7 @@ mod tests {
             (documented, "OU=x,CN=duke,O=y", Some("DUKE")),
             (documented, "O=y", Some("O=y")),
             ("RULE:^CN=(.*?),.*$/$1/", "O=y", None),
-            // Not the beginning of a subject alone.
+            // A prefix match is not enough.
             ("RULE:CN=admin/admin/", "CN=admin,O=other", None),
             (r"RULE:^CN=(.*)\/(.*)$/$2\/$1\$$3$12/", "CN=a/b", Some("b/a$$3a2")),
             ("RULE:.*/x/", "CN=a", Some("xx")),
@@ -219,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_that_are_none_are_refused() {
+    fn malformed_rules_are_rejected() {
         for rules in [
             "RULE:a",
             "RULE:a/b",
@@ -229,7 +230,7 @@ mod tests {
             "RULE:(?=a)/b/",
             "RULE:(/b/",
         ] {
-            assert!(NameRules::decode(rules).is_err(), "{rules}");
+            assert!(PrincipalMapper::decode(rules).is_err(), "{rules}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A Java properties file as Kafka reads it: ISO-8859-1 with `\u` escapes, the last value of a key counts.
+//! Java properties files as Kafka reads them: ISO-8859-1 with `\u` escapes, and the last value of a key wins.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,16 +11,16 @@ use kraft_bridge_protocol::properties::PropertiesError;
 use crate::providers::PROVIDERS;
 use crate::{ConfigError, providers};
 
-/// What is wrong with a value that [`Properties::is_left_open`].
-pub(super) const LEFT_OPEN: &str = "no configuration provider has a value for it, of those that are followed here (Kafka's for files, \
-                                    directories and the environment): write the value itself";
+/// Error message for a value for which [`Properties::is_unresolved`] is true.
+pub(super) const UNRESOLVED_REFERENCE: &str = "no supported config provider (file, directory, environment variable) resolves this value; set the \
+     value directly";
 
-/// What the keys of one listener alone begin with.
+/// Returns the prefix of a listener's own keys.
 pub fn listener_prefix(listener: &str) -> String {
     format!("listener.name.{}.", listener.to_lowercase())
 }
 
-/// Without what Java takes for blanks, which is less than Unicode does.
+/// Trims like Java's `String.trim`, which removes fewer characters than [`str::trim`].
 fn trimmed(value: &str) -> &str {
     value.trim_matches(|char| char <= ' ')
 }
@@ -30,16 +30,16 @@ fn trimmed(value: &str) -> &str {
 pub struct Properties {
     path: PathBuf,
     values: BTreeMap<String, String>,
-    /// What stands before the keys that count before all others; empty if none do.
+    /// Prefix of the keys that override unprefixed ones, or empty.
     prefix: String,
 }
 
 impl Properties {
-    /// Reads the file, and what its values refer to.
+    /// Reads a file and resolves config provider references.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Io`] or [`ConfigError::NotProperties`].
+    /// [`ConfigError::Io`] or [`ConfigError::Syntax`].
     pub fn load(path: &Path) -> Result<Properties, ConfigError> {
         let bytes = fs::read(path).map_err(|source| ConfigError::Io {
             path: path.to_owned(),
@@ -52,17 +52,16 @@ impl Properties {
         })
     }
 
-    /// Decodes the content of the file at `path`.
+    /// Decodes the contents of the file at `path`.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::NotProperties`].
+    /// [`ConfigError::Syntax`].
     pub fn decode(path: &Path, bytes: &[u8]) -> Result<Properties, ConfigError> {
-        let values =
-            properties::decode(bytes).map_err(|PropertiesError(problem)| ConfigError::NotProperties {
-                path: path.to_owned(),
-                problem,
-            })?;
+        let values = properties::decode(bytes).map_err(|PropertiesError(problem)| ConfigError::Syntax {
+            path: path.to_owned(),
+            problem,
+        })?;
         Ok(Properties {
             path: path.to_owned(),
             values,
@@ -70,68 +69,67 @@ impl Properties {
         })
     }
 
-    /// The same file as one listener sees it: `listener.name.<name>.KEY`, the name in small letters, counts before
-    /// `KEY`.
-    pub fn of_listener(&self, name: &str) -> Properties {
+    /// Returns a view in which `listener.name.<name>.KEY` (name in lower case) overrides `KEY`.
+    pub fn for_listener(&self, name: &str) -> Properties {
         Properties {
             prefix: listener_prefix(name),
             ..self.clone()
         }
     }
 
-    /// Whether a key stands here for one listener alone.
-    pub(crate) fn is_of_listener(&self, key: &str) -> bool {
-        !self.prefix_of(key).is_empty()
+    /// Returns whether a key is set with the listener prefix.
+    pub(crate) fn has_listener_override(&self, key: &str) -> bool {
+        !self.effective_prefix(key).is_empty()
     }
 
-    fn prefix_of(&self, key: &str) -> &str {
+    fn effective_prefix(&self, key: &str) -> &str {
         match self.values.contains_key(&format!("{}{key}", self.prefix)) {
             true => &self.prefix,
             false => "",
         }
     }
 
-    /// The file they come from.
+    /// Returns the path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The value of any key, as it stands in the file, blanks around it removed as Kafka does.
+    /// Returns the raw value of a key, trimmed as in Kafka.
     pub fn get(&self, key: &str) -> Option<&str> {
-        let key = format!("{}{key}", self.prefix_of(key));
+        let key = format!("{}{key}", self.effective_prefix(key));
         self.values.get(&key).map(|value| trimmed(value))
     }
 
-    /// Whether a value has blanks around it, which nearly every reader passes over.
-    pub(super) fn has_blanks(&self, key: &str) -> bool {
-        let key = format!("{}{key}", self.prefix_of(key));
+    /// Returns whether a value has surrounding whitespace, which most parsers ignore.
+    pub(super) fn has_padding(&self, key: &str) -> bool {
+        let key = format!("{}{key}", self.effective_prefix(key));
         self.values.get(&key).is_some_and(|value| trimmed(value) != value)
     }
 
-    /// The value of a key that is checked: present, not empty, and known rather than left to a configuration provider.
+    /// Returns the value of a key, or `None` if it is absent or empty.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Invalid`] for `${provider:…}`.
-    pub fn plain(&self, key: &'static str) -> Result<Option<&str>, ConfigError> {
+    /// [`ConfigError::Invalid`] if the value contains an unresolved `${provider:…}` reference.
+    pub fn string(&self, key: &'static str) -> Result<Option<&str>, ConfigError> {
         match self.get(key).filter(|value| !value.is_empty()) {
-            Some(value) if self.is_left_open(value) => Err(self.invalid(key, LEFT_OPEN)),
+            Some(value) if self.is_unresolved(value) => Err(self.invalid(key, UNRESOLVED_REFERENCE)),
             value => Ok(value),
         }
     }
 
-    /// Whether a value refers to something that no configuration provider has told.
-    pub(super) fn is_left_open(&self, value: &str) -> bool {
+    /// Returns whether a value contains a reference that no config provider resolved.
+    pub(super) fn is_unresolved(&self, value: &str) -> bool {
         value.contains("${") && self.get(PROVIDERS).is_some()
     }
 
-    /// The value of a key, parsed.
+    /// Parses the value of a key.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Invalid`] if it does not parse; `expected` says what would.
+    /// [`ConfigError::Invalid`] if parsing fails. `expected` describes a valid value.
     pub fn parsed<T: FromStr>(&self, key: &'static str, expected: &str) -> Result<Option<T>, ConfigError> {
-        self.plain(key)?
+        self.string(key)?
             .map(|value| {
                 value
                     .parse()
@@ -140,13 +138,13 @@ impl Properties {
             .transpose()
     }
 
-    /// Whether a switch is on; off if it is not there.
+    /// Parses a boolean, which defaults to false.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Invalid`] if it is neither `true` nor `false`, in any case.
+    /// [`ConfigError::Invalid`] if the value is not `true` or `false`, ignoring case.
     pub fn flag(&self, key: &'static str) -> Result<bool, ConfigError> {
-        match self.plain(key)? {
+        match self.string(key)? {
             None => Ok(false),
             Some(value) if value.eq_ignore_ascii_case("true") => Ok(true),
             Some(value) if value.eq_ignore_ascii_case("false") => Ok(false),
@@ -154,14 +152,14 @@ impl Properties {
         }
     }
 
-    /// The elements of a comma-separated value; blanks around them and empty ones are dropped.
+    /// Returns the trimmed, non-empty elements of a comma-separated value.
     ///
     /// # Errors
     ///
-    /// As [`Properties::plain`].
+    /// Same as [`Properties::string`].
     pub(crate) fn list(&self, key: &'static str) -> Result<Vec<&str>, ConfigError> {
         Ok(self
-            .plain(key)?
+            .string(key)?
             .unwrap_or("")
             .split(',')
             .map(str::trim)
@@ -169,8 +167,11 @@ impl Properties {
             .collect())
     }
 
-    /// The same file with other keys, or with other values of the same ones.
-    pub(super) fn overridden<'a>(&self, values: impl IntoIterator<Item = (&'a str, &'a str)>) -> Properties {
+    /// Returns a copy with the given keys added or replaced.
+    pub(super) fn with_overrides<'a>(
+        &self,
+        values: impl IntoIterator<Item = (&'a str, &'a str)>,
+    ) -> Properties {
         let mut properties = self.clone();
         let values = values.into_iter();
         let owned = values.map(|(key, value)| (key.to_owned(), value.to_owned()));
@@ -178,43 +179,43 @@ impl Properties {
         properties
     }
 
-    /// Keys that begin with `prefix`, without it, and their values.
-    pub fn under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    /// Returns the entries whose keys start with `prefix`, with the prefix removed.
+    pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         let values = self.values.iter();
         values.filter_map(move |(key, value)| Some((key.strip_prefix(prefix)?, trimmed(value))))
     }
 
-    /// Every key.
+    /// Returns all keys.
     pub fn keys(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
     }
 
-    /// The error for a key that is not there.
-    pub fn missing(&self, key: &'static str, remedy: impl Into<String>) -> ConfigError {
+    /// Builds the error for a missing key.
+    pub fn missing(&self, key: &'static str, hint: impl Into<String>) -> ConfigError {
         ConfigError::Missing {
             path: self.path.clone(),
             prefix: self.prefix.clone(),
             key,
-            remedy: remedy.into(),
+            hint: hint.into(),
         }
     }
 
-    /// The error for a value that cannot be.
+    /// Builds the error for an invalid value.
     pub fn invalid(&self, key: &'static str, problem: impl Into<String>) -> ConfigError {
         ConfigError::Invalid {
             path: self.path.clone(),
-            prefix: self.prefix_of(key).to_owned(),
+            prefix: self.effective_prefix(key).to_owned(),
             key,
             value: self.get(key).unwrap_or("").to_owned(),
             problem: problem.into(),
         }
     }
 
-    /// As [`Properties::invalid`], for a key whose value nobody may see.
+    /// Like [`Properties::invalid`], but redacts the value.
     pub(crate) fn invalid_secret(&self, key: &'static str, problem: impl Into<String>) -> ConfigError {
         ConfigError::Invalid {
             path: self.path.clone(),
-            prefix: self.prefix_of(key).to_owned(),
+            prefix: self.effective_prefix(key).to_owned(),
             key,
             value: "[redacted]".to_owned(),
             problem: problem.into(),
@@ -222,7 +223,7 @@ impl Properties {
     }
 }
 
-/// Keys only: values may be secrets.
+/// Prints only the keys, since values may be secrets.
 impl std::fmt::Debug for Properties {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Properties")
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn comments_continuations_escapes_and_all_three_separators_are_java_s() {
+    fn syntax_matches_java_properties() {
         let properties = properties("# comment\n! too\na=1\nb : 2\nc 3\nd=x\\\n   y\ne=\\u00e9\n");
 
         for (key, value) in [("a", "1"), ("b", "2"), ("c", "3"), ("d", "xy"), ("e", "é")] {
@@ -252,45 +253,49 @@ mod tests {
     }
 
     #[test]
-    fn the_last_value_of_a_key_counts_and_blanks_around_it_do_not() {
+    fn last_value_wins_and_is_trimmed() {
         assert_eq!(properties("a=1\na= 2  \n").get("a"), Some("2"));
         assert_eq!(properties("a=\\u00a0 ").get("a"), Some("\u{a0}"));
     }
 
     #[test]
-    fn a_broken_escape_names_the_file() {
+    fn invalid_escape_error_names_the_file() {
         let error = Properties::decode(Path::new("server.properties"), b"a=\\uZZZZ").unwrap_err();
 
         assert!(error.to_string().starts_with("server.properties: "), "{error}");
     }
 
     #[test]
-    fn a_value_of_a_configuration_provider_is_refused_where_it_is_needed() {
+    fn unresolved_provider_reference_is_rejected_on_use() {
         let properties =
             properties("config.providers=file\nnode.id=${file:/x:id}\nssl.key.password=${file:/x:p}\n");
 
         assert!(matches!(
-            properties.plain("node.id"),
+            properties.string("node.id"),
             Err(ConfigError::Invalid { key: "node.id", .. })
         ));
         assert_eq!(properties.get("ssl.key.password"), Some("${file:/x:p}"));
     }
 
     #[test]
-    fn a_key_of_one_listener_counts_there_before_the_one_of_all() {
+    fn listener_key_overrides_global_key() {
         let properties = properties("a=1\nb=2\nlistener.name.inside.a=3\n");
-        let inside = properties.of_listener("INSIDE");
+        let inside = properties.for_listener("INSIDE");
 
         assert_eq!((properties.get("a"), properties.get("b")), (Some("1"), Some("2")));
         assert_eq!((inside.get("a"), inside.get("b")), (Some("3"), Some("2")));
-        assert!(inside.is_of_listener("a") && !inside.is_of_listener("b") && !properties.is_of_listener("a"));
+        assert!(
+            inside.has_listener_override("a")
+                && !inside.has_listener_override("b")
+                && !properties.has_listener_override("a")
+        );
         let error = |key| inside.invalid(key, "no").to_string();
         assert_eq!(error("a"), "server.properties: listener.name.inside.a=3: no");
         assert_eq!(error("b"), "server.properties: b=2: no");
     }
 
     #[test]
-    fn values_do_not_show_in_debug_output() {
+    fn debug_output_omits_values() {
         assert!(!format!("{:?}", properties("ssl.key.password=hush")).contains("hush"));
     }
 

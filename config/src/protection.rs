@@ -1,13 +1,14 @@
-//! Encryption and authentication of listeners, in the configuration file of a ZooKeeper-mode broker or of a KRaft node.
+//! Encryption and authentication of listeners, in the configuration file of a ZooKeeper-mode broker or of a
+//! KRaft node.
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::listeners::{
-    LISTENERS, Listener, SECURITY_MAP, listener_list, parse_protocol, protocol_of_listener_name,
+    LISTENERS, Listener, SECURITY_MAP, listener_list, parse_protocol, protocol_for_listener_name,
 };
 use crate::{KafkaConfig, Properties};
 
-/// The guarantees of a listener.
+/// The security guarantees of a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Protection {
     /// Whether it uses TLS.
@@ -19,7 +20,7 @@ pub struct Protection {
 impl Protection {
     fn new(protocol: SecurityProtocol, file: &Properties, listener: &str) -> Protection {
         use SecurityProtocol::{SaslPlaintext, SaslSsl, Ssl};
-        let file = file.of_listener(listener);
+        let file = file.for_listener(listener);
         let client_auth = file.get("ssl.client.auth");
         let requires_certificate = client_auth.is_some_and(|value| value.eq_ignore_ascii_case("required"));
         Protection {
@@ -29,9 +30,10 @@ impl Protection {
         }
     }
 
-    /// Returns the guarantees that a listener of this name has by default; `None` if the name implies no protocol.
+    /// Returns the guarantees that a listener of this name has by default; `None` if the name implies no
+    /// protocol.
     pub fn implied_by_name(name: &str) -> Option<Protection> {
-        let protocol = parse_protocol(protocol_of_listener_name(name)?)?;
+        let protocol = parse_protocol(protocol_for_listener_name(name)?)?;
         Some(Protection::new(protocol, &Properties::default(), name))
     }
 }
@@ -41,7 +43,9 @@ impl Protection {
 pub struct ProtectedListener {
     /// Name, in upper case.
     pub name: String,
+    /// TCP port.
     pub port: u16,
+    /// Encryption and authentication that the listener requires.
     pub protection: Protection,
 }
 
@@ -67,14 +71,15 @@ impl KafkaConfig {
     }
 }
 
-/// Returns the listeners that a ZooKeeper-mode broker's file sets; `None` if one is malformed or has no known protocol.
+/// Returns the listeners that a ZooKeeper-mode broker's file sets; `None` if one is malformed or has no known
+/// protocol.
 pub fn legacy_listeners(file: &Properties) -> Option<Vec<ProtectedListener>> {
     let map = file.list(SECURITY_MAP).ok()?;
     let protected = |listener: &Listener| {
         let mut entries = map.iter().filter_map(|entry| entry.split_once(':'));
         let mapped = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name));
         let protocol = mapped.map_or(listener.name.as_str(), |(_, protocol)| protocol.trim());
-        let protocol = parse_protocol(protocol_of_listener_name(protocol)?)?;
+        let protocol = parse_protocol(protocol_for_listener_name(protocol)?)?;
         Some(ProtectedListener::new(listener, protocol, file))
     };
     listener_list(file, LISTENERS)

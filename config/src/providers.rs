@@ -1,12 +1,12 @@
-//! Values that a properties file has from elsewhere, by Kafka's own configuration providers.
+//! Resolves `${…}` references in a properties file, like Kafka's built-in config providers.
 //!
-//! | `config.providers.NAME.class` ends with | `${NAME:…}` stands for |
+//! | `config.providers.NAME.class` ends with | reference and result |
 //! |---|---|
 //! | `FileConfigProvider` | `${NAME:/path/of.properties:key}`: the value of that key |
-//! | `DirectoryConfigProvider` | `${NAME:/directory:file}`: all that the file holds |
+//! | `DirectoryConfigProvider` | `${NAME:/directory:file}`: the contents of the file |
 //! | `EnvVarConfigProvider` | `${NAME:VARIABLE}`: the environment variable |
 //!
-//! What no provider has a value for stays as it is written.
+//! Unresolved references are left unchanged.
 //!
 //! Source: KIP-297, KIP-421; `ConfigTransformer` of Kafka 3.9.
 
@@ -16,10 +16,10 @@ use std::{env, fs};
 
 use kraft_bridge_protocol::properties;
 
-/// Names the providers.
+/// The key that lists the provider names.
 pub(super) const PROVIDERS: &str = "config.providers";
 
-/// A provider that is followed here.
+/// A supported config provider.
 #[derive(Clone, Copy, Debug)]
 enum Provider {
     File,
@@ -27,7 +27,7 @@ enum Provider {
     Environment,
 }
 
-/// The same keys, with the values that their providers have.
+/// Returns `values` with all resolvable references substituted.
 pub(super) fn resolve(values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let providers = providers(values);
     if providers.is_empty() {
@@ -35,7 +35,7 @@ pub(super) fn resolve(values: &BTreeMap<String, String>) -> BTreeMap<String, Str
     }
     let resolved = values
         .iter()
-        .map(|(key, text)| (key.clone(), filled_in(text, &providers)));
+        .map(|(key, text)| (key.clone(), substitute(text, &providers)));
     resolved.collect()
 }
 
@@ -56,39 +56,39 @@ fn providers(values: &BTreeMap<String, String>) -> BTreeMap<&str, Provider> {
     names.split(',').map(str::trim).filter_map(provider).collect()
 }
 
-/// A text with each variable replaced that there is a value for.
-fn filled_in(text: &str, providers: &BTreeMap<&str, Provider>) -> String {
+/// Substitutes every resolvable reference in `text`.
+fn substitute(text: &str, providers: &BTreeMap<&str, Provider>) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
-        let Some((variable, behind)) = after.split_once('}') else {
+        let Some((variable, remainder)) = after.split_once('}') else {
             break;
         };
         out.push_str(before);
-        match value(variable, providers) {
+        match lookup(variable, providers) {
             Some(value) => out.push_str(&value),
             None => out.extend(["${", variable, "}"]),
         }
-        rest = behind;
+        rest = remainder;
     }
     out.push_str(rest);
     out
 }
 
-/// What `provider:path:key` or `provider:key` stands for, if it is known.
-fn value(variable: &str, providers: &BTreeMap<&str, Provider>) -> Option<String> {
+/// Resolves `provider:path:key` or `provider:key`.
+fn lookup(variable: &str, providers: &BTreeMap<&str, Provider>) -> Option<String> {
     let (name, rest) = variable.split_once(':')?;
     match (providers.get(name)?, rest.split_once(':')) {
-        (Provider::File, Some((path, key))) => of_file(Path::new(path), key),
-        (Provider::Directory, Some((path, file))) => text(&Path::new(path).join(file)),
+        (Provider::File, Some((path, key))) => read_property(Path::new(path), key),
+        (Provider::Directory, Some((path, file))) => read_text(&Path::new(path).join(file)),
         (Provider::Environment, None) => env::var(rest).ok(),
         _ => None,
     }
 }
 
-fn of_file(path: &Path, key: &str) -> Option<String> {
-    // Unlike Kafka's other files of properties, these are of UTF-8.
-    let escaped: String = text(path)?
+fn read_property(path: &Path, key: &str) -> Option<String> {
+    // Unlike Kafka's other properties files, these are UTF-8.
+    let escaped: String = read_text(path)?
         .chars()
         .map(|char| match char.is_ascii() {
             true => char.to_string(),
@@ -98,10 +98,11 @@ fn of_file(path: &Path, key: &str) -> Option<String> {
     properties::decode(escaped.as_bytes()).ok()?.remove(key)
 }
 
-/// Nothing if it cannot be read here: a broker's file tells much without its secrets, which may lie on another machine.
-fn text(path: &Path) -> Option<String> {
+/// Returns `None` if the file cannot be read. A broker's configuration is useful without its secrets, which
+/// may be on another host.
+fn read_text(path: &Path) -> Option<String> {
     let read = fs::read_to_string(path);
-    read.inspect_err(|error| tracing::info!(path = %path.display(), %error, "values are left open"))
+    read.inspect_err(|error| tracing::info!(path = %path.display(), %error, "Failed to read config provider file; leaving its references unresolved"))
         .ok()
 }
 
@@ -129,18 +130,18 @@ mod tests {
     }
 
     #[test]
-    fn values_come_from_files_directories_and_the_environment() {
+    fn file_directory_and_env_providers_resolve() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("secrets"), "a.b=höh\\u00e9\nc=2\n").unwrap();
-        let at = dir.path().display();
+        let base = dir.path().display();
         for (value, expected) in [
-            (format!("${{file:{at}/secrets:a.b}}"), "höhé".to_owned()),
+            (format!("${{file:{base}/secrets:a.b}}"), "höhé".to_owned()),
             (
-                format!("x \"${{file:{at}/secrets:c}}\"; ${{file:{at}/secrets:c}}"),
+                format!("x \"${{file:{base}/secrets:c}}\"; ${{file:{base}/secrets:c}}"),
                 "x \"2\"; 2".to_owned(),
             ),
             (
-                format!("${{dir:{at}:secrets}}"),
+                format!("${{dir:{base}:secrets}}"),
                 "a.b=höh\\u00e9\nc=2\n".to_owned(),
             ),
             ("${env:PATH}".to_owned(), env::var("PATH").unwrap()),
@@ -150,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_has_a_value_for_stays_as_it_is() {
+    fn unresolved_references_are_left_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("secrets"), "c=2\n").unwrap();
         let missing = format!("${{file:{}/secrets:d}}", dir.path().display());

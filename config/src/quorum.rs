@@ -1,4 +1,4 @@
-//! How a node finds the controllers: `controller.quorum.voters` (static) or `controller.quorum.bootstrap.servers`.
+//! Quorum settings: `controller.quorum.voters` (static) or `controller.quorum.bootstrap.servers`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 /// A host and a port, `host:port` or `[ipv6]:port`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostPort {
-    /// Host, IPv6 without brackets.
+    /// Host. IPv6 addresses have no brackets.
     pub host: String,
     /// Port.
     pub port: u16,
@@ -30,61 +30,61 @@ impl fmt::Display for HostPort {
     }
 }
 
-/// The text is not `host:port`.
+/// An error parsing `host:port`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NotHostPort;
+pub struct ParseHostPortError;
 
 impl FromStr for HostPort {
-    type Err = NotHostPort;
+    type Err = ParseHostPortError;
 
-    fn from_str(text: &str) -> Result<HostPort, NotHostPort> {
-        let (host, port) = text.rsplit_once(':').ok_or(NotHostPort)?;
+    fn from_str(text: &str) -> Result<HostPort, ParseHostPortError> {
+        let (host, port) = text.rsplit_once(':').ok_or(ParseHostPortError)?;
         let host = match host.strip_prefix('[') {
-            Some(rest) => rest.strip_suffix(']').ok_or(NotHostPort)?,
-            None if host.contains(':') => return Err(NotHostPort),
+            Some(rest) => rest.strip_suffix(']').ok_or(ParseHostPortError)?,
+            None if host.contains(':') => return Err(ParseHostPortError),
             None => host,
         };
         if host.is_empty() {
-            return Err(NotHostPort);
+            return Err(ParseHostPortError);
         }
         Ok(HostPort {
             host: host.to_owned(),
-            port: port.parse().map_err(|_| NotHostPort)?,
+            port: port.parse().map_err(|_| ParseHostPortError)?,
         })
     }
 }
 
-/// The controllers as the file names them; at least one of the two lists is not empty.
+/// The configured controller addresses. At least one of the two lists is non-empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Quorum {
+pub struct QuorumSettings {
     /// Static voters (kraft.version 0); empty if the voters are dynamic (kraft.version 1).
     pub voters: BTreeMap<NodeId, HostPort>,
-    /// Where to ask for the controllers.
+    /// Addresses for discovering the controllers.
     pub bootstrap_servers: Vec<HostPort>,
 }
 
-impl Quorum {
-    /// Reads both keys.
+impl QuorumSettings {
+    /// Parses both keys.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] if an entry is malformed or a voter is named twice, or if both are missing.
-    pub(crate) fn decode(properties: &Properties) -> Result<Quorum, ConfigError> {
-        let quorum = Quorum {
+    /// [`ConfigError`] if an entry is malformed, a voter is listed twice, or neither key is set.
+    pub(crate) fn decode(properties: &Properties) -> Result<QuorumSettings, ConfigError> {
+        let quorum = QuorumSettings {
             voters: voters(properties)?,
             bootstrap_servers: bootstrap_servers(properties)?,
         };
         if quorum.voters.is_empty() && quorum.bootstrap_servers.is_empty() {
             return Err(properties.missing(
                 VOTERS,
-                "name every controller as id@host:port (or set controller.quorum.bootstrap.servers to their \
-                 host:port, from Kafka 3.9 on)",
+                "list every controller as id@host:port, or (from Kafka 3.9) set \
+                 controller.quorum.bootstrap.servers",
             ));
         }
         Ok(quorum)
     }
 
-    /// Whether the voters stand in the log (kraft.version 1) rather than in the configuration.
+    /// Returns whether the voter set is stored in the log (kraft.version 1) instead of the configuration.
     pub fn is_dynamic(&self) -> bool {
         self.voters.is_empty()
     }
@@ -100,7 +100,7 @@ fn voters(properties: &Properties) -> Result<BTreeMap<NodeId, HostPort>, ConfigE
                 properties.invalid(VOTERS, format!("{entry:?} is not of the form id@host:port"))
             })?;
         if voters.insert(NodeId(id), address).is_some() {
-            return Err(properties.invalid(VOTERS, format!("controller {id} is named twice")));
+            return Err(properties.invalid(VOTERS, format!("controller {id} is listed twice")));
         }
     }
     Ok(voters)
@@ -108,7 +108,7 @@ fn voters(properties: &Properties) -> Result<BTreeMap<NodeId, HostPort>, ConfigE
 
 fn bootstrap_servers(properties: &Properties) -> Result<Vec<HostPort>, ConfigError> {
     let parse = |entry: &str| {
-        entry.parse().map_err(|NotHostPort| {
+        entry.parse().map_err(|ParseHostPortError| {
             properties.invalid(
                 BOOTSTRAP_SERVERS,
                 format!("{entry:?} is not of the form host:port"),
@@ -128,20 +128,20 @@ mod tests {
 
     use super::*;
 
-    fn decode(text: &str) -> Result<Quorum, ConfigError> {
-        Quorum::decode(&Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap())
+    fn decode(text: &str) -> Result<QuorumSettings, ConfigError> {
+        QuorumSettings::decode(&Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap())
     }
 
     #[test]
     fn static_voters_have_ids_and_addresses() {
         let quorum = decode("controller.quorum.voters=3000@c1:9093, 3001@[::1]:9094\n").unwrap();
 
-        let shown: Vec<_> = quorum
+        let formatted: Vec<_> = quorum
             .voters
             .iter()
-            .map(|(id, at)| format!("{id}@{at}"))
+            .map(|(id, address)| format!("{id}@{address}"))
             .collect();
-        assert_eq!(shown, ["3000@c1:9093", "3001@[::1]:9094"]);
+        assert_eq!(formatted, ["3000@c1:9093", "3001@[::1]:9094"]);
         assert!(!quorum.is_dynamic());
     }
 
@@ -154,13 +154,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_cannot_find_any_controller_is_refused() {
+    fn voters_or_bootstrap_servers_are_required() {
         assert!(matches!(decode(""), Err(ConfigError::Missing { .. })));
     }
 
     #[test]
-    fn malformed_voters_are_refused_with_the_entry() {
-        for (value, named) in [
+    fn malformed_voter_error_names_the_entry() {
+        for (value, expected) in [
             ("c1:9093", "\"c1:9093\""),
             ("x@c1:9093", "\"x@c1:9093\""),
             ("-1@c1:9093", "\"-1@c1:9093\""),
@@ -168,10 +168,10 @@ mod tests {
             ("1@:9093", "\"1@:9093\""),
             ("1@c1:70000", "\"1@c1:70000\""),
             ("1@::1:9093", "\"1@::1:9093\""),
-            ("1@a:1,1@b:1", "controller 1 is named twice"),
+            ("1@a:1,1@b:1", "controller 1 is listed twice"),
         ] {
             let error = decode(&format!("controller.quorum.voters={value}\n")).unwrap_err();
-            assert!(error.to_string().contains(named), "{error}");
+            assert!(error.to_string().contains(expected), "{error}");
         }
     }
 }

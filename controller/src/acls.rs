@@ -1,6 +1,6 @@
 //! CreateAcls, DeleteAcls and DescribeAcls.
 //!
-//! Source: KIP-11, KIP-290 (patterns), KAFKA-13892 (an ACL that several filters find is removed once).
+//! Source: KIP-11, KIP-290 (patterns), KAFKA-13892 (an ACL that matches several filters is removed once).
 
 use std::collections::BTreeSet;
 
@@ -18,20 +18,20 @@ use kraft_bridge_protocol::rpc::{
     DescribedAclResource, ErrorCode, FilteredAcls,
 };
 
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
-use crate::migration::NO_ZNODE;
+use crate::migration::INVALID_ZNODE_NAME;
 
-/// Any kind, in a filter.
+/// Filter code that matches any value.
 const ANY: i8 = 1;
-/// Any pattern that matches the name, in a filter.
+/// Filter code for all patterns that apply to the given resource name.
 const MATCH: i8 = 2;
 
-/// Most ACLs that a DeleteAcls response lists. An ACL is listed once for each filter that matches it.
+/// Maximum number of ACLs in a DeleteAcls response. An ACL is listed once for each filter that matches it.
 const MATCHES_MAX: usize = 10 * BATCH_RECORDS_MAX;
 
-/// What an ACL says, by which it is the same as another.
-type Meaning<'a> = (
+/// The fields that identify an ACL binding: everything except the id.
+type Binding<'a> = (
     ResourceType,
     &'a str,
     PatternType,
@@ -41,7 +41,7 @@ type Meaning<'a> = (
     AclPermission,
 );
 
-fn meaning(acl: &AccessControlEntryRecord) -> Meaning<'_> {
+fn binding(acl: &AccessControlEntryRecord) -> Binding<'_> {
     (
         acl.resource_type,
         &acl.resource_name,
@@ -53,35 +53,35 @@ fn meaning(acl: &AccessControlEntryRecord) -> Meaning<'_> {
     )
 }
 
-/// Adds ACLs, each or says why not. One that is there already is not added again.
+/// Handles CreateAcls, with one result per entry. Existing ACLs are not added again.
 pub(crate) fn create(
     draft: &mut Draft<'_>,
     random: &mut fastrand::Rng,
     request: &CreateAclsRequest,
 ) -> CreateAclsResponse {
-    let may_go_back = draft.may_go_back();
-    let plans: Vec<Result<AccessControlEntryRecord, Refusal>> = request
+    let can_roll_back = draft.can_roll_back();
+    let plans: Vec<Result<AccessControlEntryRecord, ApiError>> = request
         .creations
         .iter()
-        .map(|asked| plan(asked, may_go_back))
+        .map(|creation| plan(creation, can_roll_back))
         .collect();
-    let mut seen: BTreeSet<Meaning<'_>> = BTreeSet::new();
+    let mut seen: BTreeSet<Binding<'_>> = BTreeSet::new();
     let valid = plans.iter().flatten();
     let new: Vec<_> = valid
-        .filter(|acl| seen.insert(meaning(acl)) && !draft.image.acls.say(acl))
+        .filter(|acl| seen.insert(binding(acl)) && !draft.image.acls.contains_binding(acl))
         .collect();
-    let fits = draft.make_room(new.iter().map(|acl| size(acl)));
+    let fits = draft.reserve(new.iter().map(|acl| size(acl)));
     if fits.is_ok() {
         for acl in new {
-            let id = id(draft.image, random);
+            let id = unused_id(draft.image, random);
             draft.push(AccessControlEntryRecord { id, ..acl.clone() });
         }
     }
     let results = plans.iter().map(|plan| match plan.as_ref().and(fits.as_ref()) {
         Ok(()) => CreatedAcl::default(),
-        Err(refusal) => CreatedAcl {
-            error_code: refusal.error,
-            error_message: refusal.message.clone(),
+        Err(error) => CreatedAcl {
+            error_code: error.code,
+            error_message: error.message.clone(),
             ..Default::default()
         },
     });
@@ -95,7 +95,7 @@ fn size(acl: &AccessControlEntryRecord) -> Size {
     Size::record(acl.resource_name.len() + acl.principal.len() + acl.host.len())
 }
 
-fn id(image: &MetadataImage, random: &mut fastrand::Rng) -> Uuid {
+fn unused_id(image: &MetadataImage, random: &mut fastrand::Rng) -> Uuid {
     loop {
         let id = Uuid::version_4(random.u128(..).to_be_bytes());
         if image.acls.get(id).is_none() {
@@ -104,59 +104,62 @@ fn id(image: &MetadataImage, random: &mut fastrand::Rng) -> Uuid {
     }
 }
 
-/// The ACL but for its id.
-fn plan(asked: &AclCreation, may_go_back: bool) -> Result<AccessControlEntryRecord, Refusal> {
-    let invalid = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
-    let resource_type = ResourceType::from_code(asked.resource_type)
-        .ok_or_else(|| invalid(format!("Invalid resourceType {}", asked.resource_type)))?;
-    if resource_type == ResourceType::Cluster && asked.resource_name != CLUSTER_NAME {
+/// Validates an ACL and converts it to a record without an id.
+fn plan(creation: &AclCreation, can_roll_back: bool) -> Result<AccessControlEntryRecord, ApiError> {
+    let invalid = |message: String| ApiError::new(ErrorCode::InvalidRequest, message);
+    let resource_type = ResourceType::from_code(creation.resource_type)
+        .ok_or_else(|| invalid(format!("Invalid resourceType {}", creation.resource_type)))?;
+    if resource_type == ResourceType::Cluster && creation.resource_name != CLUSTER_NAME {
         return Err(invalid(format!(
             "The only valid name for the CLUSTER resource is {CLUSTER_NAME}"
         )));
     }
-    if asked.resource_name.is_empty() {
+    if creation.resource_name.is_empty() {
         return Err(invalid("Invalid empty resource name".to_owned()));
     }
-    // Stock brokers that come upon such an ACL answer no request any more that it could concern.
-    if !asked.principal.contains(':') {
+    // Such an ACL makes Apache Kafka brokers fail every request that it could apply to.
+    if !creation.principal.contains(':') {
         return Err(invalid(format!(
-            "Could not parse principal from `{}` (no colon is present separating the principal type from the principal \
-             name)",
-            asked.principal
+            "Could not parse principal from `{}` (no colon is present separating the principal type from \
+             the principal name)",
+            creation.principal
         )));
     }
-    if may_go_back && !is_znode_name(&asked.resource_name) {
-        return Err(invalid(NO_ZNODE.to_owned()));
+    if can_roll_back && !is_znode_name(&creation.resource_name) {
+        return Err(invalid(INVALID_ZNODE_NAME.to_owned()));
     }
     Ok(AccessControlEntryRecord {
         resource_type,
-        resource_name: asked.resource_name.clone(),
-        pattern_type: PatternType::from_code(asked.resource_pattern_type)
-            .ok_or_else(|| invalid(format!("Invalid patternType {}", asked.resource_pattern_type)))?,
-        principal: asked.principal.clone(),
-        host: asked.host.clone(),
-        operation: AclOperation::from_code(asked.operation)
-            .ok_or_else(|| invalid(format!("Invalid operation {}", asked.operation)))?,
-        permission_type: AclPermission::from_code(asked.permission_type)
-            .ok_or_else(|| invalid(format!("Invalid permissionType {}", asked.permission_type)))?,
+        resource_name: creation.resource_name.clone(),
+        pattern_type: PatternType::from_code(creation.resource_pattern_type)
+            .ok_or_else(|| invalid(format!("Invalid patternType {}", creation.resource_pattern_type)))?,
+        principal: creation.principal.clone(),
+        host: creation.host.clone(),
+        operation: AclOperation::from_code(creation.operation)
+            .ok_or_else(|| invalid(format!("Invalid operation {}", creation.operation)))?,
+        permission_type: AclPermission::from_code(creation.permission_type)
+            .ok_or_else(|| invalid(format!("Invalid permissionType {}", creation.permission_type)))?,
         ..Default::default()
     })
 }
 
-/// Removes what each filter lets through, or says why not.
+/// Handles DeleteAcls, with one result per filter.
 pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> DeleteAclsResponse {
     let acls = &draft.image.acls;
-    let found =
-        find(acls, &request.filters).unwrap_or_else(|refusal| vec![Err(refusal); request.filters.len()]);
+    let found = find(acls, &request.filters).unwrap_or_else(|error| vec![Err(error); request.filters.len()]);
     let ids: BTreeSet<Uuid> = found.iter().flatten().flatten().copied().collect();
-    let result = |found: Result<Vec<Uuid>, Refusal>| match found {
+    let result = |found: Result<Vec<Uuid>, ApiError>| match found {
         Ok(ids) => FilteredAcls {
-            matching_acls: ids.iter().filter_map(|id| acls.get(*id)).map(deleted).collect(),
+            matching_acls: ids
+                .iter()
+                .filter_map(|id| acls.get(*id))
+                .map(to_deleted)
+                .collect(),
             ..Default::default()
         },
-        Err(refusal) => FilteredAcls {
-            error_code: refusal.error,
-            error_message: refusal.message,
+        Err(error) => FilteredAcls {
+            error_code: error.code,
+            error_message: error.message,
             ..Default::default()
         },
     };
@@ -173,15 +176,16 @@ pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> Dele
     }
 }
 
-/// Returns the ids of the ACLs that each filter matches, or an error for the whole request if there are too many.
-fn find(acls: &Acls, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Uuid>, Refusal>>, Refusal> {
-    let too_many = |message: String| Err(Refusal::new(ErrorCode::InvalidRequest, message));
-    let (mut found, mut all, mut matches) = (Vec::new(), BTreeSet::new(), 0);
+/// Returns the ids of the ACLs that each filter matches, or an error for the whole request if there are too
+/// many.
+fn find(acls: &Acls, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Uuid>, ApiError>>, ApiError> {
+    let too_many = |message: String| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    let (mut found, mut unique_ids, mut matches) = (Vec::new(), BTreeSet::new(), 0);
     for filter in filters {
-        let ids = Filter::new(filter).map(|filter| filter.of(acls).iter().map(|acl| acl.id).collect());
-        all.extend(ids.iter().flatten().copied());
+        let ids = Filter::new(filter).map(|filter| filter.select(acls).iter().map(|acl| acl.id).collect());
+        unique_ids.extend(ids.iter().flatten().copied());
         matches += ids.as_ref().map_or(0, Vec::<Uuid>::len);
-        if all.len() > BATCH_RECORDS_MAX {
+        if unique_ids.len() > BATCH_RECORDS_MAX {
             return too_many(format!(
                 "Cannot remove more than {BATCH_RECORDS_MAX} acls in a single delete operation."
             ));
@@ -196,7 +200,7 @@ fn find(acls: &Acls, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Uuid>, Refu
     Ok(found)
 }
 
-fn deleted(acl: &AccessControlEntryRecord) -> DeletedAcl {
+fn to_deleted(acl: &AccessControlEntryRecord) -> DeletedAcl {
     DeletedAcl {
         resource_type: acl.resource_type.code(),
         resource_name: acl.resource_name.clone(),
@@ -209,7 +213,7 @@ fn deleted(acl: &AccessControlEntryRecord) -> DeletedAcl {
     }
 }
 
-/// The ACLs of an image that a filter lets through, by resource. Any controller may tell.
+/// Returns the ACLs that match the filter, grouped by resource. Any controller can serve this.
 pub fn describe_acls(image: &MetadataImage, request: &DescribeAclsRequest) -> DescribeAclsResponse {
     let filter = AclFilter {
         resource_type_filter: request.resource_type_filter,
@@ -223,25 +227,25 @@ pub fn describe_acls(image: &MetadataImage, request: &DescribeAclsRequest) -> De
     };
     let filter = match Filter::new(&filter) {
         Ok(filter) => filter,
-        Err(refusal) => {
+        Err(error) => {
             return DescribeAclsResponse {
-                error_code: refusal.error,
-                error_message: refusal.message,
+                error_code: error.code,
+                error_message: error.message,
                 ..Default::default()
             };
         }
     };
-    let mut found = filter.of(&image.acls);
-    found.sort_by_key(|acl| meaning(acl));
-    let same = |one: &&AccessControlEntryRecord, other: &&AccessControlEntryRecord| {
+    let mut found = filter.select(&image.acls);
+    found.sort_by_key(|acl| binding(acl));
+    let same_resource = |a: &&AccessControlEntryRecord, b: &&AccessControlEntryRecord| {
         let resource = |acl: &AccessControlEntryRecord| (acl.resource_type, acl.pattern_type);
-        resource(one) == resource(other) && one.resource_name == other.resource_name
+        resource(a) == resource(b) && a.resource_name == b.resource_name
     };
-    let resources = found.chunk_by(same).map(|acls| DescribedAclResource {
+    let resources = found.chunk_by(same_resource).map(|acls| DescribedAclResource {
         resource_type: acls[0].resource_type.code(),
         resource_name: acls[0].resource_name.clone(),
         pattern_type: acls[0].pattern_type.code(),
-        acls: acls.iter().map(|acl| described(acl)).collect(),
+        acls: acls.iter().map(|acl| to_described(acl)).collect(),
         ..Default::default()
     });
     DescribeAclsResponse {
@@ -250,7 +254,7 @@ pub fn describe_acls(image: &MetadataImage, request: &DescribeAclsRequest) -> De
     }
 }
 
-fn described(acl: &AccessControlEntryRecord) -> DescribedAcl {
+fn to_described(acl: &AccessControlEntryRecord) -> DescribedAcl {
     DescribedAcl {
         principal: acl.principal.clone(),
         host: acl.host.clone(),
@@ -260,7 +264,7 @@ fn described(acl: &AccessControlEntryRecord) -> DescribedAcl {
     }
 }
 
-/// A filter that says nothing unknown; `None` lets everything through.
+/// A validated ACL filter. A field that is `None` matches any value.
 struct Filter<'a> {
     resource_type: Option<ResourceType>,
     pattern: Pattern,
@@ -272,17 +276,17 @@ struct Filter<'a> {
 }
 
 enum Pattern {
-    /// Of either type, and of this very name.
+    /// Literal or prefixed patterns with exactly this name.
     Any,
-    /// That a resource of the name would be met by.
+    /// All patterns that apply to a resource with this name.
     Match,
-    /// Of this type, and of this very name.
+    /// Patterns of this type with exactly this name.
     Only(PatternType),
 }
 
 impl<'a> Filter<'a> {
-    fn new(filter: &'a AclFilter) -> Result<Filter<'a>, Refusal> {
-        let unknown = |what: &str| Refusal::new(ErrorCode::InvalidRequest, format!("Unknown {what}."));
+    fn new(filter: &'a AclFilter) -> Result<Filter<'a>, ApiError> {
+        let unknown = |field: &str| ApiError::new(ErrorCode::InvalidRequest, format!("Unknown {field}."));
         let pattern = match filter.pattern_type_filter {
             ANY => Pattern::Any,
             MATCH => Pattern::Match,
@@ -302,30 +306,32 @@ impl<'a> Filter<'a> {
         })
     }
 
-    /// What it lets through.
-    fn of<'i>(&self, acls: &'i Acls) -> Vec<&'i AccessControlEntryRecord> {
-        let lets_through = |acl: &&AccessControlEntryRecord| self.lets_through(acl);
+    /// Returns the matching ACLs.
+    fn select<'i>(&self, acls: &'i Acls) -> Vec<&'i AccessControlEntryRecord> {
+        let matches = |acl: &&AccessControlEntryRecord| self.matches(acl);
         match self.name {
-            Some(name) => acls.matching(name).filter(lets_through).collect(),
-            None => acls.values().filter(lets_through).collect(),
+            Some(name) => acls.matching(name).filter(matches).collect(),
+            None => acls.values().filter(matches).collect(),
         }
     }
 
-    fn lets_through(&self, acl: &AccessControlEntryRecord) -> bool {
+    fn matches(&self, acl: &AccessControlEntryRecord) -> bool {
         self.resource_type
-            .is_none_or(|wanted| wanted == acl.resource_type)
+            .is_none_or(|expected| expected == acl.resource_type)
             && self.matches_name(acl)
-            && self.principal.is_none_or(|wanted| wanted == acl.principal)
-            && self.host.is_none_or(|wanted| wanted == acl.host)
-            && self.operation.is_none_or(|wanted| wanted == acl.operation)
-            && self.permission.is_none_or(|wanted| wanted == acl.permission_type)
+            && self.principal.is_none_or(|expected| expected == acl.principal)
+            && self.host.is_none_or(|expected| expected == acl.host)
+            && self.operation.is_none_or(|expected| expected == acl.operation)
+            && self
+                .permission
+                .is_none_or(|expected| expected == acl.permission_type)
     }
 
     fn matches_name(&self, acl: &AccessControlEntryRecord) -> bool {
         let is_same = self.name.is_none_or(|name| name == acl.resource_name);
         match self.pattern {
             Pattern::Any => is_same,
-            Pattern::Only(wanted) => wanted == acl.pattern_type && is_same,
+            Pattern::Only(expected) => expected == acl.pattern_type && is_same,
             Pattern::Match => self.name.is_none_or(|name| match acl.pattern_type {
                 PatternType::Literal => is_same || acl.resource_name == WILDCARD,
                 PatternType::Prefixed => name.starts_with(&acl.resource_name),
@@ -334,10 +340,10 @@ impl<'a> Filter<'a> {
     }
 }
 
-/// Nothing for any, or what the code stands for; `None` if it stands for nothing.
-fn any_or<T>(code: i8, known: impl Fn(i8) -> Option<T>) -> Option<Option<T>> {
+/// Decodes a filter code. Returns `Some(None)` for `ANY`, and `None` for an unknown code.
+fn any_or<T>(code: i8, decode: impl Fn(i8) -> Option<T>) -> Option<Option<T>> {
     match code {
         ANY => Some(None),
-        code => known(code).map(Some),
+        code => decode(code).map(Some),
     }
 }

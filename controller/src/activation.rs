@@ -1,4 +1,4 @@
-//! How a controller begins: with what was committed before its epoch, and with what it has to write first.
+//! Controller activation: starts from the committed log and generates the records to write first.
 
 use std::time::Duration;
 
@@ -8,55 +8,55 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchBuilder;
 
 use crate::controller::Controller;
-use crate::migration::{self, Mismatch};
-use crate::settings::Settings;
+use crate::migration::{self, MigrationConfigError};
+use crate::settings::ControllerSettings;
 
-/// A controller that has just begun.
-pub struct Begun {
-    /// It.
+/// The result of activating a controller.
+pub struct Activation {
+    /// The new controller.
     pub controller: Controller,
-    /// What it writes before all else.
+    /// Batches that must be appended before any others.
     pub batches: Vec<BatchBuilder>,
-    /// Whether that aborts the transaction that an earlier leader left open.
+    /// True if the batches abort a transaction that a previous leader left open.
     pub aborts_transaction: bool,
-    /// Whether that begins an empty log.
+    /// True if the batches bootstrap an empty log.
     pub bootstraps: bool,
 }
 
-/// Why there can be no controller for a log.
+/// Error for a log on which the controller cannot activate.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotBegun {
-    /// It has records, and none says what they mean.
+pub enum ActivationError {
+    /// The log has records but no `metadata.version`.
     #[error(
-        "the log has records but no metadata.version, so that nothing says what they mean; have a controller of \
-         Kafka 3.9 lead, and give it one by kafka-features"
+        "the log has records but no metadata.version; make a Kafka 3.9 controller the leader and set one \
+         with kafka-features"
     )]
     NoMetadataVersion,
-    /// It does not go with `zookeeper.metadata.migration.enable`.
+    /// The log conflicts with `zookeeper.metadata.migration.enable`.
     #[error(transparent)]
-    Migration(#[from] Mismatch),
+    Migration(#[from] MigrationConfigError),
 }
 
 impl Controller {
-    /// Takes over where the log ends: `replay` is all of it, and everything before the leader's epoch must be in it.
-    /// `bootstrap` is what an empty log begins with.
+    /// Activates a controller at the log end offset. `replay` must include every record before the leader's
+    /// epoch. `bootstrap` holds the initial records for an empty log.
     ///
     /// # Errors
     ///
-    /// [`NotBegun`]: the node must not go on leading.
-    pub fn take_over(
-        settings: Settings,
+    /// [`ActivationError`]. The node must resign.
+    pub fn activate(
+        settings: ControllerSettings,
         replay: &Replay,
         end: Offset,
         bootstrap: &[MetadataRecord],
         now: Duration,
         seed: u64,
-    ) -> Result<Begun, NotBegun> {
+    ) -> Result<Activation, ActivationError> {
         let image = replay.image();
         let aborts_transaction = replay.open_transaction().is_some();
         let bootstraps = image.features.metadata_version().is_none();
         if bootstraps && *image != MetadataImage::default() {
-            return Err(NotBegun::NoMetadataVersion);
+            return Err(ActivationError::NoMetadataVersion);
         }
         migration::check(&settings, image, bootstrap)?;
         let mut controller = Controller::new(settings, image.clone(), end, now, seed);
@@ -67,7 +67,7 @@ impl Controller {
         if bootstraps {
             batches.extend(controller.bootstrap(bootstrap.to_vec()));
         }
-        Ok(Begun {
+        Ok(Activation {
             controller,
             batches,
             aborts_transaction,

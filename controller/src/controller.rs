@@ -1,4 +1,4 @@
-//! The machine: which request goes where, and what becomes due.
+//! The controller state machine: dispatches requests and runs periodic tasks.
 
 use std::time::Duration;
 
@@ -14,39 +14,39 @@ use kraft_bridge_protocol::{Now, Offset};
 
 use crate::brokers::{self, Sessions};
 use crate::decision::Decision;
-use crate::draft::{Decided, Draft};
-use crate::features::Quorum;
-use crate::mutation_quota::Mutations;
-use crate::partitions::Disks;
+use crate::draft::{ControllerState, Draft};
+use crate::features::QuorumMembers;
+use crate::mutation_quota::MutationQuotas;
+use crate::partitions::DirectoryTracker;
 use crate::schedule::{Schedule, Task};
-use crate::settings::Settings;
+use crate::settings::ControllerSettings;
 use crate::tokens::TokenIds;
 use crate::{
     acls, configs, controllers, features, migration, partitions, producer_ids, quotas, scram, tokens, topics,
 };
 
-/// 3.6-IV1: the first level whose readers know transactions.
+/// 3.6-IV1: the first metadata version that supports transactions.
 pub(crate) const TRANSACTIONS: MetadataVersion = MetadataVersion(13);
-/// 3.3-IV1: the first level whose readers know a record that says nothing.
+/// 3.3-IV1: the first metadata version that supports `NoOpRecord`.
 const NO_OPS: MetadataVersion = MetadataVersion(5);
 
-/// The active controller, from when it has begun to lead until it leads no more.
+/// State machine of the active controller. It lives for one leader epoch.
 pub struct Controller {
-    settings: Settings,
-    decided: Decided,
+    settings: ControllerSettings,
+    state: ControllerState,
     sessions: Sessions,
-    disks: Disks,
+    dirs: DirectoryTracker,
     schedule: Schedule,
-    mutations: Mutations,
-    /// Who takes part in the quorum, as far as it was told.
-    quorum: Quorum,
+    mutation_quotas: MutationQuotas,
+    /// Quorum membership, as last set by the caller.
+    quorum: QuorumMembers,
     random: fastrand::Rng,
 }
 
 impl Controller {
-    /// Takes over where the log ends, with the image that it adds up to. Chooses by the seed.
+    /// Creates a controller from the image at the log end offset. `seed` initializes its RNG.
     pub fn new(
-        settings: Settings,
+        settings: ControllerSettings,
         image: MetadataImage,
         next_offset: Offset,
         now: Duration,
@@ -54,13 +54,13 @@ impl Controller {
     ) -> Controller {
         Controller {
             sessions: Sessions::new(settings.session_timeout, image.brokers.values(), now),
-            disks: Disks::of(&image),
+            dirs: DirectoryTracker::from_image(&image),
             schedule: Schedule::new(&settings, now),
-            mutations: Mutations::default(),
-            quorum: Quorum::default(),
+            mutation_quotas: MutationQuotas::default(),
+            quorum: QuorumMembers::default(),
             random: fastrand::Rng::with_seed(seed),
-            decided: Decided {
-                token_ids: TokenIds::of(&settings, &image),
+            state: ControllerState {
+                token_ids: TokenIds::new(&settings, &image),
                 image,
                 next_offset,
             },
@@ -68,10 +68,10 @@ impl Controller {
         }
     }
 
-    /// Aborts the transaction that an earlier leader left open: everything written behind it would be void as well.
-    /// The image must be the one without what the transaction holds.
+    /// Aborts a transaction that a previous leader left open; later records would otherwise be part of it.
+    /// The image must not include the transaction's records.
     pub(crate) fn abort_transaction(&mut self) -> Vec<BatchBuilder> {
-        let mut draft = Draft::new(&self.settings, &mut self.decided);
+        let mut draft = Draft::new(&self.settings, &mut self.state);
         draft.push(AbortTransactionRecord {
             reason: Some("another controller has become active".to_owned()),
             ..Default::default()
@@ -79,13 +79,13 @@ impl Controller {
         draft.finish()
     }
 
-    /// Writes the first records of a log that has no `metadata.version` yet, as one transaction where the level knows
-    /// of such. The records must be those of an image of their own.
+    /// Writes the initial records of a log without a `metadata.version`, in one transaction if the version
+    /// supports it. `records` must replay cleanly on an empty image.
     ///
-    /// Source: KIP-868; KIP-966 (what goes with eligible leaders).
+    /// Source: KIP-868, KIP-966 (eligible leader replicas).
     pub(crate) fn bootstrap(&mut self, records: Vec<MetadataRecord>) -> Vec<BatchBuilder> {
-        let level = features::level_of(&records);
-        let mut draft = Draft::new(&self.settings, &mut self.decided);
+        let level = features::metadata_version_in(&records);
+        let mut draft = Draft::new(&self.settings, &mut self.state);
         if level >= TRANSACTIONS {
             draft.push(BeginTransactionRecord {
                 name: Some("Bootstrap records".to_owned()),
@@ -95,7 +95,7 @@ impl Controller {
         for record in records {
             draft.push(record);
         }
-        features::settle_min_insync_replicas(&mut draft);
+        features::normalize_min_insync_replicas(&mut draft);
         migration::begin(&mut draft);
         if level >= TRANSACTIONS {
             draft.push(EndTransactionRecord::default());
@@ -103,17 +103,17 @@ impl Controller {
         draft.finish()
     }
 
-    /// Decides upon what no request asks for, or nothing.
+    /// Runs an operation that is not triggered by a request, and returns its batches.
     pub(crate) fn decide<E>(
         &mut self,
         decide: impl FnOnce(&mut Draft<'_>) -> Result<(), E>,
     ) -> Result<Vec<BatchBuilder>, E> {
-        let mut draft = Draft::new(&self.settings, &mut self.decided);
+        let mut draft = Draft::new(&self.settings, &mut self.state);
         decide(&mut draft)?;
         Ok(draft.finish())
     }
 
-    /// The APIs whose requests it decides upon, by Kafka's names.
+    /// Names of the Kafka APIs that the controller handles.
     pub const APIS: [&str; 22] = [
         "BrokerRegistration",
         "BrokerHeartbeat",
@@ -139,10 +139,10 @@ impl Controller {
         "UpdateFeatures",
     ];
 
-    /// Decides upon a request; `None` for one of an API that is not among [`Controller::APIS`], and for nearly all while
-    /// the cluster is changed in ZooKeeper alone: whoever asks is told that this is not the controller.
+    /// Handles a request. Returns `None` if its API is not in [`Controller::APIS`], and for most APIs while
+    /// ZooKeeper is the source of truth; the caller then responds with `NOT_CONTROLLER`.
     ///
-    /// `now` never goes back; who asks may make the request as such.
+    /// `now` must be monotonic, and the caller must already have authorized the request at the API level.
     pub fn handle(
         &mut self,
         now: Now,
@@ -150,13 +150,13 @@ impl Controller {
         version: i16,
         request: &AnyRequest,
     ) -> Option<Decision> {
-        if migration::is_zookeepers(&self.decided.image) && !migration::is_always_taken(request) {
+        if migration::is_zk_authoritative(&self.state.image) && !migration::is_always_allowed(request) {
             return None;
         }
-        self.of_what_it_leads(|controller| controller.answer(now, requester, version, request))
+        self.with_owned_partitions(|controller| controller.dispatch(now, requester, version, request))
     }
 
-    fn answer(
+    fn dispatch(
         &mut self,
         now: Now,
         requester: &dyn Requester,
@@ -165,148 +165,141 @@ impl Controller {
     ) -> Option<Decision> {
         use AnyRequest as Q;
         use AnyResponse as A;
-        let quotas = &self.decided.image.client_quotas;
-        let mut allowance = self
-            .mutations
-            .allowance(quotas, requester, now.elapsed, version, request);
-        let allowance = &mut allowance;
-        let mut draft = Draft::new(&self.settings, &mut self.decided);
-        let (sessions, disks, random) = (&mut self.sessions, &mut self.disks, &mut self.random);
-        let answer = match request {
-            Q::BrokerRegistration(asked) => A::BrokerRegistration(brokers::register(
-                &mut draft,
-                (sessions, disks),
-                now.elapsed,
-                asked,
+        let quotas = &self.state.image.client_quotas;
+        let mut quota = self
+            .mutation_quotas
+            .for_request(quotas, requester, now.elapsed, version, request);
+        let quota = &mut quota;
+        let mut draft = Draft::new(&self.settings, &mut self.state);
+        let (sessions, dirs, random) = (&mut self.sessions, &mut self.dirs, &mut self.random);
+        let response = match request {
+            Q::BrokerRegistration(body) => {
+                A::BrokerRegistration(brokers::register(&mut draft, (sessions, dirs), now.elapsed, body))
+            }
+            Q::BrokerHeartbeat(body) => {
+                A::BrokerHeartbeat(brokers::heartbeat(&mut draft, sessions, now.elapsed, body))
+            }
+            Q::UnregisterBroker(body) => A::UnregisterBroker(brokers::unregister(&mut draft, sessions, body)),
+            Q::ControllerRegistration(body) => {
+                A::ControllerRegistration(controllers::register(&mut draft, body))
+            }
+            Q::AlterPartition(body) => A::AlterPartition(partitions::alter(&mut draft, body)),
+            Q::AssignReplicasToDirs(body) => {
+                A::AssignReplicasToDirs(partitions::assign(&mut draft, dirs, body))
+            }
+            Q::AllocateProducerIds(body) => A::AllocateProducerIds(producer_ids::allocate(&mut draft, body)),
+            Q::CreateTopics(body) => {
+                A::CreateTopics(topics::create(&mut draft, requester, quota, random, body))
+            }
+            Q::CreatePartitions(body) => A::CreatePartitions(topics::create_partitions(
+                &mut draft, requester, quota, random, body,
             )),
-            Q::BrokerHeartbeat(asked) => {
-                A::BrokerHeartbeat(brokers::heartbeat(&mut draft, sessions, now.elapsed, asked))
+            Q::AlterPartitionReassignments(body) => {
+                A::AlterPartitionReassignments(partitions::reassign(&mut draft, body))
             }
-            Q::UnregisterBroker(asked) => {
-                A::UnregisterBroker(brokers::unregister(&mut draft, sessions, asked))
+            Q::IncrementalAlterConfigs(body) => {
+                A::IncrementalAlterConfigs(configs::alter(&mut draft, requester, body))
             }
-            Q::ControllerRegistration(asked) => {
-                A::ControllerRegistration(controllers::register(&mut draft, asked))
+            Q::AlterConfigs(body) => A::AlterConfigs(configs::replace(&mut draft, requester, body)),
+            Q::ElectLeaders(body) => A::ElectLeaders(partitions::elect(&mut draft, body)),
+            Q::CreateAcls(body) => A::CreateAcls(acls::create(&mut draft, random, body)),
+            Q::DeleteAcls(body) => A::DeleteAcls(acls::delete(&mut draft, body)),
+            Q::AlterUserScramCredentials(body) => {
+                A::AlterUserScramCredentials(scram::alter(&mut draft, body))
             }
-            Q::AlterPartition(asked) => A::AlterPartition(partitions::alter(&mut draft, asked)),
-            Q::AssignReplicasToDirs(asked) => {
-                A::AssignReplicasToDirs(partitions::assign(&mut draft, disks, asked))
+            Q::AlterClientQuotas(body) => A::AlterClientQuotas(quotas::alter(&mut draft, body)),
+            Q::CreateDelegationToken(body) => {
+                A::CreateDelegationToken(tokens::create(&mut draft, requester, random, now.wall, body))
             }
-            Q::AllocateProducerIds(asked) => {
-                A::AllocateProducerIds(producer_ids::allocate(&mut draft, asked))
+            Q::RenewDelegationToken(body) => {
+                A::RenewDelegationToken(tokens::renew(&mut draft, requester, now.wall, body))
             }
-            Q::CreateTopics(asked) => {
-                A::CreateTopics(topics::create(&mut draft, requester, allowance, random, asked))
+            Q::ExpireDelegationToken(body) => {
+                A::ExpireDelegationToken(tokens::expire(&mut draft, requester, now.wall, body))
             }
-            Q::CreatePartitions(asked) => {
-                A::CreatePartitions(topics::grow(&mut draft, requester, allowance, random, asked))
-            }
-            Q::AlterPartitionReassignments(asked) => {
-                A::AlterPartitionReassignments(partitions::reassign(&mut draft, asked))
-            }
-            Q::IncrementalAlterConfigs(asked) => {
-                A::IncrementalAlterConfigs(configs::alter(&mut draft, requester, asked))
-            }
-            Q::AlterConfigs(asked) => A::AlterConfigs(configs::replace(&mut draft, requester, asked)),
-            Q::ElectLeaders(asked) => A::ElectLeaders(partitions::elect(&mut draft, asked)),
-            Q::CreateAcls(asked) => A::CreateAcls(acls::create(&mut draft, random, asked)),
-            Q::DeleteAcls(asked) => A::DeleteAcls(acls::delete(&mut draft, asked)),
-            Q::AlterUserScramCredentials(asked) => {
-                A::AlterUserScramCredentials(scram::alter(&mut draft, asked))
-            }
-            Q::AlterClientQuotas(asked) => A::AlterClientQuotas(quotas::alter(&mut draft, asked)),
-            Q::CreateDelegationToken(asked) => {
-                A::CreateDelegationToken(tokens::create(&mut draft, requester, random, now.wall, asked))
-            }
-            Q::RenewDelegationToken(asked) => {
-                A::RenewDelegationToken(tokens::renew(&mut draft, requester, now.wall, asked))
-            }
-            Q::ExpireDelegationToken(asked) => {
-                A::ExpireDelegationToken(tokens::expire(&mut draft, requester, now.wall, asked))
-            }
-            Q::UpdateFeatures(asked) => A::UpdateFeatures(features::update(&mut draft, &self.quorum, asked)),
-            Q::DeleteTopics(asked) => {
-                A::DeleteTopics(topics::delete(&mut draft, requester, allowance, version, asked))
+            Q::UpdateFeatures(body) => A::UpdateFeatures(features::update(&mut draft, &self.quorum, body)),
+            Q::DeleteTopics(body) => {
+                A::DeleteTopics(topics::delete(&mut draft, requester, quota, version, body))
             }
             _ => return None,
         };
         let batches = draft.finish();
-        Some(Decision { batches, answer })
+        Some(Decision { batches, response })
     }
 
-    /// Does what has become due.
+    /// Expires broker sessions and runs periodic tasks that are due.
     pub fn tick(&mut self, now: Now) -> Vec<BatchBuilder> {
-        self.of_what_it_leads(|controller| controller.decide_by_time(now))
+        self.with_owned_partitions(|controller| controller.run_due_task(now))
     }
 
-    fn decide_by_time(&mut self, now: Now) -> Vec<BatchBuilder> {
-        let mut draft = Draft::new(&self.settings, &mut self.decided);
-        // One at a time: the others' heartbeats are heard before the next (KAFKA-13173).
+    fn run_due_task(&mut self, now: Now) -> Vec<BatchBuilder> {
+        let mut draft = Draft::new(&self.settings, &mut self.state);
+        // Fence one broker at a time, so that pending heartbeats are processed in between (KAFKA-13173).
         if let Some(broker) = self.sessions.expired(now.elapsed) {
             self.sessions.end(broker);
             let registration = draft.image.brokers.get(&broker);
             if registration.is_some_and(|broker| !broker.fenced) {
                 brokers::fence(&mut draft, broker);
             }
-        } else if let Some(task) = self.schedule.take(now.elapsed) {
-            let leaves_more = match task {
+        } else if let Some(task) = self.schedule.next_due(now.elapsed) {
+            let has_more = match task {
                 Task::NoOp => write_no_op(&mut draft),
-                // What there is may be half of a cluster, or one that was.
-                _ if migration::is_zookeepers(draft.image) => false,
+                // The image may be an incomplete copy, or stale after a rollback.
+                _ if migration::is_zk_authoritative(draft.image) => false,
                 Task::Balance => partitions::balance(&mut draft),
                 Task::ElectUnclean => partitions::elect_unclean(&mut draft),
                 Task::SweepTokens => tokens::sweep(&mut draft, now.wall),
             };
-            if leaves_more {
-                self.schedule.soon(task, now.elapsed);
+            if has_more {
+                self.schedule.reschedule_soon(task, now.elapsed);
             }
         }
         draft.finish()
     }
 
-    /// A record without a meaning. Once it is committed, nobody else had been elected when this was asked for.
-    pub fn say_nothing(&mut self) -> Vec<BatchBuilder> {
-        let mut draft = Draft::new(&self.settings, &mut self.decided);
+    /// Writes a `NoOpRecord`. Its commit proves that this node was still the leader at the time of the call.
+    pub fn write_no_op(&mut self) -> Vec<BatchBuilder> {
+        let mut draft = Draft::new(&self.settings, &mut self.state);
         write_no_op(&mut draft);
         draft.finish()
     }
 
-    /// Has something decided that changes no partition which another controller still leads.
-    fn of_what_it_leads<T>(&mut self, decide: impl FnOnce(&mut Controller) -> T) -> T {
-        let led_elsewhere = migration::led_elsewhere(&mut self.decided.image);
-        let decided = decide(self);
-        if let Some(topics) = led_elsewhere {
-            self.decided.image.topics = topics;
+    /// Runs `decide` without the partitions that the ZooKeeper-mode controller still manages.
+    fn with_owned_partitions<T>(&mut self, decide: impl FnOnce(&mut Controller) -> T) -> T {
+        let zk_topics = migration::take_zk_owned_topics(&mut self.state.image);
+        let result = decide(self);
+        if let Some(topics) = zk_topics {
+            self.state.image.topics = topics;
         }
-        decided
+        result
     }
 
-    /// When [`Controller::tick`] is due.
+    /// Returns the time at which [`Controller::tick`] is next due.
     pub fn deadline(&self) -> Duration {
         let next = [self.sessions.deadline(), self.schedule.deadline()];
         next.into_iter().flatten().min().unwrap_or(Duration::MAX)
     }
 
-    /// Takes note of who takes part in the quorum.
-    pub fn quorum_is(&mut self, quorum: Quorum) {
+    /// Updates the quorum membership.
+    pub fn set_quorum(&mut self, quorum: QuorumMembers) {
         self.quorum = quorum;
     }
 
-    /// Takes note of where the log ends now, which others append to as well.
-    pub fn appended(&mut self, end: Offset) {
-        let next_offset = &mut self.decided.next_offset;
+    /// Advances the log end offset, to account for records appended by other writers.
+    pub fn advance_log_end(&mut self, end: Offset) {
+        let next_offset = &mut self.state.next_offset;
         *next_offset = end.max(*next_offset);
     }
 
-    /// Everything decided so far.
+    /// Returns the image, including uncommitted changes.
     pub fn image(&self) -> &MetadataImage {
-        &self.decided.image
+        &self.state.image
     }
 }
 
-/// Has the log move, so that everybody sees how far they have come. There is never more to do.
+/// Appends a `NoOpRecord` so that replicas can measure their lag. Returns false: no work remains.
 fn write_no_op(draft: &mut Draft<'_>) -> bool {
-    if draft.level() >= NO_OPS {
+    if draft.metadata_version() >= NO_OPS {
         draft.push(MetadataRecord::from(NoOpRecord::default()));
     }
     false

@@ -1,4 +1,4 @@
-//! ControllerRegistration: which controllers there are, and what they know (KIP-919).
+//! ControllerRegistration: records each controller's endpoints and supported features (KIP-919).
 
 use kraft_bridge_metadata::records::RegisterControllerRecord;
 use kraft_bridge_metadata::release::MetadataVersion;
@@ -7,13 +7,13 @@ use kraft_bridge_protocol::rpc::{ControllerRegistrationRequest, ControllerRegist
 use crate::draft::Draft;
 use crate::registrations;
 
-/// Takes down what a controller says of itself.
+/// Registers a controller.
 pub(crate) fn register(
     draft: &mut Draft<'_>,
     request: &ControllerRegistrationRequest,
 ) -> ControllerRegistrationResponse {
-    if draft.level() < MetadataVersion::CONTROLLER_REGISTRATIONS {
-        return refuse(
+    if draft.metadata_version() < MetadataVersion::CONTROLLER_REGISTRATIONS {
+        return error_response(
             ErrorCode::UnsupportedVersion,
             "The current MetadataVersion is too old to support controller registrations.".to_owned(),
         );
@@ -21,9 +21,9 @@ pub(crate) fn register(
     let end_points = match registrations::listeners(&request.listeners) {
         Ok(end_points) => end_points,
         Err(name) => {
-            return refuse(
+            return error_response(
                 ErrorCode::InvalidRequest,
-                format!("listener {name} is named twice, or has an unknown security protocol"),
+                format!("listener {name} is duplicated or has an unknown security protocol"),
             );
         }
     };
@@ -38,7 +38,7 @@ pub(crate) fn register(
     ControllerRegistrationResponse::default()
 }
 
-fn refuse(error_code: ErrorCode, message: String) -> ControllerRegistrationResponse {
+fn error_response(error_code: ErrorCode, message: String) -> ControllerRegistrationResponse {
     ControllerRegistrationResponse {
         error_code,
         error_message: Some(message),

@@ -1,39 +1,40 @@
-//! What comes of a request.
+//! The result of handling a request.
 
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyResponse, ErrorCode};
-use kraft_bridge_protocol::wire::TEXT_BYTES_MAX;
+use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 
-/// What to append, and what to answer once it is committed.
+/// Records to append, and the response to send once they are committed.
 #[derive(Debug, PartialEq)]
 pub struct Decision {
-    /// Each is appended as a whole, or not at all.
+    /// Record batches. Each is appended atomically.
     pub batches: Vec<BatchBuilder>,
-    /// The answer. It may rest on what was decided before and is not committed yet.
-    pub answer: AnyResponse,
+    /// The response. It may depend on earlier records that are not committed yet.
+    pub response: AnyResponse,
 }
 
-/// Why one thing of several that a request asks for is not done.
+/// Error code and message for a request or for one of its entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
-    pub(crate) error: ErrorCode,
+pub(crate) struct ApiError {
+    pub(crate) code: ErrorCode,
     pub(crate) message: Option<String>,
 }
 
-impl Refusal {
-    /// Creates a rejection with an error message. The message can quote the request, so it is cut to fit into a response.
-    pub(crate) fn new(error: ErrorCode, message: impl Into<String>) -> Refusal {
+impl ApiError {
+    /// Creates an error with a message. The message may quote the request, so it is truncated to fit in a
+    /// response.
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> ApiError {
         let mut message: String = message.into();
-        message.truncate(message.floor_char_boundary(TEXT_BYTES_MAX));
-        Refusal {
-            error,
+        message.truncate(message.floor_char_boundary(STRING_BYTES_MAX));
+        ApiError {
+            code,
             message: Some(message),
         }
     }
 }
 
-impl From<ErrorCode> for Refusal {
-    fn from(error: ErrorCode) -> Refusal {
-        Refusal { error, message: None }
+impl From<ErrorCode> for ApiError {
+    fn from(code: ErrorCode) -> ApiError {
+        ApiError { code, message: None }
     }
 }

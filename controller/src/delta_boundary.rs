@@ -1,11 +1,17 @@
-//! Delta boundaries: empty transactions that keep Apache Kafka from losing SCRAM credentials when it replays the log.
+//! Delta boundaries: empty transactions that keep Apache Kafka from losing SCRAM credentials when it replays
+//! the log.
 //!
-//! A JVM node applies all records that it reads at once as one `MetadataDelta`; after a start that is everything since its last
-//! snapshot. `ScramDelta` applies a mechanism's changes in hash order. When a removal finds or leaves the mechanism without users,
-//! it also discards the credentials that the same delta sets after it. The node's own snapshots then lack them too.
+//! A JVM node applies all records that it reads at once as one `MetadataDelta`; after a start that is
+//! everything since its last
+//! snapshot. `ScramDelta` applies a mechanism's changes in hash order. When a removal finds or leaves the
+//! mechanism without users,
+//! it also discards the credentials that the same delta sets after it. The node's own snapshots then omit
+//! them too.
 //!
-//! Kafka's loader applies the pending delta whenever a transaction begins. An empty transaction before each run of removals, and
-//! before each run of upserts, therefore guarantees that no delta contains both. It is part of the log, so it also protects a
+//! Kafka's loader applies the pending delta whenever a transaction begins. An empty transaction before each
+//! run of removals, and
+//! before each run of upserts, therefore guarantees that no delta contains both. It is part of the log, so it
+//! also protects a
 //! broker that restarts and replays its local copy, which a snapshot served by the controller would not.
 //!
 //! ```text
@@ -16,7 +22,7 @@
 
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::{
-    BeginTransactionRecord, EndTransactionRecord, MetadataRecord, MigrationState,
+    BeginTransactionRecord, EndTransactionRecord, MetadataRecord, ZkMigrationState,
 };
 use kraft_bridge_protocol::Offset;
 
@@ -33,7 +39,8 @@ pub(crate) enum DeltaKind {
     ScramUpserts,
     /// SCRAM credentials are removed.
     ScramRemovals,
-    /// The migration is finalized. JVM controllers may follow, and their removals must not join our last upserts.
+    /// The migration is finalized. JVM controllers may take over, and their removals must not share a delta
+    /// with earlier upserts.
     Finalization,
     /// The decision is a transaction, which starts a delta itself and cannot contain another one.
     Transaction,
@@ -48,7 +55,7 @@ impl DeltaKind {
             MetadataRecord::UserScramCredential(_) => DeltaKind::ScramUpserts,
             MetadataRecord::RemoveUserScramCredential(_) => DeltaKind::ScramRemovals,
             MetadataRecord::ZkMigrationState(state)
-                if state.zk_migration_state == MigrationState::PostMigration =>
+                if state.zk_migration_state == ZkMigrationState::PostMigration =>
             {
                 DeltaKind::Finalization
             }
@@ -58,7 +65,8 @@ impl DeltaKind {
     }
 }
 
-/// Returns the records of a boundary. They must start a batch: Kafka may write a snapshot at the offset before them, and a snapshot
+/// Returns the records of a boundary. They must start a batch: Kafka may write a snapshot at the offset
+/// before them, and a snapshot
 /// has to end where a batch ends.
 pub(crate) fn records() -> [MetadataRecord; 2] {
     let begin = BeginTransactionRecord {
@@ -68,13 +76,14 @@ pub(crate) fn records() -> [MetadataRecord; 2] {
     [begin.into(), EndTransactionRecord::default().into()]
 }
 
-/// Returns whether `record`, which `replay` is about to apply at `offset`, belongs to a delta boundary and so changes nothing.
+/// Returns whether `record`, which `replay` is about to apply at `offset`, belongs to a delta boundary and so
+/// changes nothing.
 pub fn is_delta_boundary(record: &MetadataRecord, offset: Offset, replay: &Replay) -> bool {
     match record {
         MetadataRecord::BeginTransaction(begin) => begin.name.as_deref() == Some(NAME),
         MetadataRecord::EndTransaction(_) => replay
             .open_transaction()
-            .is_some_and(|open| open.name == NAME && open.begun_at.0 + 1 == offset.0),
+            .is_some_and(|open| open.name == NAME && open.begin_offset.0 + 1 == offset.0),
         _ => false,
     }
 }

@@ -1,11 +1,11 @@
-//! A decision while it is made: each record changes the image at once, so that the next sees it.
+//! A decision in progress. Each record is applied to the image immediately, so later steps see it.
 //!
-//! Nothing of it can be taken back: whoever pushes a record has checked before that all of them fit.
+//! A record cannot be undone: callers must check that all their records fit before pushing the first.
 
 use std::iter::Sum;
 
 use kraft_bridge_metadata::image::{MetadataImage, ReplayError};
-use kraft_bridge_metadata::records::{MetadataRecord, MigrationState};
+use kraft_bridge_metadata::records::{MetadataRecord, ZkMigrationState};
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchBuilder;
@@ -13,104 +13,106 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::ErrorCode;
 
 use crate::controller::TRANSACTIONS;
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::delta_boundary::{self, DeltaKind};
-use crate::settings::Settings;
+use crate::settings::ControllerSettings;
 use crate::tokens::TokenIds;
 
-/// Most records of a batch, and so of what is done as a whole.
+/// Maximum number of records in a batch, and therefore in an atomic operation.
 pub(crate) const BATCH_RECORDS_MAX: usize = 10_000;
-/// Most bytes of a batch: the 8 MiB of Kafka and of the log, less a margin for the batch header and the last record's header.
+/// Maximum batch size in bytes: Kafka's 8 MiB, less a margin for the batch header and the last record's
+/// header.
 const BATCH_BYTES_MAX: usize = kraft_bridge_protocol::batch::BATCH_BYTES_MAX - 1024;
-/// More than all that a record holds besides texts and lists.
-const RECORD_BYTES: usize = 64;
+/// Upper bound on a record's size in bytes, excluding its strings and arrays.
+const RECORD_OVERHEAD_BYTES: usize = 64;
 
-/// Why a record from elsewhere does not fit into the log.
+/// Error for an externally generated record that cannot be appended to the log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unfit {
-    /// It says more than the level of `metadata.version` can.
+pub enum InvalidRecordError {
+    /// The record cannot be encoded at the current `metadata.version`.
     #[error(transparent)]
-    Level(#[from] EncodeError),
-    /// It contradicts what the log says already.
+    Encode(#[from] EncodeError),
+    /// The record conflicts with the current image.
     #[error(transparent)]
-    Image(#[from] ReplayError),
+    Replay(#[from] ReplayError),
 }
 
-/// Everything decided so far, committed or not.
-pub(crate) struct Decided {
+/// The controller's state, including uncommitted changes.
+pub(crate) struct ControllerState {
     pub(crate) image: MetadataImage,
-    /// Of the tokens in it.
+    /// Index of the delegation tokens in `image`.
     pub(crate) token_ids: TokenIds,
-    /// Offset of the next record, if nobody else has appended meanwhile.
+    /// Offset of the next record, assuming no other writer has appended to the log.
     pub(crate) next_offset: Offset,
 }
 
-/// What is decided so far.
+/// The records of one decision, and the state that they modify.
 pub(crate) struct Draft<'a> {
-    pub(crate) settings: &'a Settings,
-    /// The image with everything decided so far.
+    pub(crate) settings: &'a ControllerSettings,
+    /// The image, including all records pushed so far.
     pub(crate) image: &'a mut MetadataImage,
-    /// Of the tokens in it.
+    /// Index of the delegation tokens in `image`.
     pub(crate) token_ids: &'a mut TokenIds,
-    /// Where the log ends without it.
+    /// Log end offset before this draft.
     log_end: &'a mut Offset,
     next_offset: Offset,
     batches: Vec<BatchBuilder>,
-    /// Bytes that the next batch is expected to take.
-    room: usize,
+    /// Expected size of the next batch, in bytes.
+    capacity: usize,
     delta_kind: DeltaKind,
 }
 
 impl<'a> Draft<'a> {
-    /// A draft upon what is decided, whose records go to the end of the log; that moves on once the draft is finished.
-    pub(crate) fn new(settings: &'a Settings, decided: &'a mut Decided) -> Draft<'a> {
+    /// Starts a draft at the end of the log. The log end offset advances when the draft is finished.
+    pub(crate) fn new(settings: &'a ControllerSettings, state: &'a mut ControllerState) -> Draft<'a> {
         Draft {
             settings,
-            image: &mut decided.image,
-            token_ids: &mut decided.token_ids,
-            next_offset: decided.next_offset,
-            log_end: &mut decided.next_offset,
+            image: &mut state.image,
+            token_ids: &mut state.token_ids,
+            next_offset: state.next_offset,
+            log_end: &mut state.next_offset,
             batches: Vec::new(),
-            room: 0,
+            capacity: 0,
             delta_kind: DeltaKind::default(),
         }
     }
 
-    /// Makes room for records that are to be written as a whole, or refuses them if they are too many for that.
-    pub(crate) fn make_room(&mut self, records: impl Iterator<Item = Size>) -> Result<(), Refusal> {
+    /// Reserves space for records that must be written atomically. Fails if they exceed one batch.
+    pub(crate) fn reserve(&mut self, records: impl Iterator<Item = Size>) -> Result<(), ApiError> {
         let size: Size = records.sum();
         size.check()?;
-        self.room = size.bytes;
+        self.capacity = size.bytes;
         Ok(())
     }
 
-    /// Checks that the request has not used up its records, for APIs that apply the first entries of an oversized request.
+    /// Checks that the request is below its record limit, for APIs that apply the first entries of an
+    /// oversized request.
     ///
     /// The error code is the one that Kafka returns for the remaining entries.
-    pub(crate) fn check_record_limit(&self) -> Result<(), Refusal> {
+    pub(crate) fn check_record_limit(&self) -> Result<(), ApiError> {
         let pushed = usize::try_from(self.next_offset.0 - self.log_end.0);
         if pushed.is_ok_and(|pushed| pushed < BATCH_RECORDS_MAX) {
             return Ok(());
         }
-        Err(Refusal::new(
+        Err(ApiError::new(
             ErrorCode::UnknownServerError,
             format!("One request can make {BATCH_RECORDS_MAX} changes; send this one in another request."),
         ))
     }
 
-    /// Decides upon a record.
+    /// Appends a record generated by this controller and applies it to the image.
     pub(crate) fn push(&mut self, record: impl Into<MetadataRecord>) {
-        let taken = self.take(record.into());
-        taken.expect("it was decided upon this image, at its level");
+        let result = self.try_push(record.into());
+        result.expect("the record was generated for this image and metadata version");
     }
 
-    /// Takes a record in that was not made for this image.
-    pub(crate) fn take(&mut self, record: MetadataRecord) -> Result<(), Unfit> {
-        let encoded = self.level().encode(&record)?;
-        if self.delta_kind.advance(&record) && self.level() >= TRANSACTIONS {
+    /// Appends a record that was not generated from this image and may therefore be invalid.
+    pub(crate) fn try_push(&mut self, record: MetadataRecord) -> Result<(), InvalidRecordError> {
+        let encoded = self.metadata_version().encode(&record)?;
+        if self.delta_kind.advance(&record) && self.metadata_version() >= TRANSACTIONS {
             self.push_delta_boundary()?;
         }
-        self.token_ids.take_in(self.settings, &record);
+        self.token_ids.apply(self.settings, &record);
         self.image.replay(record)?;
         self.batch(encoded.len()).push(None, &encoded);
         self.next_offset.0 += 1;
@@ -119,31 +121,33 @@ impl<'a> Draft<'a> {
 
     /// Appends a delta boundary as a batch of its own, and starts the next batch.
     fn push_delta_boundary(&mut self) -> Result<(), EncodeError> {
-        let mut boundary = BatchBuilder::with_capacity(RECORD_BYTES);
+        let mut boundary = BatchBuilder::with_capacity(RECORD_OVERHEAD_BYTES);
         for record in delta_boundary::records() {
-            boundary.push(None, &self.level().encode(&record)?);
+            boundary.push(None, &self.metadata_version().encode(&record)?);
             self.next_offset.0 += 1;
         }
         self.batches
-            .extend([boundary, BatchBuilder::with_capacity(self.room)]);
+            .extend([boundary, BatchBuilder::with_capacity(self.capacity)]);
         Ok(())
     }
 
-    /// The batch that a record of this length goes into: what must be written as a whole is no more than one.
+    /// Returns the batch for a record of `length` bytes, starting a new one if the last is full.
     fn batch(&mut self, length: usize) -> &mut BatchBuilder {
         let is_full = |batch: &BatchBuilder| {
             batch.count() == BATCH_RECORDS_MAX || batch.length() + length > BATCH_BYTES_MAX
         };
         if self.batches.last().is_none_or(is_full) {
-            let room = self.batches.last().map_or(self.room, BatchBuilder::length);
-            self.batches.push(BatchBuilder::with_capacity(room));
+            let capacity = self.batches.last().map_or(self.capacity, BatchBuilder::length);
+            self.batches.push(BatchBuilder::with_capacity(capacity));
         }
-        self.batches.last_mut().expect("there is one by now")
+        self.batches
+            .last_mut()
+            .expect("a batch was just added if there was none")
     }
 
-    /// Level that records are written at.
-    pub(crate) fn level(&self) -> MetadataVersion {
-        self.image.level()
+    /// Returns the metadata version that records are encoded at.
+    pub(crate) fn metadata_version(&self) -> MetadataVersion {
+        self.image.metadata_version()
     }
 
     /// Returns true if the cluster tracks eligible leader replicas (KIP-966).
@@ -151,51 +155,52 @@ impl<'a> Draft<'a> {
         self.image.features.levels.contains_key(ELR_FEATURE)
     }
 
-    /// Whether the cluster may go back to ZooKeeper, and would lose what that cannot hold.
-    pub(crate) fn may_go_back(&self) -> bool {
-        self.image.features.migration_state == Some(MigrationState::Migration)
+    /// Returns true if a rollback is possible, which would lose metadata that ZooKeeper cannot store.
+    pub(crate) fn can_roll_back(&self) -> bool {
+        self.image.features.migration_state == Some(ZkMigrationState::Migration)
     }
 
-    /// Offset that the next record gets.
+    /// Returns the offset of the next record.
     pub(crate) fn next_offset(&self) -> Offset {
         self.next_offset
     }
 
-    /// What was decided.
+    /// Returns the batches and advances the log end offset.
     pub(crate) fn finish(self) -> Vec<BatchBuilder> {
         *self.log_end = self.next_offset;
         self.batches
     }
 }
 
-/// What is to be written as a whole.
+/// Size of a group of records that must be written atomically.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Size {
-    /// Records.
+    /// Number of records.
     pub(crate) records: usize,
-    /// Their bytes, roughly.
+    /// Estimated size in bytes.
     pub(crate) bytes: usize,
 }
 
 impl Size {
-    /// One record of at most so many bytes.
+    /// Returns the size of one record whose strings and arrays take at most `bytes`.
     pub(crate) fn record(bytes: usize) -> Size {
         Size {
             records: 1,
-            bytes: bytes + RECORD_BYTES,
+            bytes: bytes + RECORD_OVERHEAD_BYTES,
         }
     }
 
-    /// Whether it fits into one batch.
-    fn check(self) -> Result<(), Refusal> {
+    /// Checks that the records fit in one batch.
+    fn check(self) -> Result<(), ApiError> {
         if self.records <= BATCH_RECORDS_MAX && self.bytes <= BATCH_BYTES_MAX {
             return Ok(());
         }
-        Err(Refusal::new(
+        Err(ApiError::new(
             ErrorCode::PolicyViolation,
             format!(
-                "Unable to perform excessively large batch operation. It needs {} records and up to {} bytes, but the limit is \
-                 {BATCH_RECORDS_MAX} records and {BATCH_BYTES_MAX} bytes; split it into smaller requests.",
+                "Unable to perform excessively large batch operation. It needs {} records and up to {} \
+                 bytes, but the limit is {BATCH_RECORDS_MAX} records and {BATCH_BYTES_MAX} bytes; split it \
+                 into smaller requests.",
                 self.records, self.bytes
             ),
         ))
@@ -204,9 +209,9 @@ impl Size {
 
 impl Sum for Size {
     fn sum<I: Iterator<Item = Size>>(sizes: I) -> Size {
-        sizes.fold(Size::default(), |all, size| Size {
-            records: all.records.saturating_add(size.records),
-            bytes: all.bytes.saturating_add(size.bytes),
+        sizes.fold(Size::default(), |total, size| Size {
+            records: total.records.saturating_add(size.records),
+            bytes: total.bytes.saturating_add(size.bytes),
         })
     }
 }

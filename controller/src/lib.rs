@@ -1,19 +1,21 @@
-//! Decisions of the active controller: a machine over the metadata image, for as long as this node leads.
+//! The active controller: a state machine over the metadata image that exists while this node is the leader.
 //!
 //! ```text
-//!                      ┌────────────────── Controller ──────────────────┐
-//!  request ── handle ─▶│ Draft: the image, which each record changes     │─▶ records ─▶ log
-//!  time ───── tick ───▶│ as soon as it is decided upon                   │─▶ answer, once they are committed
+//!                      ┌────────────────── Controller ───────────────────┐
+//!  request ── handle ─▶│ Draft: applies each record to the image         │─▶ records ─▶ log
+//!  time ───── tick ───▶│ as soon as it is generated                      │─▶ response, once they are committed
 //!                      └─────────────────────────────────────────────────┘
 //! ```
 //!
-//! It has no clock, socket, log or chance: it is told the time, and chooses by a seed. Whoever drives it appends the
-//! records of each decision in order, each batch as one, and gives an answer once everything decided before it is
-//! committed. When the node loses its leadership the machine is dropped: what it decided is in the log or nowhere.
+//! The state machine performs no I/O: the caller passes in the time and an RNG seed. The caller appends each
+//! decision's batches in order, each one atomically, and sends a response only after all earlier records are
+//! committed. When the node loses leadership, the state machine is dropped, and any change that is not in the
+//! log is lost.
 //!
-//! Same noun, same file as in the records: `brokers`, `partitions`, `topics`, `configs`.
+//! Modules have the same names as the corresponding record modules: `brokers`, `partitions`, `topics`,
+//! `configs`.
 //!
-//! Source: KIP-631 (the quorum controller), and what stock controllers of 3.9 and 4.3 do.
+//! Source: KIP-631 (the quorum controller), and the behaviour of Apache Kafka 3.9 and 4.3.
 
 #[macro_use(mutant)]
 extern crate kraft_bridge_protocol;
@@ -45,18 +47,21 @@ mod tokens;
 mod topics;
 
 pub use acls::describe_acls;
-pub use activation::{Begun, NotBegun};
-pub use brokers::unchanged_by;
+pub use activation::{Activation, ActivationError};
+pub use brokers::fast_heartbeat_response;
 pub use configs::{
-    KnownConfigs, group_limit_keys, inherited_keys, inheriting_topic_config, is_broker_config,
-    is_taken_by_brokers, is_topic_config, is_untold_by_brokers,
+    ConfigDescriber, group_limit_keys, inherited_keys, inheriting_topic_config, is_accepted_by_brokers,
+    is_broker_config, is_sensitive_broker_config, is_topic_config,
 };
 pub use controller::Controller;
 pub use decision::Decision;
 pub use delta_boundary::is_delta_boundary;
-pub use draft::Unfit;
-pub use features::Quorum;
-pub use migration::{Mismatch, NotCopied, NotFinalized, NotGoneBack, Waiting, is_zookeepers, readiness};
+pub use draft::InvalidRecordError;
+pub use features::QuorumMembers;
+pub use migration::{
+    CopyError, FinalizeError, MigrationConfigError, ReadinessError, RollbackError, check_readiness,
+    is_zk_authoritative,
+};
 pub use partitions::list_reassignments;
-pub use request_limits::{TooLong, check_length};
-pub use settings::{Settings, TokenSecret};
+pub use request_limits::{RequestTooLargeError, check_length};
+pub use settings::{ControllerSettings, TokenSecret};

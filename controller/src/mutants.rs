@@ -1,39 +1,39 @@
-//! Faults of the controller that can be put in, to see whether the simulation finds them. Never part of a product: without
-//! the feature `mutants` neither this module nor a trace of it is there.
+//! Controller bugs that can be injected to check that the simulation detects them. Compiled only with the
+//! `mutants` feature, never in a release.
 
 kraft_bridge_protocol::mutants! {
-    /// A request of an earlier run of a broker counts as one of the present run.
+    /// Accepts requests with a stale broker epoch.
     TakesOldRuns,
-    /// A leader that knows less than the controller changes the ISR all the same.
+    /// Accepts an ISR change with a stale partition epoch.
     TrustsOldPartitionEpochs,
-    /// Whoever asks may change the ISR, in whatever leader epoch.
+    /// Accepts an ISR change from any broker, in any leader epoch.
     TrustsOldLeaders,
-    /// Brokers that are fenced, or of another run than meant, join an ISR.
+    /// Adds brokers to an ISR that are fenced or have a stale broker epoch.
     AdmitsFencedMembers,
-    /// A broker is fenced and leads on.
+    /// Fences a broker without moving its leaderships.
     FencesLeaders,
-    /// A replica leads that is not in sync.
+    /// Elects a replica that is not in the ISR.
     ElectsOutOfSync,
-    /// A broker that is fenced is elected.
+    /// Elects a fenced broker.
     ElectsFenced,
-    /// A broker is taken into service before it knows that it is registered.
+    /// Unfences a broker before it has replayed its own registration.
     UnfencesUncaught,
-    /// A controller that takes over does not wait for the brokers that were in service.
+    /// Does not create sessions for unfenced brokers on activation.
     ForgetsSessions,
-    /// A heartbeat is answered, and does not count.
+    /// Responds to a heartbeat without renewing the session.
     IgnoresHeartbeats,
-    /// A reassignment ends before those that come are in sync.
+    /// Completes a reassignment before the adding replicas are in sync.
     EndsReassignmentsEarly,
-    /// Blocks of producer ids overlap.
+    /// Allocates overlapping producer id blocks.
     HandsOutIdsTwice,
-    /// The last member leaves an ISR that nobody else is eligible besides.
+    /// Removes the last ISR member although no other replica is eligible.
     EmptiesIsrs,
-    /// A broker that may have lost records stays eligible to lead.
+    /// Keeps a broker in the ELR although it may have lost records.
     KeepsLostEligible,
-    /// A replica that is gone stays eligible to lead, as in Kafka 4.3.
+    /// Keeps a removed replica in the ELR, as Kafka 4.3 does.
     KeepsGoneEligible,
-    /// A topic is said to be deleted, and is not.
+    /// Reports a topic as deleted without deleting it.
     KeepsDeletedTopics,
-    /// Partitions that the brokers' own controller still leads are led here as well.
+    /// Elects leaders while the ZooKeeper-mode controller is still active.
     LeadsBeforeTheCopy,
 }

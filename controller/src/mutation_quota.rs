@@ -1,7 +1,7 @@
-//! `controller_mutation_rate`: how many partitions a client may have made and deleted a second.
+//! `controller_mutation_rate`: limits the partitions that a client can create or delete per second.
 //!
 //! ```text
-//!  rate ─▶ tokens (at most a window's worth) ─▶ partitions, which may take one time more than there are
+//!  rate ─▶ token bucket (holds one window) ─▶ one token per partition; the balance may go negative
 //! ```
 //!
 //! Source: KIP-599.
@@ -13,66 +13,66 @@ use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::{ClientQuotas, QuotaEntity};
 use kraft_bridge_protocol::rpc::{AnyRequest, ErrorCode};
 
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 
 const RATE: &str = "controller_mutation_rate";
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
-/// Seconds of the rate that may be saved up (`controller.quota.window.num`).
-const WINDOW: f64 = 11.0;
-/// So many clients are known before those that have all their tokens are forgotten.
+/// Burst size, in seconds of the rate (`controller.quota.window.num`).
+const WINDOW_SECONDS: f64 = 11.0;
+/// Number of buckets at which full buckets are evicted.
 const BUCKETS_MAX: usize = 1000;
 
-/// Who shares tokens: a user, a client id, or both.
+/// The user, client id, or both, that a bucket belongs to.
 type Key = (Option<String>, Option<String>);
 
-/// The tokens of all who have a quota.
+/// Token buckets of all clients that have a quota.
 #[derive(Debug, Default)]
-pub(crate) struct Mutations(BTreeMap<Key, Bucket>);
+pub(crate) struct MutationQuotas(BTreeMap<Key, Bucket>);
 
 #[derive(Clone, Copy, Debug)]
 struct Bucket {
     rate: f64,
     tokens: f64,
-    at: Duration,
+    refilled_at: Duration,
 }
 
 impl Bucket {
     fn refill(&mut self, rate: f64, now: Duration) {
-        let passed = now.saturating_sub(self.at).as_secs_f64();
-        self.tokens = (self.tokens + passed * rate).min(rate * WINDOW);
-        (self.rate, self.at) = (rate, now);
+        let elapsed = now.saturating_sub(self.refilled_at).as_secs_f64();
+        self.tokens = (self.tokens + elapsed * rate).min(rate * WINDOW_SECONDS);
+        (self.rate, self.refilled_at) = (rate, now);
     }
 }
 
-/// What one request may change.
-pub(crate) struct Allowance<'a> {
+/// The mutation quota for one request.
+pub(crate) struct MutationQuota<'a> {
     bucket: Option<&'a mut Bucket>,
-    /// Whether it is refused what there are no tokens for; clients from before KIP-599 are only told to wait.
+    /// True if mutations over the quota are rejected. Clients older than KIP-599 are only throttled.
     is_strict: bool,
-    /// Whether it is to wait.
-    is_held_back: bool,
+    /// True if the response must include a throttle time.
+    is_throttled: bool,
 }
 
-impl Mutations {
-    /// What a request may change, whoever makes it.
-    pub(crate) fn allowance(
+impl MutationQuotas {
+    /// Returns the quota that applies to a request.
+    pub(crate) fn for_request(
         &mut self,
         quotas: &ClientQuotas,
         requester: &dyn Requester,
         now: Duration,
         version: i16,
         request: &AnyRequest,
-    ) -> Allowance<'_> {
+    ) -> MutationQuota<'_> {
         let strict_since = match request {
             AnyRequest::CreateTopics(_) => 6,
             AnyRequest::DeleteTopics(_) => 5,
             AnyRequest::CreatePartitions(_) => 3,
             _ => {
-                return Allowance {
+                return MutationQuota {
                     bucket: None,
                     is_strict: false,
-                    is_held_back: false,
+                    is_throttled: false,
                 };
             }
         };
@@ -80,39 +80,39 @@ impl Mutations {
         let user = principal.split_once(':').map_or(principal, |(_, name)| name);
         let bucket = quota(quotas, user, requester.client_id()).map(|(key, rate)| {
             if self.0.len() >= BUCKETS_MAX {
-                self.forget_the_idle(now);
+                self.evict_idle(now);
             }
             let full = Bucket {
                 rate,
-                tokens: rate * WINDOW,
-                at: now,
+                tokens: rate * WINDOW_SECONDS,
+                refilled_at: now,
             };
             let bucket = self.0.entry(key).or_insert(full);
             bucket.refill(rate, now);
             bucket
         });
-        Allowance {
+        MutationQuota {
             bucket,
             is_strict: version >= strict_since,
-            is_held_back: false,
+            is_throttled: false,
         }
     }
 
-    fn forget_the_idle(&mut self, now: Duration) {
+    fn evict_idle(&mut self, now: Duration) {
         self.0.retain(|_, bucket| {
             bucket.refill(bucket.rate, now);
-            bucket.tokens < bucket.rate * WINDOW
+            bucket.tokens < bucket.rate * WINDOW_SECONDS
         });
     }
 }
 
-/// The quota that counts for a user and a client id, the most particular first; and who shares it.
+/// Returns the bucket key and rate of the most specific quota for a user and client id.
 fn quota(quotas: &ClientQuotas, user: &str, client_id: Option<&str>) -> Option<(Key, f64)> {
     if quotas.0.is_empty() {
         return None;
     }
     let (user, client) = (Some(user), Some(client_id.unwrap_or_default()));
-    let places = [
+    let candidates = [
         (Some(user), Some(client)),
         (Some(user), Some(None)),
         (Some(user), None),
@@ -122,41 +122,42 @@ fn quota(quotas: &ClientQuotas, user: &str, client_id: Option<&str>) -> Option<(
         (None, Some(client)),
         (None, Some(None)),
     ];
-    places.into_iter().find_map(|(of_user, of_client)| {
-        let parts = [(USER, of_user), (CLIENT_ID, of_client)].into_iter();
+    candidates.into_iter().find_map(|(user_part, client_part)| {
+        let parts = [(USER, user_part), (CLIENT_ID, client_part)].into_iter();
         let entity: QuotaEntity = parts
             .filter_map(|(kind, name)| Some((kind.to_owned(), name?.map(str::to_owned))))
             .collect();
         let rate = *quotas.0.get(&entity)?.get(RATE)?;
-        let shares = |part: Option<Option<&str>>, own: Option<&str>| part.and(own).map(str::to_owned);
-        Some(((shares(of_user, user), shares(of_client, client)), rate))
+        let key_part = |part: Option<Option<&str>>, actual: Option<&str>| part.and(actual).map(str::to_owned);
+        Some(((key_part(user_part, user), key_part(client_part, client)), rate))
     })
 }
 
-impl Allowance<'_> {
-    /// Takes tokens for so many partitions; as long as there is one, there are enough.
-    pub(crate) fn take(&mut self, partitions: usize) -> Result<(), Refusal> {
+impl MutationQuota<'_> {
+    /// Consumes one token per partition. Succeeds as long as the balance is not already negative.
+    pub(crate) fn consume(&mut self, partitions: usize) -> Result<(), ApiError> {
         let Some(bucket) = &mut self.bucket else {
             return Ok(());
         };
         if self.is_strict && bucket.tokens < 0.0 {
-            self.is_held_back = true;
-            return Err(Refusal::new(
+            self.is_throttled = true;
+            return Err(ApiError::new(
                 ErrorCode::ThrottlingQuotaExceeded,
                 "The throttling quota has been exceeded.",
             ));
         }
         bucket.tokens -= partitions as f64;
-        self.is_held_back |= !self.is_strict && bucket.tokens < 0.0;
+        self.is_throttled |= !self.is_strict && bucket.tokens < 0.0;
         Ok(())
     }
 
-    /// How long the client shall wait, in milliseconds: not at all if nothing was refused it, unless it is too old to understand that.
-    /// Brokers pass on nothing else for as long, either.
+    /// Returns the throttle time in milliseconds. It is nonzero only if a mutation was rejected, or if a
+    /// pre-KIP-599 client exceeded its quota, because brokers also delay the client's other requests for that
+    /// long.
     pub(crate) fn throttle_time_ms(&self) -> i32 {
-        let bucket = self.bucket.as_ref().filter(|_| self.is_held_back);
-        let missing = bucket.map_or(0.0, |bucket| -bucket.tokens / bucket.rate);
-        let wait = Duration::try_from_secs_f64(missing.max(0.0)).unwrap_or(Duration::MAX);
+        let bucket = self.bucket.as_ref().filter(|_| self.is_throttled);
+        let seconds = bucket.map_or(0.0, |bucket| -bucket.tokens / bucket.rate);
+        let wait = Duration::try_from_secs_f64(seconds.max(0.0)).unwrap_or(Duration::MAX);
         i32::try_from(wait.as_millis()).unwrap_or(i32::MAX)
     }
 }

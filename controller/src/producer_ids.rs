@@ -1,4 +1,4 @@
-//! AllocateProducerIds: a broker takes a block of producer ids (KIP-730).
+//! AllocateProducerIds: allocates a block of producer ids to a broker (KIP-730).
 
 use kraft_bridge_metadata::records::ProducerIdsRecord;
 use kraft_bridge_protocol::ProducerId;
@@ -7,29 +7,29 @@ use kraft_bridge_protocol::rpc::{AllocateProducerIdsRequest, AllocateProducerIds
 use crate::brokers::check_epoch;
 use crate::draft::Draft;
 
-/// Ids of a block.
-const BLOCK: i32 = 1000;
+/// Number of producer ids in a block.
+const BLOCK_SIZE: i32 = 1000;
 
-/// Hands out the next block.
+/// Allocates the next block.
 pub(crate) fn allocate(
     draft: &mut Draft<'_>,
     request: &AllocateProducerIdsRequest,
 ) -> AllocateProducerIdsResponse {
-    let refuse = |error_code| AllocateProducerIdsResponse {
+    let error_response = |error_code| AllocateProducerIdsResponse {
         error_code,
         ..Default::default()
     };
     if let Err(error_code) = check_epoch(draft, request.broker_id, request.broker_epoch) {
-        return refuse(error_code);
+        return error_response(error_code);
     }
     let last = draft.image.producer_ids.as_ref();
     let start = last.map_or(ProducerId(0), |last| last.next_producer_id);
     let Some(next) = start.0.checked_add(if mutant!(HandsOutIdsTwice) {
         1
     } else {
-        i64::from(BLOCK)
+        i64::from(BLOCK_SIZE)
     }) else {
-        return refuse(ErrorCode::UnknownServerError);
+        return error_response(ErrorCode::UnknownServerError);
     };
     draft.push(ProducerIdsRecord {
         broker_id: Some(request.broker_id),
@@ -39,7 +39,7 @@ pub(crate) fn allocate(
     });
     AllocateProducerIdsResponse {
         producer_id_start: start,
-        producer_id_len: BLOCK,
+        producer_id_len: BLOCK_SIZE,
         ..Default::default()
     }
 }

@@ -1,32 +1,32 @@
 //! AlterClientQuotas.
 //!
-//! Source: KIP-546; KIP-612 (rates of connections by address), KIP-599 (rate of changes).
+//! Source: KIP-546, KIP-612 (connection rate per IP), KIP-599 (controller mutation rate).
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use kraft_bridge_metadata::image::{ClientQuotas, QuotaEntity};
 use kraft_bridge_metadata::records::{ClientQuotaRecord, QuotaEntityPart};
-use kraft_bridge_metadata::zookeeper::is_place;
+use kraft_bridge_metadata::zookeeper::is_dot_segment;
 use kraft_bridge_protocol::rpc::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlteredQuota, ErrorCode, QuotaAlteration,
     QuotaEntityName,
 };
 
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::draft::{Draft, Size};
-use crate::migration::NO_ZNODE;
+use crate::migration::INVALID_ZNODE_NAME;
 
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
 const IP: &str = "ip";
 
-/// What a quota is counted in.
+/// Value type of a quota.
 #[derive(Clone, Copy, PartialEq)]
-enum Kind {
-    /// A whole number of 32 bits.
+enum ValueType {
+    /// A 32-bit integer.
     Int,
-    /// A whole number of 64 bits.
+    /// A 64-bit integer.
     Long,
     Any,
 }
@@ -34,36 +34,36 @@ enum Kind {
 const LONG_MAX: f64 = i64::MAX as f64;
 const INT_MAX: f64 = i32::MAX as f64;
 
-/// Quotas of users and clients.
-const CLIENT_QUOTAS: &[(&str, Kind)] = &[
-    ("producer_byte_rate", Kind::Long),
-    ("consumer_byte_rate", Kind::Long),
-    ("request_percentage", Kind::Any),
-    ("controller_mutation_rate", Kind::Any),
+/// Quota keys for users and client ids.
+const CLIENT_QUOTAS: &[(&str, ValueType)] = &[
+    ("producer_byte_rate", ValueType::Long),
+    ("consumer_byte_rate", ValueType::Long),
+    ("request_percentage", ValueType::Any),
+    ("controller_mutation_rate", ValueType::Any),
 ];
-/// Quotas of addresses.
-const IP_QUOTAS: &[(&str, Kind)] = &[("connection_creation_rate", Kind::Int)];
+/// Quota keys for IP addresses.
+const IP_QUOTAS: &[(&str, ValueType)] = &[("connection_creation_rate", ValueType::Int)];
 
-/// A value for each key, or none.
+/// New value for each key; `None` removes the key.
 type Changes = BTreeMap<String, Option<f64>>;
 
-/// An entity as the request names it, and its changes.
-type Plan<'a> = (&'a [QuotaEntityName], Result<(QuotaEntity, Changes), Refusal>);
+/// An entity as it appears in the request, and its validated changes.
+type Plan<'a> = (&'a [QuotaEntityName], Result<(QuotaEntity, Changes), ApiError>);
 
-/// Changes quotas, each entity's or says why not.
+/// Handles AlterClientQuotas, with one result per entity.
 pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -> AlterClientQuotasResponse {
     let mut plans: Vec<Plan<'_>> = Vec::new();
     let mut seen: BTreeMap<QuotaEntity, usize> = BTreeMap::new();
     for entry in &request.entries {
         let plan = plan(entry, draft);
-        let named = entity_of(&entry.entity);
-        // The entity of an earlier entry is answered once, and then for both.
-        match seen.get(&named) {
-            Some(at) => {
-                plans[*at].1 = Err(Refusal::new(ErrorCode::InvalidRequest, duplicate(&named)));
+        let entity_key = to_entity(&entry.entity);
+        // A duplicated entity gets a single error result.
+        match seen.get(&entity_key) {
+            Some(index) => {
+                plans[*index].1 = Err(ApiError::new(ErrorCode::InvalidRequest, duplicate(&entity_key)));
             }
             None => {
-                seen.insert(named, plans.len());
+                seen.insert(entity_key, plans.len());
                 plans.push((&entry.entity, plan));
             }
         }
@@ -72,18 +72,18 @@ pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -
         .iter()
         .flat_map(|(_, plan)| plan)
         .map(|(entity, changes)| size(entity, changes));
-    let fits = draft.make_room(sizes);
+    let fits = draft.reserve(sizes);
     let mut entries = Vec::with_capacity(plans.len());
     for (entity, plan) in plans {
-        let refusal = fits.clone().and(plan).map(|(entity, changes)| {
+        let error = fits.clone().and(plan).map(|(entity, changes)| {
             if !request.validate_only {
                 write(draft, &entity, changes);
             }
         });
-        let refusal = refusal.err();
+        let error = error.err();
         entries.push(AlteredQuota {
-            error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
-            error_message: refusal.and_then(|refusal| refusal.message),
+            error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
+            error_message: error.and_then(|error| error.message),
             entity: entity.to_vec(),
             ..Default::default()
         });
@@ -94,8 +94,8 @@ pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -
     }
 }
 
-/// The parts of an entity, whose order means nothing.
-fn entity_of(parts: &[QuotaEntityName]) -> QuotaEntity {
+/// Builds an entity from its parts, whose order is irrelevant.
+fn to_entity(parts: &[QuotaEntityName]) -> QuotaEntity {
     let parts = parts.iter();
     parts
         .map(|part| (part.entity_type.clone(), part.entity_name.clone()))
@@ -119,9 +119,9 @@ fn size(entity: &QuotaEntity, changes: &Changes) -> Size {
     changes.keys().map(|key| Size::record(entity + key.len())).sum()
 }
 
-fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Changes), Refusal> {
-    let invalid = |message: String| Refusal::new(ErrorCode::InvalidRequest, message);
-    let entity = entity_of(&entry.entity);
+fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Changes), ApiError> {
+    let invalid = |message: String| ApiError::new(ErrorCode::InvalidRequest, message);
+    let entity = to_entity(&entry.entity);
     let mut changes = Changes::new();
     for change in &entry.ops {
         let value = (!change.remove).then_some(change.value);
@@ -134,20 +134,23 @@ fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Chan
         }
     }
     if entity.len() < entry.entity.len() {
-        return Err(invalid("a part of the entity is named twice".to_owned()));
+        return Err(invalid(
+            "the entity contains the same entity type more than once".to_owned(),
+        ));
     }
-    let quotas = quotas_of(&entity, &draft.image.client_quotas).map_err(invalid)?;
-    let has_no_znode = draft.may_go_back() && entity.values().flatten().any(|name| is_place(name));
+    let quotas = quota_keys(&entity, &draft.image.client_quotas).map_err(invalid)?;
+    let is_invalid_znode =
+        draft.can_roll_back() && entity.values().flatten().any(|name| is_dot_segment(name));
     let mut reasons = Vec::new();
     for (key, value) in &changes {
-        // A quota that is not there may be removed, whatever it is called.
+        // Removing an unset quota succeeds, even if the key is unknown.
         let Some(value) = *value else { continue };
-        if has_no_znode {
-            return Err(invalid(NO_ZNODE.to_owned()));
+        if is_invalid_znode {
+            return Err(invalid(INVALID_ZNODE_NAME.to_owned()));
         }
         let kind = quotas
             .iter()
-            .find(|(known, _)| known == key)
+            .find(|(quota_key, _)| quota_key == key)
             .map(|(_, kind)| *kind);
         reasons.extend(check(key, value, kind).err());
     }
@@ -160,8 +163,11 @@ fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Chan
     Ok((entity, changes))
 }
 
-/// The quotas that an entity can have.
-fn quotas_of(entity: &QuotaEntity, known: &ClientQuotas) -> Result<&'static [(&'static str, Kind)], String> {
+/// Validates an entity and returns the quota keys that apply to it.
+fn quota_keys(
+    entity: &QuotaEntity,
+    existing: &ClientQuotas,
+) -> Result<&'static [(&'static str, ValueType)], String> {
     for (kind, name) in entity {
         if ![USER, CLIENT_ID, IP].contains(&kind.as_str()) {
             return Err(format!("Unhandled client quota entity type: {kind}"));
@@ -177,15 +183,17 @@ fn quotas_of(entity: &QuotaEntity, known: &ClientQuotas) -> Result<&'static [(&'
             "Invalid quota entity combination, IP entity should not be combined with User or ClientId"
                 .to_owned(),
         ),
-        // Names of hosts would have to be looked up, and by each broker to the same end. One that was migrated can be removed.
-        Some(Some(ip)) if ip.parse::<IpAddr>().is_err() && !known.0.contains_key(entity) => Err(format!(
-            "{ip} is not a valid IP or resolvable host. This controller does not resolve host names; use the IP address."
+        // Host names are rejected because brokers could resolve them differently. Migrated ones can still be
+        // removed.
+        Some(Some(ip)) if ip.parse::<IpAddr>().is_err() && !existing.0.contains_key(entity) => Err(format!(
+            "{ip} is not a valid IP or resolvable host. This controller does not resolve host names; use \
+             the IP address."
         )),
         Some(_) => Ok(IP_QUOTAS),
     }
 }
 
-fn check(key: &str, value: f64, kind: Option<Kind>) -> Result<(), String> {
+fn check(key: &str, value: f64, kind: Option<ValueType>) -> Result<(), String> {
     let Some(kind) = kind else {
         return Err(format!("Invalid configuration key {key}"));
     };
@@ -196,12 +204,16 @@ fn check(key: &str, value: f64, kind: Option<Kind>) -> Result<(), String> {
         return Err(format!("Quota {key} must be a finite number"));
     }
     match kind {
-        Kind::Int if value > INT_MAX => Err(format!("Proposed value for {key} is too large for an INT.")),
-        Kind::Long if value > LONG_MAX => Err(format!("Proposed value for {key} is too large for a LONG.")),
-        Kind::Int | Kind::Long if (value % 1.0).abs() > 1e-6 => {
+        ValueType::Int if value > INT_MAX => {
+            Err(format!("Proposed value for {key} is too large for an INT."))
+        }
+        ValueType::Long if value > LONG_MAX => {
+            Err(format!("Proposed value for {key} is too large for a LONG."))
+        }
+        ValueType::Int | ValueType::Long if (value % 1.0).abs() > 1e-6 => {
             Err(format!("{key} cannot be a fractional value."))
         }
-        Kind::Int | Kind::Long | Kind::Any => Ok(()),
+        ValueType::Int | ValueType::Long | ValueType::Any => Ok(()),
     }
 }
 

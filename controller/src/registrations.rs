@@ -1,15 +1,15 @@
-//! What brokers and controllers alike say of themselves when they register, as records have it.
+//! Converts the listeners and features of broker and controller registrations to records.
 
 use kraft_bridge_metadata::records::{FeatureRangeRecord, ListenerRecord, SecurityProtocol};
 use kraft_bridge_protocol::rpc::{RegisteredListener, SupportedFeature};
 
-/// The listeners; the name of one that is named twice, or secured in a way that nobody knows, if there is any.
+/// Converts listeners. Fails with the name of one that is duplicated or has an unknown security protocol.
 pub(crate) fn listeners(listeners: &[RegisteredListener]) -> Result<Vec<ListenerRecord>, &str> {
     let mut records: Vec<ListenerRecord> = Vec::with_capacity(listeners.len());
     for listener in listeners {
         let protocol = SecurityProtocol::from_code(listener.security_protocol);
-        let is_twice = records.iter().any(|other| other.name == listener.name);
-        let (Some(security_protocol), false) = (protocol, is_twice) else {
+        let is_duplicate = records.iter().any(|other| other.name == listener.name);
+        let (Some(security_protocol), false) = (protocol, is_duplicate) else {
             return Err(&listener.name);
         };
         records.push(ListenerRecord {
@@ -23,7 +23,7 @@ pub(crate) fn listeners(listeners: &[RegisteredListener]) -> Result<Vec<Listener
     Ok(records)
 }
 
-/// The levels of features.
+/// Converts supported feature ranges.
 pub(crate) fn features(features: &[SupportedFeature]) -> Vec<FeatureRangeRecord> {
     let features = features.iter().map(|feature| FeatureRangeRecord {
         name: feature.name.clone(),

@@ -1,4 +1,4 @@
-//! Requests that name more than is gone through at once.
+//! Limits on the number of entries in a request.
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::authorizer::Requester;
@@ -7,73 +7,76 @@ use kraft_bridge_protocol::rpc::AnyRequest;
 
 use crate::draft::BATCH_RECORDS_MAX;
 
-/// Why a request is refused as a whole.
+/// Error for a request with too many entries. The whole request is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the request contains {named} resources, but the limit is {most}; split it into smaller requests")]
-pub struct TooLong {
-    /// Topics, resources or principals that it names.
-    pub named: usize,
-    /// So many may be named.
-    pub most: usize,
+#[error("the request contains {count} resources, but the limit is {max}; split it into smaller requests")]
+pub struct RequestTooLargeError {
+    /// Number of topics, resources or principals in the request.
+    pub count: usize,
+    /// The limit.
+    pub max: usize,
 }
 
-/// Most entries of a request from a principal with a permission on the cluster. Entries that change nothing do not count against
-/// Kafka's record limit: `kafka-reassign-partitions` removes the throttle from every topic at once, and most have none.
+/// Maximum number of entries in a request from a principal with a permission on the cluster. Entries that
+/// change nothing do not count against
+/// Kafka's record limit: `kafka-reassign-partitions` removes the throttle from every topic at once, and most
+/// have none.
 ///
-/// Also the most entries that a rejection lists: clients report the error only for the entries that the response contains.
+/// Also the maximum number of entries in a rejection: clients report the error only for the entries that the
+/// response contains.
 const RESOURCES_MAX: usize = 100_000;
-/// Configs of one resource that are asked for by name: none has as many.
+/// Maximum number of config keys requested for one resource. No resource has this many.
 const KEYS_MAX: usize = 1000;
 
-/// Whether a request is short enough for the controller, which goes through all that is named while everybody else waits, and only
-/// then knows who may change none of it. What is too much is cut off: a refusal of all that is named should not be long either.
+/// Checks the number of entries in a request. The controller processes every entry, even unauthorized ones,
+/// while other requests wait. An oversized request is truncated to keep the error response small.
 ///
 /// # Errors
 ///
-/// [`TooLong`] if it names more than can be changed, or told, at once.
-pub fn check_length(requester: &dyn Requester, request: &mut AnyRequest) -> Result<(), TooLong> {
+/// [`RequestTooLargeError`] if the request has too many entries.
+pub fn check_length(requester: &dyn Requester, request: &mut AnyRequest) -> Result<(), RequestTooLargeError> {
     use AclOperation::{Alter, AlterConfigs, Create, Delete};
-    let most = |operation| resources_max(requester, operation);
+    let max = |operation| resources_max(requester, operation);
     match request {
-        AnyRequest::CreateTopics(asked) => cut(&mut asked.topics, most(Create)),
-        AnyRequest::CreatePartitions(asked) => cut(&mut asked.topics, most(Alter)),
-        AnyRequest::DeleteTopics(asked) => {
-            let by_name = cut(&mut asked.topic_names, most(Delete));
-            by_name.and(cut(&mut asked.topics, most(Delete)))
+        AnyRequest::CreateTopics(body) => check_limit(&mut body.topics, max(Create)),
+        AnyRequest::CreatePartitions(body) => check_limit(&mut body.topics, max(Alter)),
+        AnyRequest::DeleteTopics(body) => {
+            let by_name = check_limit(&mut body.topic_names, max(Delete));
+            by_name.and(check_limit(&mut body.topics, max(Delete)))
         }
-        AnyRequest::AlterConfigs(asked) => cut(&mut asked.resources, most(AlterConfigs)),
-        AnyRequest::IncrementalAlterConfigs(asked) => cut(&mut asked.resources, most(AlterConfigs)),
-        AnyRequest::DescribeConfigs(asked) => {
-            let keys = asked
+        AnyRequest::AlterConfigs(body) => check_limit(&mut body.resources, max(AlterConfigs)),
+        AnyRequest::IncrementalAlterConfigs(body) => check_limit(&mut body.resources, max(AlterConfigs)),
+        AnyRequest::DescribeConfigs(body) => {
+            let keys = body
                 .resources
                 .iter_mut()
-                .flat_map(|one| &mut one.configuration_keys);
-            let keys: Result<Vec<()>, _> = keys.map(|keys| cut(keys, KEYS_MAX)).collect();
-            cut(&mut asked.resources, BATCH_RECORDS_MAX).and(keys.map(drop))
+                .flat_map(|resource| &mut resource.configuration_keys);
+            let keys: Result<Vec<()>, _> = keys.map(|keys| check_limit(keys, KEYS_MAX)).collect();
+            check_limit(&mut body.resources, BATCH_RECORDS_MAX).and(keys.map(drop))
         }
-        AnyRequest::CreateDelegationToken(asked) => cut(&mut asked.renewers, BATCH_RECORDS_MAX),
-        // Who makes one of the others may change the cluster, or names nothing.
+        AnyRequest::CreateDelegationToken(body) => check_limit(&mut body.renewers, BATCH_RECORDS_MAX),
+        // The other APIs require a cluster permission or have no entries.
         _ => Ok(()),
     }
 }
 
 /// Returns the entry limit, which is higher for a principal that has `operation` or `Alter` on the cluster.
 fn resources_max(requester: &dyn Requester, operation: AclOperation) -> usize {
-    let on_cluster = |operation| requester.could(operation, ResourceType::Cluster, CLUSTER_NAME);
+    let on_cluster = |operation| requester.authorize_silently(operation, ResourceType::Cluster, CLUSTER_NAME);
     match on_cluster(operation) || on_cluster(AclOperation::Alter) {
         true => RESOURCES_MAX,
         false => BATCH_RECORDS_MAX,
     }
 }
 
-fn cut<T>(named: &mut Vec<T>, most: usize) -> Result<(), TooLong> {
-    let too_long = TooLong {
-        named: named.len(),
-        most,
+fn check_limit<T>(entries: &mut Vec<T>, max: usize) -> Result<(), RequestTooLargeError> {
+    let error = RequestTooLargeError {
+        count: entries.len(),
+        max,
     };
-    named.truncate(RESOURCES_MAX);
-    match too_long.named > most {
-        true => Err(too_long),
+    entries.truncate(RESOURCES_MAX);
+    match error.count > max {
+        true => Err(error),
         false => Ok(()),
     }
 }
@@ -87,8 +90,8 @@ mod tests {
 
     use super::*;
 
-    /// A request of each kind that names so many things, which need no more than a name.
-    macro_rules! naming {
+    /// Builds one request per API, each with `$count` default entries.
+    macro_rules! requests {
         ($count:expr, $($api:ident($request:ident: $named:ident)),* $(,)?) => {
             [$( AnyRequest::$api($request {
                 $named: vec![Default::default(); $count],
@@ -97,11 +100,11 @@ mod tests {
         };
     }
 
-    /// Somebody who may move partitions, or may do nothing.
-    struct Mover(bool);
+    /// A requester that has either all permissions or none.
+    struct StubRequester(bool);
 
-    impl Requester for Mover {
-        fn may(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
+    impl Requester for StubRequester {
+        fn authorize(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
             self.0
         }
 
@@ -113,26 +116,26 @@ mod tests {
             None
         }
 
-        fn may_ask_for_tokens(&self) -> bool {
+        fn allows_token_requests(&self) -> bool {
             false
         }
     }
 
     #[test]
-    fn a_request_names_no_more_than_is_gone_through_in_no_time() {
-        for (more, may_move) in [(0, true), (1, true), (0, false), (1, false)] {
-            let resources_max = if may_move {
+    fn requests_over_the_entry_limit_are_rejected() {
+        for (excess, is_admin) in [(0, true), (1, true), (0, false), (1, false)] {
+            let resources_max = if is_admin {
                 RESOURCES_MAX
             } else {
                 BATCH_RECORDS_MAX
             };
-            let changed = naming!(
-                BATCH_RECORDS_MAX + more,
+            let changed = requests!(
+                BATCH_RECORDS_MAX + excess,
                 CreateDelegationToken(CreateDelegationTokenRequest: renewers),
                 DescribeConfigs(DescribeConfigsRequest: resources),
             );
-            let configured = naming!(
-                resources_max + more,
+            let configured = requests!(
+                resources_max + excess,
                 CreateTopics(CreateTopicsRequest: topics),
                 CreatePartitions(CreatePartitionsRequest: topics),
                 DeleteTopics(DeleteTopicsRequest: topics),
@@ -142,8 +145,8 @@ mod tests {
             );
             for mut request in changed.into_iter().chain(configured) {
                 let name = request.api().name;
-                let checked = check_length(&Mover(may_move), &mut request);
-                assert_eq!(checked.is_ok(), more == 0, "{name}");
+                let checked = check_length(&StubRequester(is_admin), &mut request);
+                assert_eq!(checked.is_ok(), excess == 0, "{name}");
             }
         }
     }
@@ -151,9 +154,9 @@ mod tests {
     #[test]
     fn rejection_lists_every_entry_up_to_a_bound() {
         for (count, listed) in [(10_001, 10_001), (100_001, 100_000)] {
-            let mut named = vec![(); count];
-            assert!(cut(&mut named, BATCH_RECORDS_MAX).is_err());
-            assert_eq!(named.len(), listed);
+            let mut entries = vec![(); count];
+            assert!(check_limit(&mut entries, BATCH_RECORDS_MAX).is_err());
+            assert_eq!(entries.len(), listed);
         }
     }
 }

@@ -1,27 +1,27 @@
-//! What is due by time alone.
+//! Schedule of periodic tasks.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::settings::Settings;
+use crate::settings::ControllerSettings;
 
-/// How soon the next round follows one that had more to do than it may do at once.
-const MORE: Duration = Duration::from_millis(10);
+/// Delay before a task runs again when it reached its limit for one run.
+const RERUN_DELAY: Duration = Duration::from_millis(10);
 
-/// Something that is done again and again.
+/// A periodic task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Task {
-    /// A record that says nothing is written, so that everybody sees the log move.
+    /// Writes a `NoOpRecord` so that the log advances while the cluster is idle.
     NoOp,
-    /// Partitions are given back to their preferred leaders.
+    /// Elects preferred leaders.
     Balance,
-    /// Unclean leaders are elected where nobody leads.
+    /// Runs unclean elections for leaderless partitions.
     ElectUnclean,
-    /// Tokens that have ended are removed.
+    /// Removes expired delegation tokens.
     SweepTokens,
 }
 
-/// When each task is due.
+/// The next deadline of each task.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     next: BTreeMap<Task, Duration>,
@@ -29,8 +29,8 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// Each task an interval from now.
-    pub(crate) fn new(settings: &Settings, now: Duration) -> Schedule {
+    /// Schedules each task one interval from `now`.
+    pub(crate) fn new(settings: &ControllerSettings, now: Duration) -> Schedule {
         let intervals = [
             (Task::NoOp, settings.idle_interval),
             (Task::Balance, settings.balance_interval),
@@ -48,8 +48,8 @@ impl Schedule {
         }
     }
 
-    /// A task that is due, which is next due an interval from now.
-    pub(crate) fn take(&mut self, now: Duration) -> Option<Task> {
+    /// Returns a task that is due, and reschedules it one interval from `now`.
+    pub(crate) fn next_due(&mut self, now: Duration) -> Option<Task> {
         let task = self
             .next
             .iter()
@@ -59,12 +59,12 @@ impl Schedule {
         Some(task)
     }
 
-    /// There is more to do of this task: it is due again soon.
-    pub(crate) fn soon(&mut self, task: Task, now: Duration) {
-        self.next.insert(task, now + MORE);
+    /// Reschedules a task that has work left to run again shortly.
+    pub(crate) fn reschedule_soon(&mut self, task: Task, now: Duration) {
+        self.next.insert(task, now + RERUN_DELAY);
     }
 
-    /// When the next task is due.
+    /// Returns the earliest deadline.
     pub(crate) fn deadline(&self) -> Option<Duration> {
         self.next.values().min().copied()
     }

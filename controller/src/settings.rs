@@ -1,4 +1,4 @@
-//! What the node's own configuration says. It is the active controller's that counts, for the whole cluster.
+//! Static controller configuration. The active controller's values apply to the whole cluster.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,65 +9,65 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::wire::Blob;
 use sha2::Sha512;
 
-/// Settings of the controller; the defaults are Kafka's.
+/// Controller settings. The defaults are Kafka's.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Settings {
-    /// The node, whose own dynamic configs count like static ones.
+pub struct ControllerSettings {
+    /// This node's id. Its per-broker dynamic configs apply in the same way as static ones.
     pub node_id: NodeId,
-    /// The cluster; brokers of another are refused.
+    /// The cluster id. Brokers with a different one are rejected.
     pub cluster_id: String,
     /// `default.replication.factor`
     pub default_replication_factor: i16,
     /// `num.partitions`
     pub partitions: i32,
-    /// What the node's file says that topics inherit, by [`inherited_keys`](crate::inherited_keys).
+    /// Static values of the configs listed by [`inherited_keys`](crate::inherited_keys).
     pub inherited: BTreeMap<String, String>,
-    /// What the node's file says of how far groups' configs may go, by [`group_limit_keys`](crate::group_limit_keys).
+    /// Static bounds for group configs, listed by [`group_limit_keys`](crate::group_limit_keys).
     pub group_limits: BTreeMap<String, i32>,
     /// `delete.topic.enable`
-    pub topics_may_be_deleted: bool,
+    pub delete_topic_enabled: bool,
     /// `remote.log.storage.system.enable`
     pub remote_storage: bool,
     /// `broker.session.timeout.ms`
     pub session_timeout: Duration,
-    /// `leader.imbalance.check.interval.seconds`, unless `auto.leader.rebalance.enable` is false: how often partitions
-    /// are given back to their preferred leaders.
+    /// `leader.imbalance.check.interval.seconds`: interval between preferred leader elections. `None` if
+    /// `auto.leader.rebalance.enable` is false.
     pub balance_interval: Option<Duration>,
-    /// `unclean.leader.election.interval.ms`: how often partitions without leader are looked for that may have an
-    /// unclean one.
+    /// `unclean.leader.election.interval.ms`: interval between checks for leaderless partitions that allow an
+    /// unclean election.
     pub unclean_interval: Duration,
-    /// `delegation.token.secret.key`; without it there are no tokens.
+    /// `delegation.token.secret.key`. `None` disables delegation tokens.
     pub token_secret: Option<TokenSecret>,
     /// `delegation.token.max.lifetime.ms`
     pub token_lifetime_max: Duration,
-    /// `delegation.token.expiry.time.ms`: how long a token lives unless it is renewed.
+    /// `delegation.token.expiry.time.ms`: time until a token expires unless it is renewed.
     pub token_renewal: Duration,
     /// `delegation.token.expiry.check.interval.ms`
     pub token_sweep_interval: Duration,
-    /// `metadata.max.idle.interval.ms`, unless it is 0: how often a record is written that says nothing.
+    /// `metadata.max.idle.interval.ms`: interval between no-op records. `None` if it is 0.
     pub idle_interval: Option<Duration>,
-    /// `zookeeper.metadata.migration.enable`: an empty log awaits what ZooKeeper holds, and brokers in ZooKeeper mode
-    /// may register.
+    /// `zookeeper.metadata.migration.enable`: an empty log waits for the copy from ZooKeeper, and
+    /// ZooKeeper-mode brokers can register.
     pub migration_enabled: bool,
-    /// Whether nothing is said of an authorizer (`authorizer.class.name`), not even that there is none.
-    pub forgets_acls: bool,
-    /// `password.encoder.secret`: whether ZooKeeper can be given passwords.
+    /// True if `authorizer.class.name` is not set at all, not even to an empty value.
+    pub lacks_authorizer: bool,
+    /// True if `password.encoder.secret` is set, so that passwords can be written to ZooKeeper.
     pub encodes_passwords: bool,
-    /// `inter.broker.listener.name`: where brokers in ZooKeeper mode are told what changes.
+    /// `inter.broker.listener.name`: the listener for control requests to ZooKeeper-mode brokers.
     pub inter_broker_listener: String,
 }
 
-impl Settings {
-    /// Kafka's defaults for a node of a cluster.
-    pub fn new(node_id: NodeId, cluster_id: &str) -> Settings {
-        Settings {
+impl ControllerSettings {
+    /// Returns Kafka's defaults for the given node and cluster.
+    pub fn new(node_id: NodeId, cluster_id: &str) -> ControllerSettings {
+        ControllerSettings {
             node_id,
             cluster_id: cluster_id.to_owned(),
             default_replication_factor: 1,
             partitions: 1,
             inherited: BTreeMap::new(),
             group_limits: BTreeMap::new(),
-            topics_may_be_deleted: true,
+            delete_topic_enabled: true,
             remote_storage: false,
             session_timeout: Duration::from_secs(9),
             balance_interval: Some(Duration::from_mins(5)),
@@ -78,36 +78,36 @@ impl Settings {
             token_sweep_interval: Duration::from_hours(1),
             idle_interval: Some(Duration::from_millis(500)),
             migration_enabled: false,
-            forgets_acls: false,
+            lacks_authorizer: false,
             encodes_passwords: false,
             inter_broker_listener: "PLAINTEXT".to_owned(),
         }
     }
 }
 
-/// What the secrets of delegation tokens follow from. Prints as `[redacted]`.
+/// The key from which delegation token HMACs are derived. Prints as `[redacted]`.
 #[derive(Clone, PartialEq)]
 pub struct TokenSecret(String);
 
 impl TokenSecret {
-    /// The value of `delegation.token.secret.key`.
+    /// Wraps the value of `delegation.token.secret.key`.
     pub fn new(secret: String) -> TokenSecret {
         TokenSecret(secret)
     }
 
-    /// The secret of a token: what follows from its id (KIP-48).
-    pub fn of_token(&self, token_id: &str) -> Blob {
+    /// Returns a token's HMAC, which is derived from its id (KIP-48).
+    pub fn hmac(&self, token_id: &str) -> Blob {
         Blob(self.mac(token_id).finalize().into_bytes().to_vec())
     }
 
-    /// Whether this is the token's secret; takes as long whatever is offered.
-    pub(crate) fn is_of_token(&self, token_id: &str, offered: &[u8]) -> bool {
-        self.mac(token_id).verify_slice(offered).is_ok()
+    /// Returns true if `hmac` belongs to the token. Compares in constant time.
+    pub(crate) fn verify(&self, token_id: &str, hmac: &[u8]) -> bool {
+        self.mac(token_id).verify_slice(hmac).is_ok()
     }
 
     fn mac(&self, token_id: &str) -> Hmac<Sha512> {
-        let mut mac =
-            <Hmac<Sha512> as Mac>::new_from_slice(self.0.as_bytes()).expect("a key of any length will do");
+        let mut mac = <Hmac<Sha512> as Mac>::new_from_slice(self.0.as_bytes())
+            .expect("HMAC accepts keys of any length");
         mac.update(token_id.as_bytes());
         mac
     }

@@ -1,10 +1,10 @@
-//! Delegation tokens: they are made, prolonged and ended, and those that have ended are swept away.
+//! Delegation tokens: creation, renewal, expiry and periodic removal.
 //!
 //! ```text
-//!  created ──▶ expires (renewed: later, but not after its maximum) ──▶ swept
+//!  created ──▶ expired (renewal postpones this, up to the maximum lifetime) ──▶ removed
 //! ```
 //!
-//! Source: KIP-48, KIP-373; KAFKA-17415 (times that overflow).
+//! Source: KIP-48, KIP-373; KAFKA-17415 (timestamp overflow).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,61 +19,69 @@ use kraft_bridge_protocol::rpc::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, ErrorCode, ExpireDelegationTokenRequest,
     ExpireDelegationTokenResponse, RenewDelegationTokenRequest, RenewDelegationTokenResponse,
 };
-use kraft_bridge_protocol::wire::{Blob, TEXT_BYTES_MAX};
+use kraft_bridge_protocol::wire::{Blob, STRING_BYTES_MAX};
 use kraft_bridge_protocol::{Timestamp, Uuid};
 
 use crate::draft::{BATCH_RECORDS_MAX, Draft};
-use crate::settings::{Settings, TokenSecret};
+use crate::settings::{ControllerSettings, TokenSecret};
 
-/// The one type of principals that tokens know.
+/// The only principal type that tokens support.
 const USER: &str = "User";
-/// Bytes of all names that a token may hold: everybody may ask for one, and the log has to take it.
+/// Maximum total size of a token's principals, in bytes. Any client can request a token, and it must fit in
+/// the log.
 const NAMES_BYTES_MAX: usize = 1024 * 1024;
 
-/// So much of a token's secret finds it. The rest is compared in a time that says nothing of it, and is long enough by itself.
-type Beginning = [u8; 16];
+/// The HMAC prefix used for lookup. The remainder is compared in constant time, and is long enough on its
+/// own.
+type HmacPrefix = [u8; 16];
 
-/// Ids of tokens by their secrets, which no record tells: to work them out for each request would keep all others waiting.
-pub(crate) struct TokenIds(BTreeMap<Beginning, String>);
+/// Token ids by HMAC. Records do not contain the HMAC, and recomputing all of them per request would stall
+/// the controller.
+pub(crate) struct TokenIds(BTreeMap<HmacPrefix, String>);
 
 impl TokenIds {
-    /// Those of an image, if there are to be tokens.
-    pub(crate) fn of(settings: &Settings, image: &MetadataImage) -> TokenIds {
+    /// Indexes the tokens of an image. The index is empty if tokens are disabled.
+    pub(crate) fn new(settings: &ControllerSettings, image: &MetadataImage) -> TokenIds {
         let secret = settings.token_secret.iter();
-        let ids = secret.flat_map(|secret| image.tokens.keys().map(|id| (beginning(secret, id), id.clone())));
+        let ids = secret.flat_map(|secret| {
+            image
+                .tokens
+                .keys()
+                .map(|id| (hmac_prefix(secret, id), id.clone()))
+        });
         TokenIds(ids.collect())
     }
 
-    /// Takes note of what a record does to tokens.
-    pub(crate) fn take_in(&mut self, settings: &Settings, record: &MetadataRecord) {
+    /// Updates the index from a record.
+    pub(crate) fn apply(&mut self, settings: &ControllerSettings, record: &MetadataRecord) {
         let Some(secret) = &settings.token_secret else {
             return;
         };
         match record {
             MetadataRecord::DelegationToken(DelegationTokenRecord { token_id, .. }) => {
-                self.0.insert(beginning(secret, token_id), token_id.clone());
+                self.0.insert(hmac_prefix(secret, token_id), token_id.clone());
             }
             MetadataRecord::RemoveDelegationToken(RemoveDelegationTokenRecord { token_id, .. }) => {
-                self.0.remove(&beginning(secret, token_id));
+                self.0.remove(&hmac_prefix(secret, token_id));
             }
             _ => {}
         }
     }
 
-    /// The token with this secret.
-    fn find(&self, secret: &TokenSecret, offered: &[u8]) -> Option<&str> {
-        let beginning: &Beginning = offered.first_chunk()?;
-        let token_id = self.0.get(beginning)?;
-        secret.is_of_token(token_id, offered).then_some(token_id)
+    /// Returns the id of the token with this HMAC.
+    fn find(&self, secret: &TokenSecret, hmac: &[u8]) -> Option<&str> {
+        let prefix: &HmacPrefix = hmac.first_chunk()?;
+        let token_id = self.0.get(prefix)?;
+        secret.verify(token_id, hmac).then_some(token_id)
     }
 }
 
-fn beginning(secret: &TokenSecret, token_id: &str) -> Beginning {
-    let secret = secret.of_token(token_id).0;
-    *secret.first_chunk().expect("it has 64 bytes")
+fn hmac_prefix(secret: &TokenSecret, token_id: &str) -> HmacPrefix {
+    let secret = secret.hmac(token_id).0;
+    *secret.first_chunk().expect("HMAC-SHA512 has 64 bytes")
 }
 
-/// Makes a token for who asks, or for somebody else.
+/// Creates a token for the requester or for another owner.
 pub(crate) fn create(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
@@ -81,18 +89,18 @@ pub(crate) fn create(
     now: Timestamp,
     request: &CreateDelegationTokenRequest,
 ) -> CreateDelegationTokenResponse {
-    let asking = requester.principal();
+    let requester_principal = requester.principal();
     let owner = match (&request.owner_principal_type, &request.owner_principal_name) {
         (kind, Some(name)) if !name.is_empty() => format!("{}:{name}", kind.as_deref().unwrap_or_default()),
-        _ => asking.to_owned(),
+        _ => requester_principal.to_owned(),
     };
-    let (principal_type, principal_name) = parts(&owner);
-    let (asking_type, asking_name) = parts(asking);
-    let answer = CreateDelegationTokenResponse {
+    let (principal_type, principal_name) = split_principal(&owner);
+    let (requester_type, requester_name) = split_principal(requester_principal);
+    let response = CreateDelegationTokenResponse {
         principal_type,
         principal_name,
-        token_requester_principal_type: asking_type,
-        token_requester_principal_name: asking_name,
+        token_requester_principal_type: requester_type,
+        token_requester_principal_name: requester_name,
         issue_timestamp: Timestamp(-1),
         expiry_timestamp: Timestamp(-1),
         max_timestamp: Timestamp(-1),
@@ -107,10 +115,13 @@ pub(crate) fn create(
                 max_timestamp: token.max_timestamp,
                 token_id: token.token_id,
                 hmac,
-                ..answer
+                ..response
             }
         }
-        Err(error_code) => CreateDelegationTokenResponse { error_code, ..answer },
+        Err(error_code) => CreateDelegationTokenResponse {
+            error_code,
+            ..response
+        },
     }
 }
 
@@ -122,11 +133,11 @@ fn plan(
     owner: String,
     request: &CreateDelegationTokenRequest,
 ) -> Result<(DelegationTokenRecord, Blob), ErrorCode> {
-    if !requester.may_ask_for_tokens() {
+    if !requester.allows_token_requests() {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed);
     }
     let is_for_another = owner != requester.principal();
-    if is_for_another && !requester.may(AclOperation::CreateTokens, ResourceType::User, &owner) {
+    if is_for_another && !requester.authorize(AclOperation::CreateTokens, ResourceType::User, &owner) {
         return Err(ErrorCode::DelegationTokenAuthorizationFailed);
     }
     let secret = secret(draft)?;
@@ -137,10 +148,10 @@ fn plan(
     {
         return Err(ErrorCode::InvalidPrincipalType);
     }
-    let lifetime = at_most(draft.settings.token_lifetime_max, request.max_lifetime_ms);
-    let max_timestamp = later(now, lifetime);
+    let lifetime = capped_millis(draft.settings.token_lifetime_max, request.max_lifetime_ms);
+    let max_timestamp = add_millis(now, lifetime);
     let token_id = Uuid::version_4(random.u128(..).to_be_bytes()).to_string();
-    let hmac = secret.of_token(&token_id);
+    let hmac = secret.hmac(&token_id);
     let renewers = request.renewers.iter();
     let token = DelegationTokenRecord {
         owner,
@@ -150,7 +161,7 @@ fn plan(
             .collect(),
         issue_timestamp: now,
         max_timestamp,
-        expiration_timestamp: max_timestamp.min(later(now, millis(draft.settings.token_renewal))),
+        expiration_timestamp: max_timestamp.min(add_millis(now, millis(draft.settings.token_renewal))),
         token_id,
         ..Default::default()
     };
@@ -158,7 +169,7 @@ fn plan(
     Ok((token, hmac))
 }
 
-/// Whether a record can hold the names. That of a principal is longer than what the request says: its type is in front.
+/// Checks that the principals, including their type prefixes, fit in a record.
 fn check_names(token: &DelegationTokenRecord) -> Result<(), ErrorCode> {
     let names = || {
         [&token.owner, &token.requester]
@@ -166,13 +177,13 @@ fn check_names(token: &DelegationTokenRecord) -> Result<(), ErrorCode> {
             .chain(&token.renewers)
     };
     let bytes: usize = names().map(String::len).sum();
-    match bytes <= NAMES_BYTES_MAX && names().all(|name| name.len() <= TEXT_BYTES_MAX) {
+    match bytes <= NAMES_BYTES_MAX && names().all(|name| name.len() <= STRING_BYTES_MAX) {
         true => Ok(()),
         false => Err(ErrorCode::PolicyViolation),
     }
 }
 
-/// Has a token live longer.
+/// Renews a token.
 pub(crate) fn renew(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
@@ -180,14 +191,14 @@ pub(crate) fn renew(
     request: &RenewDelegationTokenRequest,
 ) -> RenewDelegationTokenResponse {
     let renewed = find(draft, requester, &request.hmac).and_then(|(token, may_change)| {
-        // Whoever may not renew it is not told before that it has ended.
-        not_over(&token, now)?;
+        // Expiry is reported before an owner mismatch.
+        check_not_expired(&token, now)?;
         may_change
             .then_some(token)
             .ok_or(ErrorCode::DelegationTokenOwnerMismatch)
     });
-    let period = at_most(draft.settings.token_renewal, request.renew_period_ms);
-    let (error_code, expiry_timestamp) = outcome(renewed.map(|token| prolong(draft, token, now, period)));
+    let period = capped_millis(draft.settings.token_renewal, request.renew_period_ms);
+    let (error_code, expiry_timestamp) = outcome(renewed.map(|token| set_expiry(draft, token, now, period)));
     RenewDelegationTokenResponse {
         error_code,
         expiry_timestamp,
@@ -195,7 +206,7 @@ pub(crate) fn renew(
     }
 }
 
-/// Has a token end at a time, or at once.
+/// Sets a token's expiry time, or removes the token immediately if the period is negative.
 pub(crate) fn expire(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
@@ -211,8 +222,8 @@ pub(crate) fn expire(
             remove(draft, token.token_id);
             return Ok(now);
         }
-        not_over(&token, now)?;
-        Ok(prolong(draft, token, now, period))
+        check_not_expired(&token, now)?;
+        Ok(set_expiry(draft, token, now, period))
     });
     let (error_code, expiry_timestamp) = outcome(expired);
     ExpireDelegationTokenResponse {
@@ -222,25 +233,25 @@ pub(crate) fn expire(
     }
 }
 
-fn outcome(end: Result<Timestamp, ErrorCode>) -> (ErrorCode, Timestamp) {
-    match end {
-        Ok(end) => (ErrorCode::None, end),
+fn outcome(expiry: Result<Timestamp, ErrorCode>) -> (ErrorCode, Timestamp) {
+    match expiry {
+        Ok(expiry) => (ErrorCode::None, expiry),
         Err(error) => (error, Timestamp(-1)),
     }
 }
 
-/// Removes tokens that have ended, as many as a batch holds; returns whether there are more.
+/// Removes up to one batch of expired tokens. Returns true if more remain.
 pub(crate) fn sweep(draft: &mut Draft<'_>, now: Timestamp) -> bool {
     let tokens = draft.image.tokens.values();
-    let over: Vec<String> = tokens
-        .filter(|token| not_over(token, now).is_err())
+    let expired: Vec<String> = tokens
+        .filter(|token| check_not_expired(token, now).is_err())
         .map(|token| token.token_id.clone())
         .collect();
-    let leaves_more = over.len() > BATCH_RECORDS_MAX;
-    for token_id in over.into_iter().take(BATCH_RECORDS_MAX) {
+    let has_more = expired.len() > BATCH_RECORDS_MAX;
+    for token_id in expired.into_iter().take(BATCH_RECORDS_MAX) {
         remove(draft, token_id);
     }
-    leaves_more
+    has_more
 }
 
 fn remove(draft: &mut Draft<'_>, token_id: String) {
@@ -250,59 +261,59 @@ fn remove(draft: &mut Draft<'_>, token_id: String) {
     });
 }
 
-/// Sets a token's end, which is never after its maximum.
-fn prolong(draft: &mut Draft<'_>, token: DelegationToken, now: Timestamp, period: i64) -> Timestamp {
-    let end = token.max_timestamp.min(later(now, period));
+/// Sets a token's expiry time, capped at its maximum lifetime.
+fn set_expiry(draft: &mut Draft<'_>, token: DelegationToken, now: Timestamp, period: i64) -> Timestamp {
+    let expiry = token.max_timestamp.min(add_millis(now, period));
     draft.push(DelegationTokenRecord {
-        expiration_timestamp: end,
+        expiration_timestamp: expiry,
         ..token
     });
-    end
+    expiry
 }
 
-/// The token with this secret, and whether who asks may change it.
+/// Returns the token with this HMAC, and whether the requester is its owner or a renewer.
 fn find(
     draft: &Draft<'_>,
     requester: &dyn Requester,
-    wanted: &Blob,
+    hmac: &Blob,
 ) -> Result<(DelegationToken, bool), ErrorCode> {
-    if !requester.may_ask_for_tokens() {
+    if !requester.allows_token_requests() {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed);
     }
-    let token_id = draft.token_ids.find(secret(draft)?, &wanted.0);
+    let token_id = draft.token_ids.find(secret(draft)?, &hmac.0);
     let token = token_id
         .and_then(|token_id| draft.image.tokens.get(token_id))
         .ok_or(ErrorCode::DelegationTokenNotFound)?;
-    let asking = requester.principal();
+    let requester_principal = requester.principal();
     let renewers = token.renewers.iter().map(String::as_str);
     let may_change = renewers
         .chain([token.owner.as_str()])
-        .any(|principal| principal == asking);
+        .any(|principal| principal == requester_principal);
     Ok((token.clone(), may_change))
 }
 
-/// The secret that tokens' secrets follow from, if there are to be tokens.
+/// Returns the secret key, or an error if tokens are disabled or unsupported.
 fn secret<'a>(draft: &Draft<'a>) -> Result<&'a TokenSecret, ErrorCode> {
     let secret = draft.settings.token_secret.as_ref();
     let secret = secret.ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
-    match draft.level() >= MetadataVersion::DELEGATION_TOKENS {
+    match draft.metadata_version() >= MetadataVersion::DELEGATION_TOKENS {
         true => Ok(secret),
         false => Err(ErrorCode::UnsupportedVersion),
     }
 }
 
-fn not_over(token: &DelegationToken, now: Timestamp) -> Result<(), ErrorCode> {
+fn check_not_expired(token: &DelegationToken, now: Timestamp) -> Result<(), ErrorCode> {
     match token.max_timestamp < now || token.expiration_timestamp < now {
         true => Err(ErrorCode::DelegationTokenExpired),
         false => Ok(()),
     }
 }
 
-/// What is asked for in milliseconds, if it is less than what the cluster allows.
-fn at_most(most: Duration, asked: i64) -> i64 {
-    match asked > 0 {
-        true => millis(most).min(asked),
-        false => millis(most),
+/// Returns the requested milliseconds capped at `max`, or `max` if the request is not positive.
+fn capped_millis(max: Duration, requested: i64) -> i64 {
+    match requested > 0 {
+        true => millis(max).min(requested),
+        false => millis(max),
     }
 }
 
@@ -310,11 +321,11 @@ fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
-fn later(now: Timestamp, millis: i64) -> Timestamp {
+fn add_millis(now: Timestamp, millis: i64) -> Timestamp {
     Timestamp(now.0.saturating_add(millis))
 }
 
-fn parts(principal: &str) -> (String, String) {
+fn split_principal(principal: &str) -> (String, String) {
     let (kind, name) = principal.split_once(':').unwrap_or((USER, principal));
     (kind.to_owned(), name.to_owned())
 }

@@ -1,4 +1,4 @@
-//! Any bytes as what a node of the quorum answers.
+//! Fuzzes the decoding of responses from a quorum node.
 
 #![no_main]
 

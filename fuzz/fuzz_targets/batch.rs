@@ -1,4 +1,4 @@
-//! Any bytes as a record batch.
+//! Fuzzes the record batch decoder.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as a capture file.
+//! Fuzzes the capture file reader.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as a checkpoint.
+//! Fuzzes the KRaft snapshot (`.checkpoint`) reader.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as a control record.
+//! Fuzzes the control record decoder.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as the files of a ZooKeeper data directory.
+//! Fuzzes the ZooKeeper data directory reader.
 
 #![no_main]
 

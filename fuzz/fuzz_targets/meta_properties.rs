@@ -1,4 +1,4 @@
-//! Any bytes as a meta.properties file.
+//! Fuzzes the `meta.properties` parser.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as a metadata record.
+//! Fuzzes the metadata record decoder.
 
 #![no_main]
 

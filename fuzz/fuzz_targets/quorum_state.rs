@@ -1,4 +1,4 @@
-//! Any bytes as a quorum-state file.
+//! Fuzzes the `quorum-state` parser.
 
 #![no_main]
 

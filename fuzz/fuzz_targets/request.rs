@@ -1,4 +1,4 @@
-//! Any bytes as a request to a node of the quorum.
+//! Fuzzes the decoding of requests to a quorum node.
 
 #![no_main]
 

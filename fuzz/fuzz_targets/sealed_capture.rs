@@ -1,4 +1,4 @@
-//! Any bytes as a sealed capture file.
+//! Fuzzes the encrypted capture file reader.
 
 #![no_main]
 

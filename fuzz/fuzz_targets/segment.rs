@@ -1,4 +1,4 @@
-//! Any bytes as a segment of the metadata log.
+//! Fuzzes the metadata log segment reader.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as a ZooKeeper snapshot.
+//! Fuzzes the ZooKeeper snapshot reader.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Any bytes as a ZooKeeper transaction log.
+//! Fuzzes the ZooKeeper transaction log reader.
 
 #![no_main]
 

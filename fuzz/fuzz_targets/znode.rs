@@ -1,4 +1,4 @@
-//! Any bytes as a znode.
+//! Fuzzes the znode decoders.
 
 #![no_main]
 

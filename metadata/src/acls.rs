@@ -1,16 +1,16 @@
-//! An access control list entry and what it applies to, wherever it comes from: a znode, a record or a request.
+//! ACL entries and resource patterns, independent of their source: a znode, a record or a request.
 
 use std::fmt;
 
 use crate::records::{AclOperation, AclPermission, PatternType, ResourceType};
 
-/// The literal name that stands for every resource of a type, and the host that stands for every host.
+/// The literal name that matches every resource of a type, and the host that matches every host.
 pub const WILDCARD: &str = "*";
 
-/// The principal that stands for every principal, of whatever type.
+/// The principal that matches every principal, of any type.
 pub const ANY_PRINCIPAL: &str = "User:*";
 
-/// The name of the one resource of type [`ResourceType::Cluster`].
+/// The name of the only resource of type [`ResourceType::Cluster`].
 pub const CLUSTER_NAME: &str = "kafka-cluster";
 
 /// The resources an ACL applies to. Ordered by type, then pattern type, then name.
@@ -20,11 +20,11 @@ pub struct ResourcePattern {
     pub resource_type: ResourceType,
     /// How `name` matches.
     pub pattern_type: PatternType,
-    /// Resource name or prefix, raw.
+    /// Resource name or prefix, unescaped.
     pub name: String,
 }
 
-/// As Kafka's audit log writes it: `Topic:PREFIXED:ord`.
+/// Formats like Kafka's authorizer log: `Topic:PREFIXED:ord`.
 impl fmt::Display for ResourcePattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let pattern_type = self.pattern_type.name().to_uppercase();
@@ -39,7 +39,7 @@ pub struct Acl {
     pub principal: String,
     /// Address, or `*` for any.
     pub host: String,
-    /// What it is about.
+    /// The operation that is allowed or denied.
     pub operation: AclOperation,
     /// Allow or deny.
     pub permission: AclPermission,
@@ -58,7 +58,7 @@ impl fmt::Display for Acl {
     }
 }
 
-/// The operations that requests ask for on a type of resource; ACLs may name others, which then decide nothing.
+/// Returns the operations that requests need on a resource type. ACLs for other operations have no effect.
 ///
 /// Source: Kafka documentation, "Operations and Resources on Protocols", 4.3.
 pub const fn operations(resource_type: ResourceType) -> &'static [AclOperation] {

@@ -1,4 +1,4 @@
-//! KRaft metadata: what the records mean, the image they add up to, and what each release can read.
+//! KRaft metadata: the records, the image built from them, and the versions that each release supports.
 
 pub mod acls;
 pub mod authorizer;

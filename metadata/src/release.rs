@@ -1,4 +1,4 @@
-//! Releases of Kafka and the feature levels that each of them reads and writes.
+//! Kafka releases and the feature levels that each supports.
 //!
 //! Source: the `MetadataVersion` and `Feature` enumerations of the released jars, 3.6 to 4.3.
 
@@ -16,7 +16,7 @@ use crate::records::MetadataRecord;
 #[serde(transparent)]
 pub struct MetadataVersion(pub i16);
 
-/// Names of the levels, from level 1 on.
+/// Version names, starting at level 1.
 const NAMES: [&str; 30] = [
     "3.0-IV1", "3.1-IV0", "3.2-IV0", "3.3-IV0", "3.3-IV1", "3.3-IV2", "3.3-IV3", "3.4-IV0", "3.5-IV0",
     "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3",
@@ -25,22 +25,22 @@ const NAMES: [&str; 30] = [
 ];
 
 impl MetadataVersion {
-    /// 3.0-IV1: what a log is of that tells no level.
-    pub const UNTOLD: MetadataVersion = MetadataVersion(1);
+    /// 3.0-IV1: the version of a log that has no `metadata.version` record.
+    pub const INITIAL: MetadataVersion = MetadataVersion(1);
     /// 3.6-IV2: delegation tokens.
     pub const DELEGATION_TOKENS: MetadataVersion = MetadataVersion(14);
-    /// 3.7-IV0: controllers register, as brokers do (KIP-919).
+    /// 3.7-IV0: controller registration (KIP-919).
     pub const CONTROLLER_REGISTRATIONS: MetadataVersion = MetadataVersion(15);
     /// 3.7-IV2: log directories in records, several log directories per broker.
     pub const DIRECTORIES: MetadataVersion = MetadataVersion(17);
-    /// 3.9-IV0: voters that the log lists (`kraft.version` 1, KIP-853).
+    /// 3.9-IV0: dynamic quorums (`kraft.version` 1, KIP-853).
     pub const DYNAMIC_VOTERS: MetadataVersion = MetadataVersion(21);
     /// 4.0-IV1: eligible leader replicas in records.
     pub const ELIGIBLE_LEADER_REPLICAS: MetadataVersion = MetadataVersion(23);
     /// 4.3-IV0: cordoned log directories.
     pub const CORDONED_DIRECTORIES: MetadataVersion = MetadataVersion(30);
 
-    /// The level's name, `3.9-IV0`.
+    /// Returns the version's name, such as `3.9-IV0`.
     pub fn name(self) -> &'static str {
         usize::try_from(self.0)
             .ok()
@@ -49,7 +49,7 @@ impl MetadataVersion {
             .unwrap_or("unknown")
     }
 
-    /// Version at which a writer of this level writes `record`.
+    /// Returns the record version that this metadata version uses for `record`.
     pub fn record_version(self, record: &MetadataRecord) -> i16 {
         let since = |levels: &[i16]| {
             levels
@@ -64,7 +64,7 @@ impl MetadataVersion {
             MetadataRecord::Partition(_) => since(&[17, 23]),
             MetadataRecord::PartitionChange(_) => since(&[17, 23]),
             MetadataRecord::BrokerRegistrationChange(change) => {
-                // As low as the fields that are set allow, whatever the level.
+                // The lowest version that has all fields that are set, regardless of the metadata version.
                 if change.cordoned_log_dirs.is_some() {
                     3
                 } else if !change.log_dirs.is_empty() {
@@ -77,11 +77,11 @@ impl MetadataVersion {
         }
     }
 
-    /// The bytes of `record`, frame included, as a writer of this level writes them.
+    /// Encodes `record`, including its frame, for this metadata version.
     ///
     /// # Errors
     ///
-    /// [`EncodeError`] when a field is set that the level's version of the record lacks.
+    /// [`EncodeError`] if a field is set that this record version does not have.
     pub fn encode(self, record: &MetadataRecord) -> Result<Vec<u8>, EncodeError> {
         let mut bytes = Vec::with_capacity(128);
         record.encode(self.record_version(record), &mut bytes)?;
@@ -109,7 +109,7 @@ pub enum Release {
     V4_3,
 }
 
-/// Feature that keeps replicas eligible for leadership after they left the ISR (KIP-966).
+/// Feature that keeps replicas eligible for leadership after they leave the ISR (KIP-966).
 pub const ELR_FEATURE: &str = "eligible.leader.replicas.version";
 
 impl Release {
@@ -124,10 +124,10 @@ impl Release {
         Release::V4_2,
         Release::V4_3,
     ];
-    /// The newest one.
+    /// The newest release line.
     pub const NEWEST: Release = Release::V4_3;
 
-    /// The release's number, `4.3`.
+    /// Returns the release number, such as `4.3`.
     pub fn name(self) -> &'static str {
         match self {
             Release::V3_6 => "3.6",
@@ -141,7 +141,7 @@ impl Release {
         }
     }
 
-    /// The level that the release writes in production.
+    /// Returns the release's latest production metadata version.
     pub fn metadata_version(self) -> MetadataVersion {
         MetadataVersion(match self {
             Release::V3_6 => 14,
@@ -155,25 +155,25 @@ impl Release {
         })
     }
 
-    /// The newest release that writes no level above this one; `None` below the oldest.
-    pub fn of_level(level: MetadataVersion) -> Option<Release> {
+    /// Returns the newest release whose metadata version is at most `level`, or `None` if there is none.
+    pub fn for_metadata_version(level: MetadataVersion) -> Option<Release> {
         let mut newest_first = Release::ALL.into_iter().rev();
         newest_first.find(|release| release.metadata_version() <= level)
     }
 
-    /// Levels of `metadata.version` that the release accepts in a log, both inclusive.
+    /// Returns the lowest and highest `metadata.version` that the release accepts, both inclusive.
     pub fn accepted_metadata_versions(self) -> (MetadataVersion, MetadataVersion) {
         let lowest = if self.is_at_least_4() { 7 } else { 1 };
         (MetadataVersion(lowest), self.metadata_version())
     }
 
-    /// Whether it is 4.0 or newer.
+    /// Returns true for 4.0 and later.
     pub fn is_at_least_4(self) -> bool {
         self >= Release::V4_0
     }
 
-    /// Levels of each feature that the release supports, from the lowest to the highest, but for `kraft.version`, which
-    /// is the quorum's.
+    /// Returns the inclusive range of levels for each supported feature, except `kraft.version`, which
+    /// belongs to the Raft layer.
     pub fn supported_features(self) -> BTreeMap<&'static str, (i16, i16)> {
         let (lowest, highest) = self.accepted_metadata_versions();
         let others = self.default_features().into_iter();
@@ -183,7 +183,7 @@ impl Release {
             .collect()
     }
 
-    /// Features besides `metadata.version` that the release gives a new cluster, with their levels.
+    /// Returns the feature levels, other than `metadata.version`, that the release sets for a new cluster.
     pub fn default_features(self) -> BTreeMap<&'static str, i16> {
         const FIRST_DEFAULT: [(&str, i16, Release); 5] = [
             ("transaction.version", 2, Release::V4_0),
@@ -206,18 +206,18 @@ impl fmt::Display for Release {
     }
 }
 
-/// The text names no release that a migrated cluster can run on.
+/// Error for a string that is not a supported target release.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is no release that can be migrated to: give 3.6, 3.7, 3.8, 3.9, 4.0, 4.1, 4.2 or 4.3")]
+#[error("unsupported target release {text:?}; use 3.6, 3.7, 3.8, 3.9, 4.0, 4.1, 4.2 or 4.3")]
 pub struct ParseReleaseError {
-    /// What was given.
+    /// The invalid input.
     pub text: String,
 }
 
 impl FromStr for Release {
     type Err = ParseReleaseError;
 
-    /// Takes `4.3`, a patch release `4.3.1`, or the production level's name `4.3-IV0`.
+    /// Parses a release line (`4.3`), a patch release (`4.3.1`), or its metadata version (`4.3-IV0`).
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Release::ALL
             .into_iter()
@@ -243,7 +243,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_release_is_named_by_line_patch_or_level() {
+    fn release_parses_from_line_patch_or_metadata_version() {
         for text in ["4.3", "4.3.1", "4.3-IV0"] {
             assert_eq!(text.parse(), Ok(Release::V4_3), "{text}");
         }
@@ -253,14 +253,20 @@ mod tests {
     }
 
     #[test]
-    fn a_level_between_two_releases_is_of_the_older_one() {
-        assert_eq!(Release::of_level(MetadataVersion(13)), None);
-        assert_eq!(Release::of_level(MetadataVersion(18)), Some(Release::V3_6));
-        assert_eq!(Release::of_level(MetadataVersion(21)), Some(Release::V3_9));
+    fn version_between_two_releases_maps_to_the_older_one() {
+        assert_eq!(Release::for_metadata_version(MetadataVersion(13)), None);
+        assert_eq!(
+            Release::for_metadata_version(MetadataVersion(18)),
+            Some(Release::V3_6)
+        );
+        assert_eq!(
+            Release::for_metadata_version(MetadataVersion(21)),
+            Some(Release::V3_9)
+        );
     }
 
     #[test]
-    fn every_production_level_bears_its_releases_number() {
+    fn metadata_version_name_starts_with_the_release_number() {
         for release in Release::ALL {
             let name = release.metadata_version().name();
             assert!(name.starts_with(release.name()), "{release}: {name}");
@@ -268,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn new_clusters_get_the_features_that_kafkas_own_formatter_gives() {
+    fn default_features_match_kafka_storage_format() {
         assert!(Release::V3_9.default_features().is_empty());
         let features: Vec<_> = Release::V4_3.default_features().into_iter().collect();
         assert_eq!(

@@ -1,19 +1,19 @@
-//! What ZooKeeper could hold: it matters for as long as a cluster may go back to it.
+//! ZooKeeper's naming restrictions, which apply while a migration can be rolled back.
 
-/// Whether ZooKeeper takes this for the name of a znode.
+/// Returns true if `name` is a valid znode name.
 ///
-/// Source: ZooKeeper Programmer's Guide, "The ZooKeeper Data Model". Ranges are of UTF-16 units, so that no letter
-/// beyond U+FFFF is allowed.
+/// Source: ZooKeeper Programmer's Guide, "The ZooKeeper Data Model". Its ranges are in UTF-16 code units, so
+/// no character above U+FFFF is allowed.
 pub fn is_znode_name(name: &str) -> bool {
-    let is_allowed = |letter: char| {
-        let is_reserved = letter == '/' || letter.is_control();
-        !is_reserved && !('\u{e000}'..='\u{f8ff}').contains(&letter) && letter < '\u{fff0}'
+    let is_allowed = |c: char| {
+        let is_reserved = c == '/' || c.is_control();
+        !is_reserved && !('\u{e000}'..='\u{f8ff}').contains(&c) && c < '\u{fff0}'
     };
-    !name.is_empty() && !is_place(name) && name.chars().all(is_allowed)
+    !name.is_empty() && !is_dot_segment(name) && name.chars().all(is_allowed)
 }
 
-/// Whether this means a place in a path, relative to another. Kafka escapes the names of users and clients, but not these.
-pub fn is_place(name: &str) -> bool {
+/// Returns true for `.` and `..`. Kafka escapes user names and client ids in paths, but not these two.
+pub fn is_dot_segment(name: &str) -> bool {
     [".", ".."].contains(&name)
 }
 
@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_mean_something_else_in_a_path_or_cannot_be_shown_are_no_names() {
+    fn path_syntax_and_unprintable_characters_are_invalid() {
         for name in ["orders", "*", "a.b", "a b", "%2F", "日本", "é"] {
             assert!(is_znode_name(name), "{name:?}");
         }

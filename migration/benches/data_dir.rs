@@ -1,4 +1,4 @@
-//! How long a data directory of 10k, 100k and 1M partitions takes, and how much memory at its peak.
+//! Measures the time and peak memory to read a data directory of 10k, 100k and 1M partitions.
 //!
 //! `cargo bench -p kraft-bridge-migration --bench data_dir [-- PARTITIONS …]`.
 
@@ -20,8 +20,8 @@ use kraft_bridge_migration::capture::{Capture, DataDir};
 use kraft_bridge_migration::znode::ZnodeSink;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    common::main(prepare, |what, source| {
-        sinks::filling(what, |name, sink| measure(name, source, sink))
+    common::main(prepare, |mode, source| {
+        sinks::with_sink(mode, |name, sink| measure(name, source, sink))
     })
 }
 
@@ -32,17 +32,17 @@ fn prepare(partitions: &str) -> Result<(), Box<dyn Error>> {
     let source = dir
         .path()
         .to_str()
-        .ok_or("the temporary directory's name is no text")?;
+        .ok_or("the temporary directory path is not valid UTF-8")?;
     ["read", "decode"]
         .into_iter()
-        .try_for_each(|what| common::in_a_process(what, source))
+        .try_for_each(|mode| common::run_in_child(mode, source))
 }
 
-fn measure(what: &str, dir: &str, sink: &mut dyn ZnodeSink) -> Result<(), Box<dyn Error>> {
+fn measure(mode: &str, dir: &str, sink: &mut dyn ZnodeSink) -> Result<(), Box<dyn Error>> {
     let start = Instant::now();
     let summary = DataDir::open(Path::new(dir), None, None)?.read(sink)?;
     println!(
-        "  {what:<16} {:>9} znodes  {:>7.3} s  peak {:>4} MiB",
+        "  {mode:<16} {:>9} znodes  {:>7.3} s  peak {:>4} MiB",
         summary.znodes,
         start.elapsed().as_secs_f64(),
         peak::peak_mib().unwrap_or(0)

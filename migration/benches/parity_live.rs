@@ -1,11 +1,11 @@
-//! How long it takes to compare a live server of 10k, 100k and 1M partitions with a metadata log: whole, and after one
-//! change.
+//! Measures the time to compare a live server of 10k, 100k and 1M partitions with a metadata log, in full and
+//! after one change.
 //!
-//! `cargo bench -p kraft-bridge-migration --features live --bench parity_live [-- PARTITIONS …]`. A real server is
-//! started on a made-up data directory; the log is the bytes of its records. The first measurement finds the server's
-//! code not yet compiled.
+//! `cargo bench -p kraft-bridge-migration --features live --bench parity_live [-- PARTITIONS …]`. Starts a
+//! real server on a synthetic data directory; the log is its encoded records. The first run warms up the
+//! server's JIT compiler.
 //!
-//! Targets: 1M partitions in 3.5 s, reading included; a pass after one change in 10 ms.
+//! Targets: 1M partitions in 3.5 s, including the read; a pass after one change in 10 ms.
 
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 #![expect(clippy::print_stdout, reason = "a benchmark prints")]
@@ -23,17 +23,17 @@ use std::error::Error;
 
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::capture::Summary;
-use kraft_bridge_migration::diff::{Kind, Scope, Touched};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::diff::{Kind, Scope, ScopeTracker};
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::parity::{Observed, Terms, compare, unexplained};
+use kraft_bridge_migration::parity::{CompareOptions, ZookeeperInput, compare, unexplained};
 use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble};
 use kraft_bridge_protocol::Timestamp;
-use pair::{Records, lead, terms, timed, wanted};
+use pair::{Records, compare_options, set_preferred_leader, timed, wanted};
 use tokio::runtime::Runtime;
 use zookeeper_client::Client;
 
-/// So many single changes are made, each followed by a pass.
+/// Number of single changes, each followed by a pass.
 const CHANGES: usize = 51;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -45,25 +45,25 @@ fn prepare(partitions: &str) -> Result<(), Box<dyn Error>> {
     let server = server::start(dir.path(), partitions)?;
     ["not yet compiled", "compiled", "compiled"]
         .into_iter()
-        .try_for_each(|server_is| common::in_a_process(server_is, &server.address))
+        .try_for_each(|jit_state| common::run_in_child(jit_state, &server.address))
 }
 
-fn measure(server_is: &str, servers: &str) -> Result<(), Box<dyn Error>> {
-    println!("  the server's code is {server_is}");
+fn measure(jit_state: &str, servers: &str) -> Result<(), Box<dyn Error>> {
+    println!("  the server's code is {jit_state}");
     let mut decoder = Decoder::new();
     let mut ensemble = FollowedEnsemble::open(ConnectOptions::plain(servers.parse()?))?;
-    let (summary, reading) = timed(|| ensemble.read(&mut decoder));
+    let (summary, read_time) = timed(|| ensemble.read(&mut decoder));
     let summary = summary?;
     println!(
-        "    read and decode znodes  {reading:>8.3} s  {} znodes",
+        "    read and decode znodes  {read_time:>8.3} s  {} znodes",
         summary.znodes
     );
-    let records = Records::of(decoder.cluster(), Release::V3_9, lead);
-    let (replay, replaying) = timed(|| records.replay());
+    let records = Records::from_cluster(decoder.cluster(), Release::V3_9, set_preferred_leader);
+    let (replay, replay_time) = timed(|| records.replay());
     let replay = replay?;
-    println!("    read records            {replaying:>8.3} s");
-    let terms = terms(Kind::ALL.iter().copied());
-    let (report, comparing) = timed(|| {
+    println!("    read records            {replay_time:>8.3} s");
+    let terms = compare_options(Kind::ALL.iter().copied());
+    let (report, compare_time) = timed(|| {
         compare(
             observed(&decoder, &summary),
             wanted(&replay, decoder.cluster()),
@@ -72,12 +72,12 @@ fn measure(server_is: &str, servers: &str) -> Result<(), Box<dyn Error>> {
         )
     });
     println!(
-        "    the whole report        {comparing:>8.3} s  {}",
+        "    full report             {compare_time:>8.3} s  {}",
         report.verdict
     );
     println!(
         "    znodes and report       {:>8.3} s  peak {} MiB",
-        reading + comparing,
+        read_time + compare_time,
         peak::peak_mib().unwrap_or(0)
     );
     passes(servers, &mut ensemble, &mut decoder, &replay, &terms)?;
@@ -85,61 +85,61 @@ fn measure(server_is: &str, servers: &str) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn observed<'a>(decoder: &'a Decoder, summary: &'a Summary) -> Observed<'a> {
-    Observed {
+fn observed<'a>(decoder: &'a Decoder, summary: &'a CaptureSummary) -> ZookeeperInput<'a> {
+    ZookeeperInput {
         cluster: decoder.cluster(),
         findings: &[],
         summary,
-        youngest: Timestamp(decoder.last_modified()),
+        last_modified: Timestamp(decoder.last_modified()),
     }
 }
 
-/// Has one leader epoch after the other changed behind everybody's back, and looks what differs.
+/// Changes one leader epoch at a time directly in ZooKeeper, and times each incremental pass.
 fn passes(
     servers: &str,
     ensemble: &mut FollowedEnsemble,
     decoder: &mut Decoder,
     replay: &Replay,
-    terms: &Terms,
+    options: &CompareOptions,
 ) -> Result<(), Box<dyn Error>> {
     let runtime = Runtime::new()?;
     let writer = runtime.block_on(Client::connect(servers))?;
-    let (mut taken, mut states) = (Vec::new(), Vec::new());
+    let (mut millis, mut states) = (Vec::new(), Vec::new());
     for number in 0..CHANGES {
         let path = format!("/brokers/topics/topic-{number:07}/partitions/3/state");
         let state =
             format!(r#"{{"controller_epoch":1,"leader":7,"version":1,"leader_epoch":{number},"isr":[7]}}"#);
         let (before, _) = runtime.block_on(writer.get_data(&path))?;
         runtime.block_on(writer.set_data(&path, state.as_bytes(), None))?;
-        let (found, seconds) = timed(|| {
+        let (differences, seconds) = timed(|| {
             let mut scopes = BTreeSet::new();
-            let mut touched = Touched::new(decoder, &mut scopes);
+            let mut touched = ScopeTracker::new(decoder, &mut scopes);
             let summary = ensemble.catch_up(&BTreeSet::new(), &mut touched)?;
-            let found = unexplained(
+            let differences = unexplained(
                 observed(decoder, &summary),
                 wanted(replay, decoder.cluster()),
-                terms,
+                options,
                 &scopes,
             );
-            Ok::<_, Box<dyn Error>>((found, scopes))
+            Ok::<_, Box<dyn Error>>((differences, scopes))
         });
-        let (found, scopes) = found?;
-        let only = BTreeSet::from([Scope::Topic(format!("topic-{number:07}"))]);
-        if found.is_empty() || scopes != only {
-            return Err(format!("{path}: {scopes:?} were looked at, {} differ", found.len()).into());
+        let (differences, scopes) = differences?;
+        let expected = BTreeSet::from([Scope::Topic(format!("topic-{number:07}"))]);
+        if differences.is_empty() || scopes != expected {
+            return Err(format!("{path}: compared {scopes:?}, {} differ", differences.len()).into());
         }
-        taken.push(seconds * 1000.0);
+        millis.push(seconds * 1000.0);
         states.push((path, before));
     }
-    // The next measurement finds everything as this one did.
+    // Restore the znodes for the next run.
     for (path, before) in &states {
         runtime.block_on(writer.set_data(path, before, None))?;
     }
-    taken.sort_by(f64::total_cmp);
+    millis.sort_by(f64::total_cmp);
     println!(
-        "    a pass after one change {:>8.3} ms (median of {CHANGES}), {:.3} ms at most",
-        taken[CHANGES / 2],
-        taken[CHANGES - 1]
+        "    a pass after one change {:>8.3} ms (median of {CHANGES}), {:.3} ms max",
+        millis[CHANGES / 2],
+        millis[CHANGES - 1]
     );
     Ok(())
 }

@@ -1,31 +1,31 @@
-//! Findings: whatever is odd in the source, with what will be done about it.
+//! Findings: problems detected in the source cluster, each with its consequence or remedy.
 
 use std::fmt;
 
-/// How much a finding matters. Ordered: the worst is the greatest.
+/// Severity of a finding, ordered from least to most severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
-    /// Worth knowing; nothing is lost.
+    /// Informational; nothing is lost.
     Info,
-    /// Something is not carried over or changes its form; the operator should agree with it.
+    /// Something is not migrated or is changed by the migration; the operator should review it.
     Warning,
-    /// Cannot be migrated as it is: `migrate` refuses until it is mended or explicitly accepted.
+    /// Cannot be migrated as is: `migrate` fails until it is fixed or explicitly accepted.
     Blocker,
 }
 
-/// One anomaly of the source: where it is, what is wrong, what will be done.
+/// A problem in the source cluster, with its location and its consequence or remedy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub struct Finding {
-    /// How much it matters.
+    /// Severity of the finding.
     pub severity: Severity,
-    /// Znode (or file) it was found at.
+    /// Path of the affected znode or file.
     pub path: String,
-    /// Stable name of the kind of finding, kebab-case: `topic-without-id`.
+    /// Stable kebab-case identifier of the kind of finding, such as `topic-without-id`.
     pub code: &'static str,
-    /// What is wrong, with the values that show it. Never a secret.
+    /// Description of the problem, with the relevant values. Never contains a secret.
     pub problem: String,
-    /// What will be done, or what the operator has to do.
+    /// How the migration handles the problem, or the fix that the operator must apply.
     pub action: String,
 }
 

@@ -1,4 +1,4 @@
-//! All that goes when ZooKeeper goes: capturing znodes, the legacy model, and its translation to records.
+//! All ZooKeeper-specific code: znode capture, the legacy model, and its translation to records.
 //!
 //! ```text
 //! znodes ─capture─▶ ZnodeSink ─legacy::Decoder─▶ LegacyCluster ─translate─▶ records

@@ -1,75 +1,80 @@
-//! Faults of Kafka's own migration, and some that this one has had, which can be put in to see whether the simulation finds them.
-//! Never part of a product: without the feature `mutants` neither this module nor a trace of it is there.
+//! Bugs from Apache Kafka's migration and from earlier versions of this one, which can be injected to check
+//! that the simulation finds them. Compiled only with the `mutants` feature, so never part of a release.
 //!
-//! Those of Kafka's name their source: a ticket, the pull request of apache/kafka that mended it, "Kafka 3.9.2" if that release was
-//! seen to do it, or "Kafka 3.9's code" if it was only read there. A mutant has the fault's effect, in the terms of this code.
+//! Each Kafka bug cites its source: a ticket, the apache/kafka pull request that fixed it, "Kafka 3.9.2" if
+//! it was observed in that release, or "Kafka 3.9's code" if it was only found by reading. A mutant
+//! reproduces the bug's effect in this code.
 
 kraft_bridge_protocol::mutants! {
-    /// A version that is not known is -1, which means any (KAFKA-7255), so that a deposed controller writes on (KAFKA-6082).
+    /// An unknown version becomes -1, which matches any (KAFKA-7255), so a deposed controller keeps writing
+    /// (KAFKA-6082).
     WritesAnyVersion,
-    /// The controller's epoch in ZooKeeper becomes the quorum's, which may be lower (KIP-866's first form, pull request 12973).
+    /// The ZooKeeper controller epoch is set to the quorum's epoch, which may be lower (first version of
+    /// KIP-866, pull request 12973).
     LowersControllerEpochs,
-    /// Whoever has claimed the role and lost its connection cannot claim it again: its own epoch is as high as its own
-    /// (Kafka 3.9's code).
+    /// A controller that loses its connection after claiming leadership cannot claim it again, because its
+    /// epoch is not higher than the stored one (Kafka 3.9's code).
     DisownsClaims,
-    /// A claim forgets up to where ZooKeeper holds the log.
+    /// Claiming leadership discards the offset up to which ZooKeeper is in sync.
     ForgetsProgress,
-    /// A controller that takes over writes only what changes from then on (KAFKA-15010).
+    /// A new active controller writes only subsequent changes (KAFKA-15010).
     SkipsReconciliation,
-    /// A copy that ended with a crash, before ZooKeeper was told, is never gone on from (Kafka 3.9's code).
+    /// The migration never resumes after a crash between the copy and its record in ZooKeeper (Kafka 3.9's
+    /// code).
     AwaitsMarkedCopies,
-    /// After an error nothing is tried again (KAFKA-16563).
+    /// Nothing is retried after an error (KAFKA-16563).
     StopsAfterErrors,
-    /// Changes whose write failed are forgotten, and later ones are written (Kafka 3.9.2).
+    /// Changes whose write failed are dropped, while later ones are written (Kafka 3.9.2).
     ForgetsFailedWrites,
-    /// A controller that is elected again goes on as in its earlier epoch.
+    /// A re-elected controller keeps the state of its previous epoch.
     KeepsOldTenures,
-    /// `/migration` of another quorum counts as a copy into this log (KAFKA-17146).
+    /// Another quorum's `/migration` is accepted as proof of a copy into this log (KAFKA-17146).
     TrustsLeftovers,
-    /// What changes between the copy and the claim is not copied any more.
+    /// Changes between the copy and the leadership claim are not copied.
     ForgetsLateChanges,
-    /// Topics that are gone since they were copied stay in the log.
+    /// Topics deleted after they were copied stay in the log.
     KeepsWhatIsGone,
-    /// A topic that the log knows is not copied again, though it may be another one by now.
+    /// A topic that is in the log is not copied again, although it may have been recreated.
     TrustsKnownTopics,
-    /// What ZooKeeper lacked before the copy is not written after it.
+    /// Znodes that ZooKeeper was missing before the copy are not written after it.
     ForgetsDebts,
-    /// Topics that are being deleted are copied as if they lived (KAFKA-15605).
+    /// Topics pending deletion are copied as live topics (KAFKA-15605).
     CopiesDoomedTopics,
-    /// Producer ids begin with the block that is handed out already (KAFKA-15552).
+    /// Producer ids restart at the block that was already allocated (KAFKA-15552).
     ReissuesProducerIds,
-    /// New partitions and replicas do not reach the topic's own znode (KAFKA-15003).
+    /// New partitions and replicas are not written to the topic znode (KAFKA-15003).
     ForgetsAssignments,
-    /// A topic without overrides gets no znode for them (KAFKA-16003).
+    /// A topic without config overrides gets no config znode (KAFKA-16003).
     ForgetsEmptyConfigs,
-    /// Of the entries that a resource keeps only the first is written back (pull request 15327).
+    /// Only the first of a resource's remaining ACL entries is written back (pull request 15327).
     WritesFirstAclAlone,
-    /// A topic that was deleted and created again is deleted by its name, after it was created (Kafka 3.9's code).
+    /// A recreated topic is deleted by name after its creation (Kafka 3.9's code).
     DeletesByName,
-    /// Brokers are not told that configs have changed (KAFKA-16428).
+    /// Brokers are not notified of config changes (KAFKA-16428).
     TellsNobody,
-    /// Of two writes that ZooKeeper refuses for what it holds, the first is forgotten when the second is met.
+    /// When ZooKeeper rejects two writes because of conflicts, the second conflict overwrites the first.
     ForgetsRefusals,
-    /// What was written and not read since is not known to be gone when a connection was lost.
+    /// After a connection loss, the deletion of a znode that was written but not read back goes unnoticed.
     ForgetsOwnWrites,
-    /// ACLs are left out of the copy (KAFKA-14796).
+    /// ACLs are omitted from the copy (KAFKA-14796).
     CopiesNoAcls,
-    /// Names of users and clients are copied as their znodes spell them (KAFKA-16222).
+    /// User and client names are copied in their sanitized form (KAFKA-16222).
     CopiesSanitizedNames,
-    /// Names of users and clients are written back as they are, beside the znodes that brokers read (KAFKA-16411).
+    /// User and client names are written back unsanitized, next to the znodes that brokers read
+    /// (KAFKA-16411).
     WritesUnsanitizedNames,
-    /// A controller that takes over writes no configs of topics (KAFKA-15004).
+    /// A new active controller does not reconcile topic configs (KAFKA-15004).
     OverlooksTopicConfigs,
-    /// A controller that takes over writes no ACLs of resources that only the log has (KAFKA-15009).
+    /// A new active controller does not write ACLs of resources that exist only in the log (KAFKA-15009).
     OverlooksNewAcls,
-    /// A controller that takes over writes no quotas of users and clients that only the log has (KAFKA-15017).
+    /// A new active controller does not write quotas of entities that exist only in the log (KAFKA-15017).
     OverlooksNewQuotas,
-    /// The last quota of a client stays in ZooKeeper when it is removed (Kafka 3.9.2).
+    /// Removing a client's last quota leaves it in ZooKeeper (Kafka 3.9.2).
     KeepsLastQuotas,
-    /// The state of a partition that ZooKeeper lacks is set, not created, which fails for ever (Kafka 3.9.2).
+    /// A missing partition state znode is set instead of created, which fails forever (Kafka 3.9.2).
     SetsMissingStates,
-    /// The cluster goes back without what was acknowledged and not written yet (Kafka 3.9.2).
+    /// The rollback completes before all acknowledged changes are written to ZooKeeper (Kafka 3.9.2).
     GoesBackUndrained,
-    /// A broker in ZooKeeper mode is taken to know what it was told, though no answer came.
+    /// Control requests without a response are treated as acknowledged.
     TrustsLostErrands,
 }

@@ -1,38 +1,38 @@
-//! The present, and waiting: what only the edge does.
+//! System clocks and sleeping, for the I/O layer only.
 
 use std::time::{Duration, Instant, SystemTime};
 
 use kraft_bridge_protocol::{Now, Timestamp};
 
-/// Waits, where there is no event to wait for: what is outside must be asked again.
+/// Blocks the thread. Use it between polls of an external system that offers no notification.
 #[expect(
     clippy::disallowed_methods,
-    reason = "the edge: nothing else is to be done meanwhile"
+    reason = "the I/O layer has no other work between polls"
 )]
 pub fn pause(duration: Duration) {
     std::thread::sleep(duration);
 }
 
-/// The clocks of a node that runs.
+/// The monotonic clock and the wall clock of a running node.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock(Instant);
 
 impl Clock {
-    /// Begins to count.
+    /// Starts the monotonic clock at zero.
     #[expect(
         clippy::disallowed_methods,
-        reason = "the edge, from which the time is passed in"
+        reason = "the I/O layer reads the clock and passes the time in"
     )]
     pub fn start() -> Clock {
         Clock(Instant::now())
     }
 
-    /// Time since the start.
+    /// Returns the time since [`Clock::start`].
     pub fn elapsed(self) -> Duration {
         self.0.elapsed()
     }
 
-    /// Both times.
+    /// Returns both the monotonic and the wall-clock time.
     pub fn now(self) -> Now {
         Now {
             elapsed: self.elapsed(),
@@ -41,14 +41,14 @@ impl Clock {
     }
 }
 
-/// What the clock on the wall shows; 1970 if it is set to before that.
+/// Returns the wall-clock time, or the Unix epoch if the clock is set to before 1970.
 #[expect(
     clippy::disallowed_methods,
-    reason = "the edge, from which the time is passed in"
+    reason = "the I/O layer reads the clock and passes the time in"
 )]
 pub fn wall() -> Timestamp {
-    let since_1970 = SystemTime::now()
+    let since_epoch = SystemTime::now()
         .duration_since(SystemTime::UNIX_EPOCH)
         .unwrap_or_default();
-    Timestamp(i64::try_from(since_1970.as_millis()).unwrap_or(i64::MAX))
+    Timestamp(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX))
 }

@@ -1,4 +1,4 @@
-//! What can go wrong between a client and a quorum. Each says what to do, and none a password.
+//! Client errors. Each message suggests a fix, and none contains a password.
 
 use std::io;
 use std::time::Duration;
@@ -9,105 +9,137 @@ use tokio_rustls::rustls;
 
 use crate::tls::explain;
 
-/// Why one server could not be asked. Follows the server's name.
+/// An error on the connection to one server. The message continues a sentence that starts with the server's
+/// address.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
-    #[error("can't be looked up ({0})")]
-    Name(#[source] io::Error),
-    #[error("takes no connections ({0})")]
+    /// The host name could not be resolved.
+    #[error("could not be resolved ({0})")]
+    Resolve(#[source] io::Error),
+    /// The TCP connection failed.
+    #[error("is not accepting connections ({0})")]
     Connect(#[source] io::Error),
-    #[error("gave no answer within {} ms (request.timeout.ms)", .0.as_millis())]
+    /// No response arrived within the request timeout.
+    #[error("did not respond within {} ms (request.timeout.ms)", .0.as_millis())]
     Timeout(Duration),
-    #[error("was not connected to within {} ms", .0.as_millis())]
-    NotOpened(Duration),
-    #[error("hung up: is security.protocol that of this listener, and is the server well?")]
-    HungUp,
-    #[error("can't be talked to any more ({0})")]
-    Broken(#[source] io::Error),
-    #[error("hung up in the TLS handshake: does this listener speak TLS at all?")]
-    HungUpInHandshake,
-    #[error("answers in TLS: set security.protocol to SSL or SASL_SSL")]
-    SpeaksTls,
-    #[error("can't be named in TLS: {0}")]
-    TlsName(String),
-    #[error("and we can't agree on TLS: {}", explain(.0))]
-    Tls(rustls::Error),
+    /// The connection was not established in time.
+    #[error("did not complete connection setup within {} ms", .0.as_millis())]
+    SetupTimeout(Duration),
+    /// The server closed the connection.
     #[error(
-        "announces {0} bytes at once, which no controller does: is this a listener of Kafka, and without TLS?"
+        "closed the connection; check that the server is healthy and security.protocol matches the listener"
     )]
-    Length(i64),
-    #[error("can't be understood: {0}")]
+    Closed,
+    /// A read or write failed.
+    #[error("is no longer reachable ({0})")]
+    Io(#[source] io::Error),
+    /// The server closed the connection during the TLS handshake.
+    #[error("closed the connection during the TLS handshake; check that the listener uses TLS")]
+    ClosedInHandshake,
+    /// The server responded with TLS on a plaintext connection.
+    #[error("responded with TLS; set security.protocol to SSL or SASL_SSL")]
+    UnexpectedTls,
+    /// The host is not a valid TLS server name.
+    #[error("is not a valid TLS server name: {0}")]
+    TlsName(String),
+    /// The TLS handshake failed.
+    #[error("failed TLS negotiation: {}", explain(.0))]
+    Tls(rustls::Error),
+    /// The response announces an implausible size, in bytes.
+    #[error("sent an invalid frame size of {0} bytes; check that this is a Kafka listener without TLS")]
+    FrameSize(i64),
+    /// The response could not be decoded.
+    #[error("sent a malformed response: {0}")]
     Response(#[from] ResponseError),
-    #[error("can't be asked: {0}")]
+    /// The request could not be encoded.
+    #[error("was not sent the request, which could not be encoded: {0}")]
     Request(#[from] EncodeError),
-    #[error("answers {0} when asked for its versions")]
+    /// ApiVersions returned an error.
+    #[error("responded to ApiVersions with {0}")]
     Versions(ErrorCode),
-    /// The server can't be asked this at all, or not without losing what may not be lost.
+    /// The server supports no version of the API that can express the request.
     #[error(
-        "speaks {api} in versions {theirs}, of which none {}",
-        .lacks.map_or_else(|| "is known here".to_owned(), |field| format!("can say {field}"))
+        "supports {api} versions {server_versions}, none of which {}",
+        .missing_field.map_or_else(|| "is supported by kraft-bridge".to_owned(), |field| format!("has the field {field}"))
     )]
     NoCommonVersion {
-        /// The request.
+        /// Name of the API.
         api: &'static str,
-        /// Versions of it that the server speaks.
-        theirs: String,
-        /// The field that is set and that none of them has; `None` if no version is known here.
-        lacks: Option<&'static str>,
+        /// The server's version range.
+        server_versions: String,
+        /// The field that is set but missing from those versions, or `None` if there is no common version.
+        missing_field: Option<&'static str>,
     },
-    #[error("sends what nobody asked for: is this a listener of Kafka?")]
-    Unasked,
-    #[error("serves no checkpoints: name a listener of a controller, not of a broker")]
-    NoController,
-    #[error("takes no login by {wanted}, but by {offered}: set sasl.mechanism accordingly")]
-    Mechanism { wanted: &'static str, offered: String },
-    #[error("refuses the login of {user:?}: {problem}")]
-    LoginRefused { user: String, problem: String },
-    #[error("can't be logged in to: {0}")]
-    Login(String),
+    /// The server sent data without a pending request.
+    #[error("sent unsolicited data; check that this is a Kafka listener")]
+    UnsolicitedData,
+    /// The server does not implement the controller's APIs.
+    #[error("does not support FetchSnapshot; specify a controller listener, not a broker listener")]
+    NotAController,
+    /// The listener does not enable the SASL mechanism.
+    #[error(
+        "does not support SASL mechanism {requested} (enabled: {enabled}); set sasl.mechanism to one of these"
+    )]
+    UnsupportedMechanism {
+        /// The client's `sasl.mechanism`.
+        requested: &'static str,
+        /// The listener's mechanisms, separated by commas.
+        enabled: String,
+    },
+    /// The server rejected the credentials.
+    #[error("rejected authentication as {user:?}: {problem}")]
+    AuthenticationFailed {
+        /// The user name that was sent.
+        user: String,
+        /// The server's error message.
+        problem: String,
+    },
+    /// The SASL exchange is malformed.
+    #[error("failed SASL authentication: {0}")]
+    Sasl(String),
 }
 
 impl ConnectionError {
-    /// Whether the server has seen nothing of the request, so that the connection is as good as before.
+    /// Returns whether nothing was sent, in which case the connection is still usable.
     pub(super) fn was_not_sent(&self) -> bool {
         matches!(self, Self::NoCommonVersion { .. } | Self::Request(_))
     }
 
-    /// Whether the other side ended a connection that stood: it has gone, or does not want us.
-    pub(super) fn is_loss(&self) -> bool {
-        matches!(self, Self::HungUp | Self::Broken(_))
+    /// Returns whether an established connection was closed by the peer or the network.
+    pub(super) fn is_disconnect(&self) -> bool {
+        matches!(self, Self::Closed | Self::Io(_))
     }
 
     /// Returns true if a retry with the same configuration would fail again.
     pub fn is_permanent(&self) -> bool {
         use ConnectionError as E;
         match self {
-            E::HungUpInHandshake
-            | E::SpeaksTls
+            E::ClosedInHandshake
+            | E::UnexpectedTls
             | E::TlsName(_)
             | E::Tls(_)
-            | E::Length(_)
-            | E::Unasked
+            | E::FrameSize(_)
+            | E::UnsolicitedData
             | E::Versions(_)
             | E::NoCommonVersion { .. }
-            | E::NoController
-            | E::Mechanism { .. }
-            | E::LoginRefused { .. }
-            | E::Login(_)
+            | E::NotAController
+            | E::UnsupportedMechanism { .. }
+            | E::AuthenticationFailed { .. }
+            | E::Sasl(_)
             | E::Request(_) => true,
-            E::Name(_)
+            E::Resolve(_)
             | E::Connect(_)
             | E::Timeout(_)
-            | E::NotOpened(_)
-            | E::HungUp
-            | E::Broken(_)
+            | E::SetupTimeout(_)
+            | E::Closed
+            | E::Io(_)
             | E::Response(_) => false,
         }
     }
 }
 
 impl From<io::Error> for ConnectionError {
-    /// What a failed read or write means on a connection that stands.
+    /// Classifies a read or write error on an established connection.
     fn from(error: io::Error) -> ConnectionError {
         let tls = error
             .get_ref()
@@ -120,8 +152,8 @@ impl From<io::Error> for ConnectionError {
                 | io::ErrorKind::ConnectionReset
                 | io::ErrorKind::ConnectionAborted
                 | io::ErrorKind::BrokenPipe,
-            ) => ConnectionError::HungUp,
-            _ => ConnectionError::Broken(error),
+            ) => ConnectionError::Closed,
+            _ => ConnectionError::Io(error),
         }
     }
 }

@@ -1,71 +1,73 @@
-//! How often the log hears of the same: whoever knocks a thousand times a second must not fill the disk.
+//! Rate-limited logging: at most one message per key every 10 s, with a count of the suppressed ones.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::clock::Clock;
 
-/// How long a subject is passed over after it was told of.
-const SILENCE: Duration = Duration::from_secs(10);
-/// How many subjects are told apart; beyond that all others share one turn.
-const SUBJECTS_MAX: usize = 1024;
+/// How long messages for a key are suppressed after one was logged.
+const SUPPRESS_INTERVAL: Duration = Duration::from_secs(10);
+/// Maximum number of tracked keys. All further keys share one entry.
+const KEYS_MAX: usize = 1024;
 
-/// Of what the log has heard lately.
+/// Tracks when each key was last logged.
 #[derive(Debug)]
-pub struct Complaints<T> {
+pub struct LogRateLimiter<T> {
     clock: Clock,
-    by_subject: BTreeMap<Option<T>, Turn>,
+    entries: BTreeMap<Option<T>, KeyState>,
 }
 
 #[derive(Debug)]
-struct Turn {
-    told: Duration,
-    passed_over: u64,
+struct KeyState {
+    logged_at: Duration,
+    suppressed: u64,
 }
 
-impl<T> Default for Complaints<T> {
-    fn default() -> Complaints<T> {
-        Complaints {
+impl<T> Default for LogRateLimiter<T> {
+    fn default() -> LogRateLimiter<T> {
+        LogRateLimiter {
             clock: Clock::start(),
-            by_subject: BTreeMap::new(),
+            entries: BTreeMap::new(),
         }
     }
 }
 
-impl<T: Ord> Complaints<T> {
-    /// Whether to tell of this subject now: if so, of how many others since it was told of last nothing was said.
-    pub fn take_turn(&mut self, subject: T) -> Option<u64> {
-        self.take_turn_at(subject, self.clock.elapsed())
+impl<T: Ord> LogRateLimiter<T> {
+    /// Returns the number of messages suppressed since `subject` was last logged, or `None` to suppress this
+    /// one.
+    pub fn check(&mut self, subject: T) -> Option<u64> {
+        self.check_at(subject, self.clock.elapsed())
     }
 
-    fn take_turn_at(&mut self, subject: T, now: Duration) -> Option<u64> {
-        let key = self.key(subject, now);
-        match self.by_subject.get_mut(&key) {
-            Some(turn) if now < turn.told + SILENCE => {
-                turn.passed_over += 1;
+    fn check_at(&mut self, subject: T, now: Duration) -> Option<u64> {
+        let key = self.entry_key(subject, now);
+        match self.entries.get_mut(&key) {
+            Some(state) if now < state.logged_at + SUPPRESS_INTERVAL => {
+                state.suppressed += 1;
                 None
             }
             found => {
-                let passed_over = found.map_or(0, |turn| turn.passed_over);
-                let turn = Turn {
-                    told: now,
-                    passed_over: 0,
+                let suppressed = found.map_or(0, |state| state.suppressed);
+                let state = KeyState {
+                    logged_at: now,
+                    suppressed: 0,
                 };
-                self.by_subject.insert(key, turn);
-                Some(passed_over)
+                self.entries.insert(key, state);
+                Some(suppressed)
             }
         }
     }
 
-    fn key(&mut self, subject: T, now: Duration) -> Option<T> {
+    fn entry_key(&mut self, subject: T, now: Duration) -> Option<T> {
         let key = Some(subject);
-        if self.by_subject.contains_key(&key) {
+        if self.entries.contains_key(&key) {
             return key;
         }
-        if self.by_subject.len() >= SUBJECTS_MAX {
-            self.by_subject.retain(|_, turn| now < turn.told + SILENCE);
+        if self.entries.len() >= KEYS_MAX {
+            self.entries
+                .retain(|_, state| now < state.logged_at + SUPPRESS_INTERVAL);
         }
-        key.filter(|_| self.by_subject.len() < SUBJECTS_MAX)
+        key.filter(|_| self.entries.len() < KEYS_MAX)
     }
 }
 
@@ -80,9 +82,9 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_told_of_once_in_ten_seconds_with_the_number_of_the_others() {
-        let mut complaints = Complaints::default();
-        let mut at = |millis, of| complaints.take_turn_at(address(of), Duration::from_millis(millis));
+    fn key_is_logged_once_per_interval_with_suppressed_count() {
+        let mut limiter = LogRateLimiter::default();
+        let mut at = |millis, number| limiter.check_at(address(number), Duration::from_millis(millis));
         assert_eq!(at(0, 1), Some(0));
         assert_eq!(at(1, 1), None);
         assert_eq!(at(1, 2), Some(0));
@@ -92,15 +94,15 @@ mod tests {
     }
 
     #[test]
-    fn many_addresses_share_one_turn_and_little_memory() {
-        let mut complaints = Complaints::default();
-        let told = (0..3_000).filter(|number| {
-            let turn = complaints.take_turn_at(address(*number), Duration::ZERO);
-            turn.is_some()
+    fn keys_beyond_the_limit_share_one_entry() {
+        let mut limiter = LogRateLimiter::default();
+        let logged = (0..3_000).filter(|number| {
+            let suppressed = limiter.check_at(address(*number), Duration::ZERO);
+            suppressed.is_some()
         });
-        assert_eq!(told.count(), SUBJECTS_MAX + 1);
-        assert_eq!(complaints.by_subject.len(), SUBJECTS_MAX + 1);
-        assert!(complaints.take_turn_at(address(200_000), SILENCE).is_some());
-        assert_eq!(complaints.by_subject.len(), 1);
+        assert_eq!(logged.count(), KEYS_MAX + 1);
+        assert_eq!(limiter.entries.len(), KEYS_MAX + 1);
+        assert!(limiter.check_at(address(200_000), SUPPRESS_INTERVAL).is_some());
+        assert_eq!(limiter.entries.len(), 1);
     }
 }

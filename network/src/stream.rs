@@ -1,4 +1,4 @@
-//! The bytes of a connection: TCP, TLS over it, and frames.
+//! The transport of a connection: TCP, optional TLS, and size-prefixed frames.
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,31 +13,31 @@ use tokio_rustls::rustls::pki_types::ServerName;
 
 use crate::error::ConnectionError;
 
-/// Longest answer that is taken. A leader sends one batch whatever its length, and none is longer than 8 MiB.
+/// Maximum response size. A leader always sends at least one whole batch, which is at most 8 MiB.
 const RESPONSE_BYTES_MAX: u32 = 32 * 1024 * 1024;
-/// Nearly all requests and answers fit in; what is longer goes past it.
+/// Read buffer size. Nearly all messages fit, and larger reads bypass the buffer.
 const BUFFER_BYTES: usize = 2048;
-/// Content type of an alert, and major version: what a TLS server answers to clear text.
+/// Content type (alert) and major version with which a TLS server responds to plaintext.
 const TLS_ALERT: [u8; 2] = [0x15, 0x03];
 
-/// A connection, encrypted or not.
+/// A plaintext or TLS stream.
 pub(crate) type BoxedStream = Box<dyn Stream>;
 
-/// What a connection reads and writes.
+/// A bidirectional async byte stream.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// A connection in clear text. What arrives is read at once, and not length by length: TLS has a buffer of its own.
-pub(crate) fn clear(socket: TcpStream) -> BoxedStream {
+/// Wraps a plaintext socket in a read buffer. TLS streams have a buffer of their own.
+pub(crate) fn plaintext(socket: TcpStream) -> BoxedStream {
     Box::new(BufReader::with_capacity(BUFFER_BYTES, socket))
 }
 
-/// Opens a connection that is encrypted if there is a connector.
+/// Opens a connection, with TLS if a connector is given.
 ///
 /// # Errors
 ///
-/// [`ConnectionError`], which tells what the listener is from what it was taken for.
+/// [`ConnectionError`] if name resolution, the connect or the TLS handshake fails.
 pub(super) async fn open_stream(
     server: &Endpoint,
     tls: Option<&TlsConnector>,
@@ -45,31 +45,31 @@ pub(super) async fn open_stream(
 ) -> Result<BoxedStream, ConnectionError> {
     let addresses: Vec<_> = lookup_host((server.host.as_str(), server.port))
         .await
-        .map_err(ConnectionError::Name)?
+        .map_err(ConnectionError::Resolve)?
         .collect();
     let socket = connect(&addresses, limit).await?;
     socket.set_nodelay(true)?;
     let Some(connector) = tls else {
-        return Ok(clear(socket));
+        return Ok(plaintext(socket));
     };
     let name = ServerName::try_from(server.host.clone())
         .map_err(|error| ConnectionError::TlsName(error.to_string()))?;
     match connector.connect(name, socket).await {
         Ok(stream) => Ok(Box::new(stream)),
         Err(error) => Err(match ConnectionError::from(error) {
-            ConnectionError::HungUp => ConnectionError::HungUpInHandshake,
+            ConnectionError::Closed => ConnectionError::ClosedInHandshake,
             other => other,
         }),
     }
 }
 
-/// Connects to the first address that answers, all within this time. Each has a part of it: one that leads nowhere, as
-/// those of IPv6 do in many a network, keeps the next waiting for no longer.
+/// Tries each address in turn, with an equal share of `limit`, so that an unreachable one (often IPv6) does
+/// not use up the whole timeout.
 async fn connect(addresses: &[SocketAddr], limit: Duration) -> Result<TcpStream, ConnectionError> {
-    let part = limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
+    let share = limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
     let mut failure = ConnectionError::Connect(io::ErrorKind::AddrNotAvailable.into());
     for address in addresses {
-        failure = match timeout(part, TcpStream::connect(address)).await {
+        failure = match timeout(share, TcpStream::connect(address)).await {
             Ok(Ok(socket)) => return Ok(socket),
             Ok(Err(error)) => ConnectionError::Connect(error),
             Err(_) => ConnectionError::Timeout(limit),
@@ -78,28 +78,28 @@ async fn connect(addresses: &[SocketAddr], limit: Duration) -> Result<TcpStream,
     Err(failure)
 }
 
-/// The content of the next frame. Memory grows with what arrives, not with what is announced.
+/// Reads the payload of the next frame. The buffer grows with the received bytes, not with the size prefix.
 ///
 /// # Errors
 ///
-/// [`ConnectionError`] when it does not come, or is none.
+/// [`ConnectionError`] if the connection closes or the size prefix is invalid.
 pub(super) async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>, ConnectionError> {
     let mut prefix = [0; 4];
     stream.read_exact(&mut prefix).await?;
     if prefix[..2] == TLS_ALERT {
-        return Err(ConnectionError::SpeaksTls);
+        return Err(ConnectionError::UnexpectedTls);
     }
-    let announced = i32::from_be_bytes(prefix);
-    let length = u32::try_from(announced)
+    let size = i32::from_be_bytes(prefix);
+    let length = u32::try_from(size)
         .ok()
         .filter(|length| *length <= RESPONSE_BYTES_MAX)
-        .ok_or(ConnectionError::Length(i64::from(announced)))?;
-    let mut content = Vec::new();
-    stream.take(u64::from(length)).read_to_end(&mut content).await?;
-    if content.len() as u64 != u64::from(length) {
-        return Err(ConnectionError::HungUp);
+        .ok_or(ConnectionError::FrameSize(i64::from(size)))?;
+    let mut payload = Vec::new();
+    stream.take(u64::from(length)).read_to_end(&mut payload).await?;
+    if payload.len() as u64 != u64::from(length) {
+        return Err(ConnectionError::Closed);
     }
-    Ok(content)
+    Ok(payload)
 }
 
 #[cfg(test)]
@@ -115,52 +115,55 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_address_that_leads_nowhere_does_not_hide_the_next() {
+    async fn unreachable_address_falls_through_to_the_next() {
         let [full, listening] = [0, 8].map(|backlog| {
             let socket = TcpSocket::new_v4().unwrap();
             socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
             socket.listen(backlog).unwrap()
         });
-        let [nowhere, somewhere] = [&full, &listening].map(|listener| listener.local_addr().unwrap());
-        // Nobody accepts: the system lets in as many as have room, and is silent to all others.
+        let [unreachable, reachable] = [&full, &listening].map(|listener| listener.local_addr().unwrap());
+        // Fill the backlog of a listener that never accepts, so that further connects hang.
         let mut waiting = Vec::new();
-        while let Ok(let_in) = timeout(Duration::from_millis(200), TcpStream::connect(nowhere)).await {
-            waiting.push(let_in.unwrap());
+        while let Ok(connected) = timeout(Duration::from_millis(200), TcpStream::connect(unreachable)).await {
+            waiting.push(connected.unwrap());
         }
 
-        let socket = connect(&[nowhere, somewhere], Duration::from_secs(1))
+        let socket = connect(&[unreachable, reachable], Duration::from_secs(1))
             .await
             .unwrap();
 
-        assert_eq!(socket.peer_addr().unwrap(), somewhere);
+        assert_eq!(socket.peer_addr().unwrap(), reachable);
     }
 
     #[tokio::test]
-    async fn a_frame_is_what_its_length_says() {
+    async fn frame_is_delimited_by_size_prefix() {
         assert_eq!(read(&[0, 0, 0, 2, 7, 8, 9]).await.unwrap(), [7, 8]);
     }
 
     #[tokio::test]
-    async fn a_length_that_no_controller_announces_is_refused() {
+    async fn invalid_frame_size_is_rejected() {
         for prefix in [*b"HTTP", [0xff; 4], [0x02, 0, 0, 1]] {
             let error = read(&prefix).await.unwrap_err();
-            assert!(error.starts_with("announces "), "{error}");
+            assert!(error.starts_with("sent an invalid frame size "), "{error}");
         }
     }
 
     #[tokio::test]
-    async fn an_answer_in_tls_is_known_as_such() {
+    async fn tls_alert_is_recognized() {
         let error = read(&[0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x50])
             .await
             .unwrap_err();
-        assert_eq!(error, "answers in TLS: set security.protocol to SSL or SASL_SSL");
+        assert_eq!(
+            error,
+            "responded with TLS; set security.protocol to SSL or SASL_SSL"
+        );
     }
 
     #[tokio::test]
-    async fn a_server_that_hangs_up_is_told_apart_from_one_that_answers() {
-        for cut in [&[0, 0][..], &[0, 0, 0, 2, 7]] {
-            let error = read(cut).await.unwrap_err();
-            assert!(error.starts_with("hung up: "), "{error}");
+    async fn truncated_frame_is_reported_as_closed() {
+        for truncated in [&[0, 0][..], &[0, 0, 0, 2, 7]] {
+            let error = read(truncated).await.unwrap_err();
+            assert!(error.starts_with("closed the connection; "), "{error}");
         }
     }
 }

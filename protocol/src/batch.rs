@@ -18,83 +18,83 @@
 //!  61         records
 //! ```
 //!
-//! Source: Kafka documentation, "Record Batch". The metadata log uses neither compression nor record headers, and
-//! no timestamp but the batch's.
+//! Source: Kafka documentation, "Record Batch". The metadata log does not use compression, record headers or
+//! per-record timestamps.
 
 use crate::wire::{Reader, Wire, WireError, varint_length, write_varint};
 use crate::{Epoch, Offset, Timestamp};
 
 /// Length of a batch's header, in bytes.
 pub const HEADER_LENGTH: usize = 61;
-/// Bytes before those that the batch length counts.
+/// Size in bytes of the base offset and batch length fields, which the batch length excludes.
 pub const LENGTH_OVERHEAD: usize = 12;
-/// Longest batch that the metadata log's replication carries, header included.
+/// Maximum size in bytes of a replicated metadata batch, including the header.
 pub const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 const MAGIC: i8 = 2;
-const CRC_AT: usize = 17;
-const CHECKSUMMED_FROM: usize = 21;
+const CRC_POSITION: usize = 17;
+const CHECKSUM_START: usize = 21;
 const CONTROL: i16 = 1 << 5;
 const COMPRESSION: i16 = 0b111;
 
-/// Why bytes are not a batch of the metadata log.
+/// An error decoding a metadata log batch.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
-    /// The bytes end before the batch does.
-    #[error("batch is cut off: {needed} bytes needed, {left} there")]
+    /// The input ends before the batch does.
+    #[error("batch is truncated: expected {needed} bytes, found {left}")]
     Truncated {
-        /// Bytes from the batch's start to its end, as far as known.
+        /// Expected size of the batch in bytes; the header size if the length is not known yet.
         needed: u64,
-        /// Bytes there are.
+        /// Number of bytes available.
         left: u64,
     },
-    /// A length that no batch can have.
-    #[error("batch length {0} is impossible")]
+    /// The batch length field is invalid.
+    #[error("invalid batch length {0}")]
     Length(i32),
-    /// Another format.
-    #[error("magic is {0}, expected 2")]
+    /// The magic byte is not 2.
+    #[error("unsupported magic {0}, expected 2")]
     Magic(i8),
-    /// The content is damaged.
-    #[error("checksum is {found:08x}, stored is {stored:08x}")]
+    /// The checksum does not match the content.
+    #[error("checksum mismatch: computed {found:08x}, stored {stored:08x}")]
     Checksum {
-        /// As stored.
+        /// The checksum in the header.
         stored: u32,
-        /// As computed.
+        /// The checksum computed from the content.
         found: u32,
     },
-    /// Legal in Kafka, but never in the metadata log.
-    #[error("{0}, which the metadata log never has")]
+    /// The batch uses a Kafka feature that the metadata log does not.
+    #[error("{0}, which the metadata log does not support")]
     Unsupported(&'static str),
-    /// Header and records disagree.
+    /// The header is inconsistent with the records.
     #[error("{0}")]
     Inconsistent(String),
     /// A record is malformed.
     #[error("record {index} {error}")]
     Record {
-        /// Position in the batch, counted from 0.
+        /// Zero-based index of the record in the batch.
         index: i32,
-        /// What was wrong.
+        /// The decoding error.
         error: WireError,
     },
 }
 
-/// A batch that is being filled, and gets its offset, epoch and time last.
+/// Builds a record batch. The offset, epoch and timestamp are assigned when it is finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BatchBuilder {
     bytes: Vec<u8>,
     count: i32,
 }
 
-/// What a batch's header says besides its records.
+/// The variable fields of a batch header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
     /// Offset of the first record.
     pub base_offset: Offset,
-    /// Epoch of the leader that wrote it.
+    /// Epoch of the leader that wrote the batch.
     pub epoch: Epoch,
-    /// When it was appended.
+    /// Time at which the batch was appended.
     pub timestamp: Timestamp,
-    /// Whether it holds control records.
+    /// Whether this is a control batch.
     pub control: bool,
 }
 
@@ -105,7 +105,7 @@ impl Default for BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// An empty one with room for so many bytes of records.
+    /// Creates an empty builder with capacity for `bytes` bytes of records.
     pub fn with_capacity(bytes: usize) -> BatchBuilder {
         let mut header = Vec::with_capacity(HEADER_LENGTH + bytes);
         header.resize(HEADER_LENGTH, 0);
@@ -115,12 +115,12 @@ impl BatchBuilder {
         }
     }
 
-    /// Records so far.
+    /// Returns the number of records added.
     pub fn count(&self) -> usize {
-        usize::try_from(self.count).expect("it counts up from 0")
+        usize::try_from(self.count).expect("the count is never negative")
     }
 
-    /// Bytes so far, header included.
+    /// Returns the current size in bytes, including the header.
     pub fn length(&self) -> usize {
         self.bytes.len()
     }
@@ -132,7 +132,7 @@ impl BatchBuilder {
         let key = key.unwrap_or_default();
         let value_length = (value.len() as u64).cast_signed();
         let varints = [offset_delta, key_length, value_length].map(varint_length);
-        // Besides these: attributes, timestamp delta and the number of headers, all of them 0.
+        // The 3 bytes are the attributes, the timestamp delta and the header count, all 0.
         let length = 3 + varints.iter().sum::<usize>() + key.len() + value.len();
         let bytes = &mut self.bytes;
         write_varint(bytes, (length as u64).cast_signed());
@@ -146,7 +146,7 @@ impl BatchBuilder {
         self.count += 1;
     }
 
-    /// The values of its records, none of which is a control record.
+    /// Returns the record values. The builder must not contain control records.
     pub fn values(&self) -> impl Iterator<Item = &[u8]> {
         let records = Records {
             reader: Reader::new(&self.bytes[HEADER_LENGTH..]),
@@ -159,14 +159,14 @@ impl BatchBuilder {
             count: self.count,
             index: 0,
         };
-        records.map(|record| record.expect("it was made here").value)
+        records.map(|record| record.expect("the builder encoded this record").value)
     }
 
-    /// The finished batch; the builder is empty again afterwards.
+    /// Returns the encoded batch and resets the builder.
     ///
     /// # Panics
     ///
-    /// If no record was pushed, or the batch is longer than 2 GiB: the caller bounds what it pushes.
+    /// Panics if the builder is empty or the batch exceeds 2 GiB. The caller must limit the size.
     pub fn finish(&mut self, header: BatchHeader) -> Vec<u8> {
         assert!(self.count > 0, "a batch has at least one record");
         let mut bytes = std::mem::replace(&mut self.bytes, vec![0; HEADER_LENGTH]);
@@ -177,7 +177,7 @@ impl BatchBuilder {
         length.write(&mut fields);
         header.epoch.write(&mut fields);
         MAGIC.write(&mut fields);
-        0i32.write(&mut fields); // the checksum, below
+        0i32.write(&mut fields); // CRC, filled in below
         (if header.control { CONTROL } else { 0 }).write(&mut fields);
         (count - 1).write(&mut fields);
         header.timestamp.write(&mut fields);
@@ -187,13 +187,13 @@ impl BatchBuilder {
         (-1i32).write(&mut fields); // base sequence
         count.write(&mut fields);
         bytes[..HEADER_LENGTH].copy_from_slice(&fields);
-        let crc = crc32c::crc32c(&bytes[CHECKSUMMED_FROM..]);
-        bytes[CRC_AT..CHECKSUMMED_FROM].copy_from_slice(&crc.to_be_bytes());
+        let crc = crc32c::crc32c(&bytes[CHECKSUM_START..]);
+        bytes[CRC_POSITION..CHECKSUM_START].copy_from_slice(&crc.to_be_bytes());
         bytes
     }
 }
 
-/// A batch of all these records, none of which is a control record.
+/// Collects values into a batch of data records.
 impl<V: AsRef<[u8]>> FromIterator<V> for BatchBuilder {
     fn from_iter<I: IntoIterator<Item = V>>(values: I) -> BatchBuilder {
         let mut batch = BatchBuilder::default();
@@ -204,10 +204,10 @@ impl<V: AsRef<[u8]>> FromIterator<V> for BatchBuilder {
     }
 }
 
-/// A whole batch, checked; its records are read as they are asked for.
+/// A complete batch with a validated header and checksum. Records are decoded lazily.
 #[derive(Clone, Debug)]
 pub struct Batch<'a> {
-    /// What its header says.
+    /// The batch header.
     pub header: BatchHeader,
     /// Number of records.
     pub count: i32,
@@ -219,19 +219,19 @@ pub struct Batch<'a> {
 /// One record of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Record<'a> {
-    /// Its offset.
+    /// Offset of the record.
     pub offset: Offset,
-    /// Control records have one, data records of the metadata log none.
+    /// The key. `None` for data records; only control records have one.
     pub key: Option<&'a [u8]>,
     /// Payload.
     pub value: &'a [u8],
 }
 
-/// Bytes from a batch's start to its end, as its first twelve bytes say.
+/// Returns the total size of a batch in bytes, given its first 12 bytes.
 ///
 /// # Errors
 ///
-/// [`BatchError::Length`] when no batch can be that long.
+/// Returns [`BatchError::Length`] if the length field is invalid.
 pub fn batch_length(prefix: &[u8; LENGTH_OVERHEAD]) -> Result<usize, BatchError> {
     let [.., a, b, c, d] = *prefix;
     let length = i32::from_be_bytes([a, b, c, d]);
@@ -242,11 +242,11 @@ pub fn batch_length(prefix: &[u8; LENGTH_OVERHEAD]) -> Result<usize, BatchError>
 }
 
 impl<'a> Batch<'a> {
-    /// Reads the batch at the start of `bytes`, checks it, and returns it with its length in bytes.
+    /// Decodes and validates the batch at the start of `bytes`. Returns it with its size in bytes.
     ///
     /// # Errors
     ///
-    /// [`BatchError`] when the bytes are no whole, sound batch.
+    /// Returns [`BatchError`] if the batch is truncated or corrupt.
     pub fn decode(bytes: &'a [u8]) -> Result<(Batch<'a>, usize), BatchError> {
         let left = bytes.len() as u64;
         let prefix = bytes.first_chunk().ok_or(BatchError::Truncated {
@@ -254,14 +254,14 @@ impl<'a> Batch<'a> {
             left,
         })?;
         let length = batch_length(prefix)?;
-        let whole = bytes.get(..length).ok_or(BatchError::Truncated {
+        let batch_bytes = bytes.get(..length).ok_or(BatchError::Truncated {
             needed: length as u64,
             left,
         })?;
-        Ok((Batch::decode_whole(whole)?, length))
+        Ok((Batch::decode_exact(batch_bytes)?, length))
     }
 
-    fn decode_whole(bytes: &'a [u8]) -> Result<Batch<'a>, BatchError> {
+    fn decode_exact(bytes: &'a [u8]) -> Result<Batch<'a>, BatchError> {
         let header_error = |error| BatchError::Record { index: -1, error };
         let mut fields = Reader::new(bytes);
         let mut read = || -> Result<_, WireError> {
@@ -289,7 +289,7 @@ impl<'a> Batch<'a> {
         if magic != MAGIC {
             return Err(BatchError::Magic(magic));
         }
-        let found = crc32c::crc32c(&bytes[CHECKSUMMED_FROM..]);
+        let found = crc32c::crc32c(&bytes[CHECKSUM_START..]);
         if found != crc {
             return Err(BatchError::Checksum { stored: crc, found });
         }
@@ -308,7 +308,7 @@ impl<'a> Batch<'a> {
             .is_none_or(|end| end < i64::from(count))
         {
             return Err(BatchError::Inconsistent(format!(
-                "base offset is {}",
+                "invalid base offset {}",
                 header.base_offset
             )));
         }
@@ -320,17 +320,17 @@ impl<'a> Batch<'a> {
         })
     }
 
-    /// Bytes, header included.
+    /// Returns the size in bytes, including the header.
     pub fn length(&self) -> usize {
         HEADER_LENGTH + self.records.len()
     }
 
-    /// Offset of the record after the last one.
+    /// Returns the offset after the last record.
     pub fn end_offset(&self) -> Offset {
         Offset(self.header.base_offset.0 + i64::from(self.count))
     }
 
-    /// The records, in order; the first malformed one ends them.
+    /// Iterates over the records in order, stopping after the first malformed one.
     pub fn records(&self) -> Records<'a> {
         Records {
             reader: Reader::new(self.records),
@@ -386,14 +386,14 @@ impl<'a> Records<'a> {
             )));
         }
         if timestamp_delta != 0 {
-            return Err(BatchError::Unsupported("a record has a timestamp of its own"));
+            return Err(BatchError::Unsupported("a record has its own timestamp"));
         }
         if headers != 0 {
             return Err(BatchError::Unsupported("a record has headers"));
         }
         if key.is_some() != control {
             return Err(BatchError::Unsupported(
-                "a data record has a key, or a control record none",
+                "a data record has a key, or a control record has no key",
             ));
         }
         let value = value.filter(|value| !value.is_empty());
@@ -454,13 +454,13 @@ mod tests {
             .collect()
     }
 
-    /// What a JVM's log writer emits for a leader change of node 3000, alone, in epoch 1.
+    /// Kafka's encoding of a leader change to node 3000, the only voter, in epoch 1.
     const LEADER_CHANGE: &str = "
         00000000000000000000004f0000000102e75949580020000000000000018bcfe568000000018bcfe56800ffffffffffff
         ffffffffffffffff000000013a0000000800000002260000 00000bb80200000bb8000200000bb8000000";
 
     #[test]
-    fn a_leader_change_batch_is_the_jvms_byte_for_byte() {
+    fn leader_change_batch_matches_kafka_encoding() {
         let voters = vec![LeaderChangeVoter {
             voter_id: NodeId(3000),
             ..Default::default()
@@ -487,32 +487,32 @@ mod tests {
     }
 
     #[test]
-    fn one_flipped_bit_anywhere_behind_the_checksum_is_noticed() {
-        let sound = hex(LEADER_CHANGE);
-        for at in CRC_AT..sound.len() {
-            let mut damaged = sound.clone();
-            damaged[at] ^= 1;
+    fn checksum_detects_any_flipped_bit() {
+        let valid = hex(LEADER_CHANGE);
+        for position in CRC_POSITION..valid.len() {
+            let mut corrupt = valid.clone();
+            corrupt[position] ^= 1;
             assert!(
-                matches!(Batch::decode(&damaged), Err(BatchError::Checksum { .. })),
-                "byte {at}"
+                matches!(Batch::decode(&corrupt), Err(BatchError::Checksum { .. })),
+                "byte {position}"
             );
         }
     }
 
     #[test]
-    fn a_batch_cut_anywhere_is_truncated() {
-        let sound = hex(LEADER_CHANGE);
-        for end in 0..sound.len() {
+    fn decode_reports_truncation_at_any_length() {
+        let valid = hex(LEADER_CHANGE);
+        for end in 0..valid.len() {
             assert!(
-                matches!(Batch::decode(&sound[..end]), Err(BatchError::Truncated { .. })),
-                "cut at {end}"
+                matches!(Batch::decode(&valid[..end]), Err(BatchError::Truncated { .. })),
+                "truncated at {end}"
             );
         }
     }
 
     proptest! {
         #[test]
-        fn what_was_written_is_read_back(
+        fn batch_round_trips(
             values in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 1..40), 1..20),
             base in 0i64..i64::MAX / 2,
             control: bool,
@@ -531,8 +531,8 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_a_batch_or_an_error(mut bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-            // With a sound checksum the records themselves are reached.
+        fn decode_never_panics(mut bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+            // Make the header and checksum valid so that record decoding is exercised.
             if bytes.len() > HEADER_LENGTH {
                 let length = i32::try_from(bytes.len() - LENGTH_OVERHEAD).unwrap();
                 bytes[8..12].copy_from_slice(&length.to_be_bytes());
@@ -540,8 +540,8 @@ mod tests {
                 bytes[21..23].copy_from_slice(&[0, 0]);
                 bytes[23..27].copy_from_slice(&1i32.to_be_bytes());
                 bytes[57..61].copy_from_slice(&2i32.to_be_bytes());
-                let crc = crc32c::crc32c(&bytes[CHECKSUMMED_FROM..]);
-                bytes[CRC_AT..CHECKSUMMED_FROM].copy_from_slice(&crc.to_be_bytes());
+                let crc = crc32c::crc32c(&bytes[CHECKSUM_START..]);
+                bytes[CRC_POSITION..CHECKSUM_START].copy_from_slice(&crc.to_be_bytes());
             }
             if let Ok((batch, _)) = Batch::decode(&bytes) {
                 prop_assert!(batch.records().count() <= 3);

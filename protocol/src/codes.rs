@@ -1,6 +1,6 @@
-//! `codes!`: an enumeration that is a number on the wire.
+//! The `codes!` macro, for enums that are encoded as integers.
 
-/// Declares enumerations with Kafka's codes; a code that is not in the table is an error when read.
+/// Declares enums with Kafka's numeric codes. Decoding an unknown code is an error.
 #[macro_export]
 macro_rules! codes {
     ($(
@@ -12,20 +12,20 @@ macro_rules! codes {
         pub enum $name { $( $(#[$variant_doc])* $variant, )* }
 
         impl $name {
-            /// Every value, in the order of the codes.
+            /// All variants, in code order.
             pub const ALL: &'static [$name] = &[$( $name::$variant, )*];
 
-            /// The code on the wire.
+            /// Returns the wire code.
             pub const fn code(self) -> $int {
                 match self { $( $name::$variant => $code, )* }
             }
 
-            /// The value with this code.
+            /// Returns the variant with this code, if any.
             pub const fn from_code(code: $int) -> Option<$name> {
                 match code { $( $code => Some($name::$variant), )* _ => None }
             }
 
-            /// The name, in Pascal case.
+            /// Returns the variant's name in PascalCase.
             pub const fn name(self) -> &'static str {
                 match self { $( $name::$variant => stringify!($variant), )* }
             }
@@ -42,7 +42,7 @@ macro_rules! codes {
             ) -> Result<Self, $crate::wire::WireError> {
                 let code = <$int as $crate::wire::Wire>::read(reader, field)?;
                 $name::from_code(code).ok_or_else(|| {
-                    reader.error($crate::wire::WireProblem::OutOfRange { field, value: i64::from(code) })
+                    reader.error($crate::wire::WireErrorKind::OutOfRange { field, value: i64::from(code) })
                 })
             }
         }

@@ -1,30 +1,30 @@
-//! Control records: what the Raft layer writes between the data.
+//! Control records, which the Raft layer writes between data records.
 //!
-//! A control record's key is two 16-bit numbers, version 0 and the type; its value is a flexible message of version
-//! 0 without any frame.
+//! The key consists of two 16-bit integers: the version (0) and the type. The value is an unframed flexible
+//! message at version 0.
 //!
 //! Source: KIP-595 (leader change), KIP-630 (snapshot header and footer), KIP-853 (version and voters).
 
 use crate::messages::Message;
-use crate::wire::{Reader, WireError, WireProblem};
+use crate::wire::{Reader, WireError, WireErrorKind};
 use crate::{NodeId, Timestamp, Uuid};
 
 crate::messages! {
-    /// A leader began its epoch.
+    /// Marks the start of a leader's epoch.
     LeaderChange (versions 0..=0) {
         /// Always 0.
         version: i16, since 0;
         /// The leader.
         leader_id: NodeId, since 0;
-        /// Voters of the epoch.
+        /// The voters in this epoch.
         voters: Vec<LeaderChangeVoter>, since 0;
         /// Voters that voted for the leader.
         granting_voters: Vec<LeaderChangeVoter>, since 0;
     }
 
-    /// A voter, as a leader change names it.
+    /// A voter in a leader change record.
     LeaderChangeVoter (versions 0..=0) {
-        /// The voter.
+        /// The voter id.
         voter_id: NodeId, since 0;
     }
 
@@ -32,7 +32,7 @@ crate::messages! {
     SnapshotHeader (versions 0..=0) {
         /// Always 0.
         version: i16, since 0;
-        /// Greatest timestamp of the records that the snapshot stands for.
+        /// Maximum timestamp of the records that the snapshot covers.
         last_contained_log_timestamp: Timestamp, since 0;
     }
 
@@ -42,11 +42,11 @@ crate::messages! {
         version: i16, since 0;
     }
 
-    /// Finalized `kraft.version`: 0 static voters, 1 voters in the log.
+    /// The finalized `kraft.version`: 0 for a static quorum, 1 for a dynamic quorum.
     KRaftVersion (versions 0..=0) {
         /// Always 0.
         version: i16, since 0;
-        /// The level.
+        /// The feature level.
         kraft_version: i16, since 0;
     }
 
@@ -58,15 +58,15 @@ crate::messages! {
         voters: Vec<Voter>, since 0;
     }
 
-    /// One voter: a node with the directory that its vote is bound to.
+    /// A voter, identified by its node id and directory id.
     Voter (versions 0..=0) {
         /// Node id.
         voter_id: NodeId, since 0;
-        /// `directory.id` of its metadata log directory.
+        /// The `directory.id` of the voter's metadata log directory.
         voter_directory_id: Uuid, since 0;
-        /// Where to reach it.
+        /// The voter's endpoints.
         endpoints: Vec<VoterEndpoint>, since 0;
-        /// Levels of `kraft.version` it supports.
+        /// The `kraft.version` range that the voter supports.
         kraft_version_feature: KRaftVersionRange = KRaftVersionRange { max_supported_version: 1, ..Default::default() }, since 0;
     }
 
@@ -80,18 +80,18 @@ crate::messages! {
         port: u16, since 0;
     }
 
-    /// Levels of `kraft.version` that a voter supports.
+    /// A range of supported `kraft.version` levels.
     KRaftVersionRange (versions 0..=0) {
-        /// Lowest.
+        /// Minimum supported level.
         min_supported_version: i16, since 0;
-        /// Highest.
+        /// Maximum supported level.
         max_supported_version: i16, since 0;
     }
 }
 
-/// A control record of the metadata log, decoded.
+/// A decoded control record.
 #[derive(Clone, Debug, PartialEq, serde::Serialize)]
-#[expect(missing_docs, reason = "each is the message of the same name")]
+#[expect(missing_docs, reason = "each variant wraps the message of the same name")]
 pub enum ControlRecord {
     LeaderChange(LeaderChange),
     SnapshotHeader(SnapshotHeader),
@@ -101,7 +101,7 @@ pub enum ControlRecord {
 }
 
 impl ControlRecord {
-    /// Key and value, as they stand in a record.
+    /// Encodes the record and returns its key and value.
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         use crate::wire::Wire;
         let mut value = Vec::new();
@@ -117,11 +117,11 @@ impl ControlRecord {
         (key, value)
     }
 
-    /// The control record with this key and value.
+    /// Decodes a control record from its key and value.
     ///
     /// # Errors
     ///
-    /// [`WireError`] when the type is not one of the metadata log's or the value is not such a message.
+    /// Returns [`WireError`] if the metadata log does not use this type or the value is malformed.
     pub fn decode(key: &[u8], value: &[u8]) -> Result<ControlRecord, WireError> {
         use crate::wire::Wire;
         let mut key = Reader::new(key);
@@ -135,7 +135,7 @@ impl ControlRecord {
             5 => ControlRecord::KRaftVersion(Message::decode(0, &mut reader)?),
             6 => ControlRecord::Voters(Message::decode(0, &mut reader)?),
             other => {
-                let problem = WireProblem::OutOfRange {
+                let problem = WireErrorKind::OutOfRange {
                     field: "control record type",
                     value: i64::from(other),
                 };
@@ -163,7 +163,7 @@ mod tests {
             .collect()
     }
 
-    /// What Kafka wrote: file and name of each value, its JSON, key and value.
+    /// Loads the fixtures written by Kafka, as (file and name, JSON, key, value).
     fn golden() -> Vec<(String, Value, Vec<u8>, Vec<u8>)> {
         let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/records/control");
         let mut golden = Vec::new();
@@ -173,7 +173,7 @@ mod tests {
             for block in text.split_once('\n').unwrap().1.split("\n\n") {
                 let [name, json, bytes] = block.lines().collect::<Vec<_>>().try_into().unwrap();
                 let (key, value) = bytes.split_once(' ').unwrap();
-                // The one word that the two of us write differently.
+                // The only field name whose capitalization differs from Kafka's.
                 let json = serde_json::from_str(&json.replace("kRaft", "kraft")).unwrap();
                 let title = format!("{}: {name}", path.display());
                 golden.push((title, json, unhex(key), unhex(value)));
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn control_records_are_kafkas_byte_for_byte_and_mean_the_same() {
+    fn control_records_match_kafka_bytes_and_json() {
         let mut kinds = std::collections::BTreeSet::new();
         for (title, json, key, value) in golden() {
             let record = ControlRecord::decode(&key, &value).expect(&title);

@@ -1,13 +1,13 @@
-//! Where a node of a quorum is reached.
+//! Network address of a quorum node.
 
 use std::fmt;
 
-/// Where a node listens.
+/// The host and port of a listener.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {
-    /// Name or address; an IPv6 address without brackets.
+    /// Host name or IP address. IPv6 addresses have no brackets.
     pub host: String,
-    /// Port.
+    /// TCP port.
     pub port: u16,
 }
 

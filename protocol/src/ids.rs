@@ -1,4 +1,4 @@
-//! Number types of Kafka's domain: two integers of different meaning never share a type.
+//! Newtypes for Kafka's integer ids, epochs and offsets, so that they cannot be mixed up.
 
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ impl crate::wire::Wire for Option<NodeId> {
         match i32::read(reader, field)? {
             -1 => Ok(None),
             id if id >= 0 => Ok(Some(NodeId(id))),
-            id => Err(reader.error(crate::wire::WireProblem::OutOfRange {
+            id => Err(reader.error(crate::wire::WireErrorKind::OutOfRange {
                 field,
                 value: i64::from(id),
             })),
@@ -61,19 +61,19 @@ impl crate::wire::Wire for Option<NodeId> {
 }
 
 ids! {
-    /// A node of the cluster: broker, controller or both (`node.id`, `broker.id`).
+    /// Id of a broker, controller or combined node (`node.id`, `broker.id`).
     NodeId(i32);
-    /// Partition number within its topic, counted from 0.
+    /// Zero-based index of a partition within its topic.
     PartitionId(i32);
     /// Raft epoch of the metadata quorum.
     Epoch(i32);
     /// Position of a record in a log.
     Offset(i64);
-    /// Leader epoch of one partition: grows by one with each leader change.
+    /// Leader epoch of a partition, incremented on each leader change.
     LeaderEpoch(i32);
-    /// Version of one partition's state; in ZooKeeper mode the data version of its `state` znode.
+    /// Version of a partition's state. In ZooKeeper mode, the data version of its `state` znode.
     PartitionEpoch(i32);
-    /// Epoch of a broker's registration: offset of its record, or −1 when it never registered.
+    /// Epoch of a broker registration: the offset of its record, or −1 if never registered.
     BrokerEpoch(i64);
     /// Producer id, as idempotent and transactional producers use it.
     ProducerId(i64);
@@ -81,18 +81,18 @@ ids! {
     Timestamp(i64);
 }
 
-/// The time, as the caller tells it.
+/// The current time, supplied by the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Now {
-    /// Since any one moment; never goes back. All timers are by this.
+    /// Monotonic time since an arbitrary origin. All timers use this clock.
     pub elapsed: Duration,
-    /// What the clock on the wall shows: stamped on records and shown to operators, and what tokens end by.
+    /// Wall-clock time, used for record timestamps, operator output and token expiry.
     pub wall: Timestamp,
 }
 
-/// Where a log ends: the epoch of its last record and the offset the next one will get.
+/// The end of a log: the epoch of its last record and the offset of the next record.
 ///
-/// Ordered as votes compare logs: by epoch, then by offset.
+/// Ordered by epoch, then by offset, which is how elections compare logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OffsetAndEpoch {
     // Derived `Ord` compares fields in this order.

@@ -1,6 +1,6 @@
-//! Kafka's bytes: primitives, ids, message tables, record batches and requests.
+//! Kafka's wire formats: primitives, ids, message schemas, record batches and RPCs.
 //!
-//! This crate knows how things are written on disk and on the wire, never what a record means.
+//! This crate covers encoding on disk and on the wire. It does not interpret records.
 
 pub mod batch;
 pub mod codes;

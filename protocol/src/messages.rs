@@ -1,96 +1,95 @@
-//! `messages!`: a message is a table of fields; struct, default, codec and JSON follow from it.
+//! The `messages!` macro, which generates a struct, defaults, codec and JSON from a table of fields.
 //!
 //! ```text
 //! messages! {
-//!     /// What it is.
+//!     /// Message documentation.
 //!     PartitionRecord (key 3, versions 0..=2) {
-//!         /// What the field is.
+//!         /// Field documentation.
 //!         replicas: Vec<NodeId>, since 0;
-//!         /// Left off the wire at its default, in the tagged section otherwise.
+//!         /// A tagged field, omitted when it has its default value.
 //!         recovery: LeaderRecovery = LeaderRecovery::Recovered, since 0, tag 0;
 //!     }
 //! }
 //! ```
 //!
-//! Fields stand in wire order, tagged ones in the order of their tags. Elements of arrays are messages without a
-//! key, at the version of the message around them or the nearest that their table knows. Tags that a table does not
-//! know are kept and written back.
+//! Fields are listed in wire order, and tagged fields in tag order. Array elements are messages without a
+//! key. They use the enclosing message's version, clamped to their own range. Unknown tags are preserved.
 //!
-//! A field that a version dropped says so with `since 0, until 14`. A field that is set where the version has no
-//! place for it is an error, since its loss would change what is said; `since 17 or dropped` is for those whose loss
-//! does not, so that who writes them needs not know the version. Requests whose first versions are not flexible
-//! say since when they are, `(key 36, versions 0..=2, flexible since 2)`, or `flexible since never`.
+//! Mark a removed field with `since 0, until 14`. Encoding fails if a field is set but the version does not
+//! have it, because omitting it would change the meaning. `since 17 or dropped` marks a field that can safely
+//! be omitted (Kafka's `ignorable`), so callers need not check the version. If early versions are not
+//! flexible, write `(key 36, versions 0..=2, flexible since 2)` or `flexible since never`.
 //!
-//! Source: KIP-482 for the layout; the message schemas that Kafka publishes in its jars for the tables.
+//! Source: KIP-482 for the layout; the message schemas in Kafka's jars for the tables.
 
 use std::ops::RangeInclusive;
 
-use crate::wire::{Form, Reader, WireError, WireProblem, write_unsigned_varint};
+use crate::wire::{Reader, WireError, WireErrorKind, WireFormat, write_unsigned_varint};
 
 /// A message declared with [`messages!`](crate::messages!).
 pub trait Message: Sized + Default {
     /// Name of the schema.
     const NAME: &'static str;
-    /// Api key or record type, 0 for a message that has none.
+    /// API key or record type; 0 if the message has none.
     const KEY: u32;
-    /// Versions that the table knows.
+    /// Supported versions.
     const VERSIONS: RangeInclusive<i16>;
 
-    /// First version that is flexible (KIP-482); [`i16::MAX`] if none is.
+    /// First flexible version (KIP-482), or [`i16::MAX`] if there is none.
     const FLEXIBLE_SINCE: i16;
 
-    /// Appends the body in this form.
+    /// Appends the body, encoded in the given format.
     ///
     /// # Errors
     ///
-    /// [`EncodeError`] when the form lacks a field that is set.
-    fn encode_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError>;
+    /// Returns [`EncodeError`] if a field is set that the format does not support.
+    fn encode_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError>;
 
-    /// Reads the body in this form.
+    /// Decodes the body from the given format.
     ///
     /// # Errors
     ///
-    /// [`WireError`] when the bytes are not such a body.
-    fn decode_in(form: Form, reader: &mut Reader<'_>) -> Result<Self, WireError>;
+    /// Returns [`WireError`] if the body is malformed.
+    fn decode_in(form: WireFormat, reader: &mut Reader<'_>) -> Result<Self, WireError>;
 
-    /// Appends the body at `version`.
+    /// Appends the body, encoded at `version`.
     ///
     /// # Errors
     ///
-    /// [`EncodeError`] when the version is unknown or lacks a field that is set.
+    /// Returns [`EncodeError`] if the version is unsupported or does not have a field that is set.
     fn encode(&self, version: i16, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         Self::check_version(version)?;
         self.encode_in(Self::form(version), out)
     }
 
-    /// Reads the body at `version`.
+    /// Decodes the body at `version`.
     ///
     /// # Errors
     ///
-    /// [`WireError`] when the version is unknown or the bytes are not such a body.
+    /// Returns [`WireError`] if the version is unsupported or the body is malformed.
     fn decode(version: i16, reader: &mut Reader<'_>) -> Result<Self, WireError> {
         Self::check_version(version).map_err(|problem| reader.error(problem))?;
         Self::decode_in(Self::form(version), reader)
     }
 
-    /// The form of a version.
-    fn form(version: i16) -> Form {
-        Form {
+    /// Returns the wire format of `version`.
+    fn form(version: i16) -> WireFormat {
+        WireFormat {
             version,
             flexible: version >= Self::FLEXIBLE_SINCE,
         }
     }
 
-    /// Fails unless the table knows `version`.
+    /// Checks that `version` is supported.
     ///
     /// # Errors
     ///
-    /// [`WireProblem::Version`].
-    fn check_version(version: i16) -> Result<(), WireProblem> {
+    /// Returns [`WireErrorKind::Version`] if it is not.
+    fn check_version(version: i16) -> Result<(), WireErrorKind> {
         if Self::VERSIONS.contains(&version) {
             return Ok(());
         }
-        Err(WireProblem::Version {
+        Err(WireErrorKind::Version {
             message: Self::NAME,
             version: i64::from(version),
             lowest: *Self::VERSIONS.start(),
@@ -99,102 +98,107 @@ pub trait Message: Sized + Default {
     }
 }
 
-/// Why a message cannot be written at a version.
+/// An error encoding a message at a given version.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EncodeError {
-    /// The version is not in the table.
+    /// The version is not supported.
     #[error(transparent)]
-    Version(#[from] WireProblem),
-    /// The field is set, and the version has no place for it.
+    Version(#[from] WireErrorKind),
+    /// A field is set that does not exist in this version.
     #[error("{message} version {version} has no field {field}, which is set")]
     FieldNotInVersion {
         /// Message name.
         message: &'static str,
-        /// The field.
+        /// Field name.
         field: &'static str,
-        /// The version asked for.
+        /// The requested version.
         version: i16,
     },
-    /// A version that is not flexible has no room for so long a value.
-    #[error("{length} bytes or elements are too many for a message that is not flexible")]
+    /// A value is too long for a non-flexible version.
+    #[error("length {length} exceeds the limit of a non-flexible message version")]
     TooLong {
-        /// Bytes or elements.
+        /// Length of the value, in bytes or elements.
         length: usize,
     },
 }
 
-/// A tagged field that the table does not know: its tag and its bytes.
+/// A tagged field that is not in the schema.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub struct UnknownTag {
     /// The tag.
     pub tag: u32,
-    /// The bytes.
+    /// The raw value.
     pub bytes: crate::wire::Blob,
 }
 
-/// A tagged section on its way out: known and unknown tags together, ascending.
+/// Writes a tagged section, merging known and unknown tags in ascending order.
 #[derive(Debug)]
 pub struct TagWriter<'a> {
     out: &'a mut Vec<u8>,
-    /// Where the count stands.
-    count_at: usize,
+    /// Position of the field count in `out`.
+    count_position: usize,
     count: u64,
-    /// Those that are not written yet.
+    /// Unknown tags that have not been written yet.
     unknown: &'a [UnknownTag],
 }
 
 impl<'a> TagWriter<'a> {
-    /// Begins the section; tags that the table does not know must ascend.
+    /// Starts a tagged section. `unknown` must be sorted by tag.
     pub fn new(unknown: &'a [UnknownTag], out: &'a mut Vec<u8>) -> TagWriter<'a> {
-        let count_at = out.len();
+        let count_position = out.len();
         out.push(0);
         TagWriter {
             out,
-            count_at,
+            count_position,
             count: 0,
             unknown,
         }
     }
 
-    /// Adds a field that is not at its default; its tag is above those before.
+    /// Adds a field with a non-default value. Tags must be added in ascending order.
     ///
     /// # Errors
     ///
-    /// [`EncodeError`] when the form has no place for the value.
-    pub fn add(&mut self, tag: u32, value: &impl crate::wire::Wire, form: Form) -> Result<(), EncodeError> {
+    /// Returns [`EncodeError`] if the value cannot be encoded in this format.
+    pub fn add(
+        &mut self,
+        tag: u32,
+        value: &impl crate::wire::Wire,
+        form: WireFormat,
+    ) -> Result<(), EncodeError> {
         let below = self.unknown.partition_point(|unknown| unknown.tag < tag);
         self.add_unknown(below);
         self.count += 1;
         write_unsigned_varint(self.out, u64::from(tag));
-        let size_at = self.out.len();
+        let size_position = self.out.len();
         self.out.push(0);
         value.write_in(form, self.out)?;
-        let size = self.out.len() - size_at - 1;
-        self.put(size_at, size as u64);
+        let size = self.out.len() - size_position - 1;
+        self.patch_varint(size_position, size as u64);
         Ok(())
     }
 
-    /// Ends the section.
+    /// Writes the remaining unknown tags and the field count.
     pub fn finish(mut self) {
         self.add_unknown(self.unknown.len());
-        self.put(self.count_at, self.count);
+        self.patch_varint(self.count_position, self.count);
     }
 
-    /// Writes the first so many of the unknown tags that are left.
+    /// Writes the next `count` unknown tags.
     fn add_unknown(&mut self, count: usize) {
-        let (next, later) = self.unknown.split_at(count);
+        let (next, rest) = self.unknown.split_at(count);
         for unknown in next {
             write_unsigned_varint(self.out, u64::from(unknown.tag));
             write_unsigned_varint(self.out, unknown.bytes.0.len() as u64);
             self.out.extend_from_slice(&unknown.bytes.0);
         }
         self.count += count as u64;
-        self.unknown = later;
+        self.unknown = rest;
     }
 
-    /// Puts a number in the place of the byte that was left for it.
-    fn put(&mut self, at: usize, number: u64) {
-        // Nearly always that byte is enough, and nothing moves.
+    /// Replaces the placeholder byte at `at` with a varint.
+    fn patch_varint(&mut self, at: usize, number: u64) {
+        // Fast path: the value fits in the placeholder byte.
         if let Ok(byte @ 0..0x80) = u8::try_from(number) {
             self.out[at] = byte;
             return;
@@ -205,11 +209,12 @@ impl<'a> TagWriter<'a> {
     }
 }
 
-/// Reads a tagged section: `known` takes the fields it knows and returns whether it did.
+/// Reads a tagged section and returns the unknown tags. `known` decodes a field and returns true if it
+/// recognizes the tag.
 ///
 /// # Errors
 ///
-/// [`WireProblem::Tag`] when tags do not ascend or a field is not as long as it says.
+/// Returns [`WireErrorKind::Tag`] if tags are out of order or a field does not match its declared size.
 pub fn read_tags(
     reader: &mut Reader<'_>,
     mut known: impl FnMut(u32, &mut Reader<'_>) -> Result<bool, WireError>,
@@ -220,7 +225,7 @@ pub fn read_tags(
     for _ in 0..count {
         let tag = reader.unsigned_varint()?;
         if tag < next_tag {
-            return Err(reader.error(WireProblem::Tag { tag }));
+            return Err(reader.error(WireErrorKind::Tag { tag }));
         }
         next_tag = tag.saturating_add(1);
         let size = reader.unsigned_varint()?;
@@ -232,20 +237,20 @@ pub fn read_tags(
         };
         let (is_known, left) = reader.nested(bytes, |field| (known(tag, field), field.remaining()));
         if !is_known.map_err(shift)? {
-            reader.claim::<u8>(bytes.len(), "unknown tags")?;
-            reader.claim::<[UnknownTag; 3]>(1, "unknown tags")?;
+            reader.charge::<u8>(bytes.len(), "unknown tags")?;
+            reader.charge::<[UnknownTag; 3]>(1, "unknown tags")?;
             unknown.push(UnknownTag {
                 tag,
                 bytes: crate::wire::Blob(bytes.to_vec()),
             });
         } else if left > 0 {
-            return Err(reader.error(WireProblem::Tag { tag }));
+            return Err(reader.error(WireErrorKind::Tag { tag }));
         }
     }
     Ok(unknown)
 }
 
-/// Declares messages as tables of fields; see the module's documentation.
+/// Declares messages as tables of fields. See the module documentation for the syntax.
 #[macro_export]
 macro_rules! messages {
     ($(
@@ -265,7 +270,7 @@ macro_rules! messages {
         #[serde(rename_all = "camelCase")]
         pub struct $name {
             $( $(#[$field_doc])* pub $field: $type, )*
-            /// Tagged fields of a newer schema, kept as they are.
+            /// Tagged fields from a newer schema, preserved verbatim.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub unknown_tags: Vec<$crate::messages::UnknownTag>,
         }
@@ -289,7 +294,7 @@ macro_rules! messages {
             #[allow(unused_mut, unused_comparisons, unused_variables, reason = "a table may have no tags, and fields since 0")]
             fn encode_in(
                 &self,
-                form: $crate::wire::Form,
+                form: $crate::wire::WireFormat,
                 out: &mut Vec<u8>,
             ) -> Result<(), $crate::messages::EncodeError> {
                 let version = form.version;
@@ -320,9 +325,9 @@ macro_rules! messages {
                 Ok(())
             }
 
-            #[allow(unused_mut, unused_comparisons, unused_variables, reason = "as for encode")]
+            #[allow(unused_mut, unused_comparisons, unused_variables, reason = "same as for encode_in")]
             fn decode_in(
-                form: $crate::wire::Form,
+                form: $crate::wire::WireFormat,
                 reader: &mut $crate::wire::Reader<'_>,
             ) -> Result<Self, $crate::wire::WireError> {
                 let version = form.version;
@@ -361,19 +366,19 @@ macro_rules! messages {
 
             fn write_in(
                 &self,
-                form: $crate::wire::Form,
+                form: $crate::wire::WireFormat,
                 out: &mut Vec<u8>,
             ) -> Result<(), $crate::messages::EncodeError> {
-                let form = $crate::wire::Form { version: form.version.clamp($low, $high), ..form };
+                let form = $crate::wire::WireFormat { version: form.version.clamp($low, $high), ..form };
                 <Self as $crate::messages::Message>::encode_in(self, form, out)
             }
 
             fn read_in(
-                form: $crate::wire::Form,
+                form: $crate::wire::WireFormat,
                 reader: &mut $crate::wire::Reader<'_>,
                 _field: &'static str,
             ) -> Result<Self, $crate::wire::WireError> {
-                let form = $crate::wire::Form { version: form.version.clamp($low, $high), ..form };
+                let form = $crate::wire::WireFormat { version: form.version.clamp($low, $high), ..form };
                 <Self as $crate::messages::Message>::decode_in(form, reader)
             }
         }
@@ -429,18 +434,15 @@ macro_rules! messages {
 }
 
 #[cfg(test)]
-#[expect(
-    unreachable_pub,
-    reason = "what a table declares is public wherever it stands"
-)]
+#[expect(unreachable_pub, reason = "the macro always declares public items")]
 mod tests {
     use super::*;
     use crate::wire::Blob;
 
     messages! {
-        /// A message whose table knows one tag.
+        /// A message with one known tag.
         Tagged (versions 0..=0) {
-            /// Its only field.
+            /// The only field.
             text: String, since 0, tag 2;
         }
     }
@@ -461,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn tags_that_a_table_does_not_know_are_written_back_in_their_places() {
+    fn unknown_tags_round_trip_in_order() {
         let message = Tagged {
             text: "a".to_owned(),
             unknown_tags: unknown([1, 5]),
@@ -473,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_may_be_long_and_tags_many() {
+    fn long_field_and_many_tags_round_trip() {
         let text = "a".repeat(300);
         let long = Tagged {
             text: text.clone(),

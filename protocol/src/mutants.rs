@@ -1,11 +1,11 @@
-//! Faults that can be put into a state machine, to see whether its simulation finds them.
+//! Mutants: bugs injected into a state machine to check that its simulation detects them.
 //!
-//! A crate that has some declares them by [`mutants!`](crate::mutants!) in its module `mutants`, which exists only with its
-//! feature of that name, and asks for them by [`mutant!`](crate::mutant!). Without the feature nothing of it is in the program.
+//! A crate declares its mutants with [`mutants!`](crate::mutants!) in a `mutants` module behind the `mutants`
+//! feature, and tests for them with [`mutant!`](crate::mutant!). Without the feature they are compiled out.
 
-/// Whether a fault of the crate that asks was put in; never without the crate's feature `mutants`.
+/// Evaluates to true if the calling crate's mutant is active. Always false without its `mutants` feature.
 #[macro_export]
-#[expect(clippy::crate_in_macro_def, reason = "each crate has faults of its own")]
+#[expect(clippy::crate_in_macro_def, reason = "each crate declares its own mutants")]
 macro_rules! mutant {
     ($name:ident) => {{
         #[cfg(feature = "mutants")]
@@ -19,20 +19,20 @@ macro_rules! mutant {
     }};
 }
 
-/// Declares the faults of one crate: an enum with all of them, `activate` and `is_active`.
+/// Declares a crate's mutants: the `Mutant` enum, `activate` and `is_active`.
 ///
-/// A fault is active on one thread alone, so that several can be looked for side by side.
+/// Activation is per thread, so several mutants can be tested in parallel.
 #[macro_export]
 macro_rules! mutants {
     ($($(#[$doc:meta])* $name:ident,)*) => {
-        /// A fault.
+        /// An injectable bug.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Mutant {
             $($(#[$doc])* $name,)*
         }
 
         impl Mutant {
-            /// Each of them.
+            /// All mutants.
             pub const ALL: &[Mutant] = &[$(Mutant::$name,)*];
         }
 
@@ -46,7 +46,7 @@ macro_rules! mutants {
             static ACTIVE: ::std::cell::Cell<Option<Mutant>> = const { ::std::cell::Cell::new(None) };
         }
 
-        /// Puts a fault into all that runs on this thread from now on, or takes it out.
+        /// Activates a mutant on the current thread. `None` deactivates it.
         pub fn activate(mutant: Option<Mutant>) {
             ACTIVE.set(mutant);
         }

@@ -1,14 +1,14 @@
-//! A short list of nodes, as each partition has several: no longer than two words, and on the heap only if it must be.
+//! A compact list of node ids for replica sets. It is two words in size and stores short lists inline.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
 use crate::NodeId;
 
-/// So many ids fit without an allocation: replication factors beyond are rare.
+/// Maximum number of ids stored inline. Higher replication factors are rare.
 const INLINE_MAX: usize = 3;
 
-/// Nodes in order, as a replica list or an ISR has them. Reads like a slice.
+/// An ordered list of node ids, such as a replica list or an ISR. Dereferences to a slice.
 #[derive(Clone)]
 pub struct NodeIds(List);
 
@@ -18,9 +18,9 @@ enum List {
         length: u8,
         ids: [NodeId; INLINE_MAX],
     },
-    // The box around the vector keeps the whole list at two words.
-    #[expect(clippy::box_collection, reason = "a vector alone is three words long")]
-    Long(Box<Vec<NodeId>>),
+    // Boxing the vector keeps the enum at two words.
+    #[expect(clippy::box_collection, reason = "an unboxed vector takes three words")]
+    Heap(Box<Vec<NodeId>>),
 }
 
 impl Default for NodeIds {
@@ -38,7 +38,7 @@ impl Deref for NodeIds {
     fn deref(&self) -> &[NodeId] {
         match &self.0 {
             List::Inline { length, ids } => &ids[..usize::from(*length)],
-            List::Long(ids) => ids,
+            List::Heap(ids) => ids,
         }
     }
 }
@@ -47,15 +47,15 @@ impl DerefMut for NodeIds {
     fn deref_mut(&mut self) -> &mut [NodeId] {
         match &mut self.0 {
             List::Inline { length, ids } => &mut ids[..usize::from(*length)],
-            List::Long(ids) => ids,
+            List::Heap(ids) => ids,
         }
     }
 }
 
 impl NodeIds {
-    /// Keeps only the nodes that are so.
-    pub fn retain(&mut self, is_so: impl Fn(&NodeId) -> bool) {
-        *self = self.iter().copied().filter(is_so).collect();
+    /// Retains only the ids that match the predicate.
+    pub fn retain(&mut self, predicate: impl Fn(&NodeId) -> bool) {
+        *self = self.iter().copied().filter(predicate).collect();
     }
 }
 
@@ -64,11 +64,11 @@ impl FromIterator<NodeId> for NodeIds {
         let mut ids = ids.into_iter();
         let (mut length, mut inline) = (0, [NodeId(0); INLINE_MAX]);
         while let Some(id) = ids.next() {
-            let Some(place) = inline.get_mut(usize::from(length)) else {
+            let Some(slot) = inline.get_mut(usize::from(length)) else {
                 let long = inline.into_iter().chain([id]).chain(ids).collect();
-                return NodeIds(List::Long(Box::new(long)));
+                return NodeIds(List::Heap(Box::new(long)));
             };
-            *place = id;
+            *slot = id;
             length += 1;
         }
         NodeIds(List::Inline { length, ids: inline })
@@ -124,7 +124,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_holds_what_it_was_given(ids in prop::collection::vec(any::<i32>().prop_map(NodeId), 0..9)) {
+        fn list_preserves_ids(ids in prop::collection::vec(any::<i32>().prop_map(NodeId), 0..9)) {
             let list = NodeIds::from(ids.clone());
             prop_assert_eq!(&*list, ids.as_slice());
             prop_assert_eq!(list.clone(), list);
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_two_words_long() {
+    fn size_is_two_words() {
         assert_eq!(size_of::<NodeIds>(), 2 * size_of::<u64>());
     }
 }

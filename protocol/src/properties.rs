@@ -1,4 +1,5 @@
-//! Java's properties files, as Kafka writes and reads them: ISO-8859-1 with `\u` escapes, the last value of a key counts.
+//! Java properties files as Kafka reads and writes them: ISO-8859-1 with `\u` escapes. The last value of a
+//! duplicate key wins.
 //!
 //! Source: the Java documentation of `java.util.Properties`.
 
@@ -6,18 +7,18 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::mem;
 
-/// A text is not in the format; says why.
+/// A syntax error in a properties file, with a description.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a properties file: {0}")]
 pub struct PropertiesError(pub String);
 
-/// The keys and values of a file.
+/// Parses a properties file into its keys and values.
 ///
 /// # Errors
 ///
-/// [`PropertiesError`] when the content is not in the format.
+/// [`PropertiesError`] if the content is malformed.
 pub fn decode(content: &[u8]) -> Result<BTreeMap<String, String>, PropertiesError> {
-    let lines = logical_lines(without_mark(content)?);
+    let lines = logical_lines(strip_bom(content)?);
     lines
         .iter()
         .map(|line| {
@@ -27,8 +28,9 @@ pub fn decode(content: &[u8]) -> Result<BTreeMap<String, String>, PropertiesErro
         .collect()
 }
 
-/// A mark of the encoding is part of the first key for Java: harmless if that line is a comment.
-fn without_mark(content: &[u8]) -> Result<&[u8], PropertiesError> {
+/// Strips a byte order mark. Java treats it as part of the first key, which is harmless only if that line is
+/// a comment.
+fn strip_bom(content: &[u8]) -> Result<&[u8], PropertiesError> {
     let rest = match content {
         [0xfe, 0xff, ..] | [0xff, 0xfe, ..] => None,
         [0xef, 0xbb, 0xbf, rest @ ..] => {
@@ -36,10 +38,10 @@ fn without_mark(content: &[u8]) -> Result<&[u8], PropertiesError> {
         }
         _ => Some(content),
     };
-    rest.ok_or_else(|| PropertiesError("it begins with a byte order mark: save it without one".to_owned()))
+    rest.ok_or_else(|| PropertiesError("it starts with a byte order mark; save it without one".to_owned()))
 }
 
-/// The lines that say something, joined with the next one where they end in a backslash.
+/// Joins lines continued with a backslash, and drops comments and empty lines.
 fn logical_lines(content: &[u8]) -> Vec<Vec<u8>> {
     let mut lines = Vec::new();
     let mut line = Vec::new();
@@ -49,9 +51,9 @@ fn logical_lines(content: &[u8]) -> Vec<Vec<u8>> {
             continue;
         }
         let backslashes = natural.iter().rev().take_while(|byte| **byte == b'\\').count();
-        let goes_on = backslashes % 2;
-        line.extend_from_slice(&natural[..natural.len() - goes_on]);
-        if goes_on == 0 {
+        let continuation = backslashes % 2;
+        line.extend_from_slice(&natural[..natural.len() - continuation]);
+        if continuation == 0 {
             lines.push(mem::take(&mut line));
         }
     }
@@ -60,7 +62,7 @@ fn logical_lines(content: &[u8]) -> Vec<Vec<u8>> {
     lines
 }
 
-/// Ends of lines are those of Unix, Windows and old Macs.
+/// Splits at `\n`, `\r\n` or `\r`.
 fn natural_lines(content: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = Some(content);
     std::iter::from_fn(move || {
@@ -75,7 +77,7 @@ fn natural_lines(content: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// The key ends with the first `=`, `:` or blank that is not escaped.
+/// Splits a line into key and value at the first unescaped `=`, `:` or whitespace.
 fn split(line: &[u8]) -> (&[u8], &[u8]) {
     let mut is_escaped = false;
     let end = line.iter().position(|byte| {
@@ -97,23 +99,24 @@ fn unescape(text: &[u8]) -> Result<String, PropertiesError> {
     while let Some(byte) = bytes.next() {
         let unit = match byte {
             b'\\' => match bytes.next() {
-                Some(b'u') => unit_of(&mut bytes)?,
+                Some(b'u') => parse_code_unit(&mut bytes)?,
                 Some(b't') => u16::from(b'\t'),
                 Some(b'n') => u16::from(b'\n'),
                 Some(b'r') => u16::from(b'\r'),
                 Some(b'f') => 0x0c,
-                Some(itself) => u16::from(itself),
+                Some(literal) => u16::from(literal),
                 None => break,
             },
             _ => u16::from(byte),
         };
         units.push(unit);
     }
-    String::from_utf16(&units).map_err(|_| PropertiesError("a \\u escape is half a character".to_owned()))
+    String::from_utf16(&units)
+        .map_err(|_| PropertiesError("a \\u escape is an unpaired surrogate".to_owned()))
 }
 
-/// What the four digits behind `\u` stand for.
-fn unit_of(bytes: &mut impl Iterator<Item = u8>) -> Result<u16, PropertiesError> {
+/// Parses the four hexadecimal digits after `\u` as a UTF-16 code unit.
+fn parse_code_unit(bytes: &mut impl Iterator<Item = u8>) -> Result<u16, PropertiesError> {
     let digits = bytes.take(4).map(|byte| char::from(byte).to_digit(16));
     let digits: Option<Vec<u32>> = digits.collect();
     let unit = digits
@@ -123,20 +126,20 @@ fn unit_of(bytes: &mut impl Iterator<Item = u8>) -> Result<u16, PropertiesError>
         .ok_or_else(|| PropertiesError("a \\u is not followed by four hexadecimal digits".to_owned()))
 }
 
-/// A value with everything escaped that the format gives a meaning to.
+/// Escapes the characters of a value that are special in a properties file.
 pub fn escape(value: &str) -> String {
     let mut text = String::new();
-    for (at, char) in value.chars().enumerate() {
+    for (index, char) in value.chars().enumerate() {
         match char {
             '\\' | '=' | ':' | '#' | '!' => text.extend(['\\', char]),
-            ' ' if at == 0 => text.push_str("\\ "),
+            ' ' if index == 0 => text.push_str("\\ "),
             '\n' => text.push_str("\\n"),
             '\r' => text.push_str("\\r"),
             '\t' => text.push_str("\\t"),
             ' '..='~' => text.push(char),
             _ => {
                 for unit in char.encode_utf16(&mut [0; 2]) {
-                    write!(text, "\\u{unit:04X}").expect("writing to a string");
+                    write!(text, "\\u{unit:04X}").expect("writing to a String cannot fail");
                 }
             }
         }
@@ -155,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_characters_of_iso_8859_1_and_escapes_units_of_utf_16() {
+    fn bytes_are_latin_1_and_escapes_are_utf_16() {
         let units = [0xe2, 0x82, 0xac, 0x9f].map(char::from);
         let value: String = units.iter().chain(&['😀']).collect();
 
@@ -166,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn comments_are_passed_over_whatever_they_hold() {
+    fn comments_are_ignored_regardless_of_content() {
         assert_eq!(
             decoded(b"# C:\\kafka\\update\\\n  ! \\u\na=1"),
             [("a".to_owned(), "1".to_owned())]
@@ -174,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_end_and_go_on_as_with_java() {
+    fn line_endings_and_continuations_match_java() {
         for (content, expected) in [
             ("a=1\\\r\n  2\rb=\\\\\n", vec![("a", "12"), ("b", "\\")]),
             ("a=1\\\n\nb=2", vec![("a", "1"), ("b", "2")]),
@@ -195,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_is_an_error_but_before_a_comment() {
+    fn byte_order_mark_is_rejected_unless_before_a_comment() {
         for content in [&b"\xef\xbb\xbfa=1"[..], b"\xfe\xff\0a", b"\xff\xfea\0"] {
             assert!(decode(content).is_err(), "{content:02x?}");
         }
@@ -207,13 +210,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn decoding_undoes_escaping(value in "[ -~éА日\\t]{0,30}") {
+        fn escape_decode_round_trips(value in "[ -~éА日\\t]{0,30}") {
             let text = format!("key={}\n", escape(&value));
             prop_assert_eq!(decode(text.as_bytes()).unwrap().remove("key"), Some(value));
         }
 
         #[test]
-        fn any_bytes_are_properties_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn decode_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             drop(decode(&bytes));
         }
     }

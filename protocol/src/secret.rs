@@ -1,8 +1,8 @@
-//! Values that must never reach a log, a report or an error text.
+//! A wrapper for values that must never appear in logs, reports or error messages.
 
 use std::fmt;
 
-/// Bytes or text that print as `[redacted]`.
+/// A value that is formatted as `[redacted]`.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Secret<T>(pub T);
 

@@ -1,13 +1,13 @@
-//! Text from outside, made harmless to look at: what a terminal would obey, or a reader could not see, is spelled out.
+//! Text formatting helpers: escaping of untrusted text, counts and ages.
 
 use std::fmt::{self, Write};
 
-/// Shows text with control characters and invisible ones as escapes: `\n`, `\u{1b}`, `\u{202e}`.
+/// Formats text with control and invisible characters escaped: `\n`, `\u{1b}`, `\u{202e}`.
 ///
-/// All else is left as it is, so that names look as they are typed.
-pub struct Visible<'a>(pub &'a str);
+/// All other characters are unchanged, so that names look as they were typed.
+pub struct Escaped<'a>(pub &'a str);
 
-impl fmt::Display for Visible<'_> {
+impl fmt::Display for Escaped<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.chars().try_for_each(|character| match character {
             '\n' => f.write_str("\\n"),
@@ -19,9 +19,9 @@ impl fmt::Display for Visible<'_> {
     }
 }
 
-impl Visible<'_> {
-    /// At most `characters_max` of it, and then `…`.
-    pub fn shortened(&self, characters_max: usize) -> String {
+impl Escaped<'_> {
+    /// Returns the escaped text, truncated to `characters_max` characters and `…` if it is longer.
+    pub fn truncated(&self, characters_max: usize) -> String {
         let text = self.to_string();
         match text.char_indices().nth(characters_max) {
             Some((end, _)) => format!("{}…", &text[..end]),
@@ -30,7 +30,8 @@ impl Visible<'_> {
     }
 }
 
-/// Control characters, and what turns the direction of writing, breaks lines, or has no width. `page.js` has the same.
+/// Returns true for control, bidirectional, line separator and zero-width characters. Keep in sync with
+/// `page.js`.
 fn is_hidden(character: char) -> bool {
     character.is_control()
         || matches!(
@@ -45,7 +46,7 @@ fn is_hidden(character: char) -> bool {
         )
 }
 
-/// A count with its thousands set apart: `1,204,511`.
+/// Formats a count with thousands separators: `1,204,511`.
 pub fn grouped(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -58,12 +59,12 @@ pub fn grouped(count: u64) -> String {
     text
 }
 
-/// A count with what is counted, in the singular or plural: `1 difference`, `2 differences`.
+/// Formats a count with its singular or plural noun: `1 difference`, `2 differences`.
 pub fn counted(count: u64, one: &str, many: &str) -> String {
     format!("{} {}", grouped(count), if count == 1 { one } else { many })
 }
 
-/// Milliseconds in the unit that suits them.
+/// Formats a duration in milliseconds with a suitable unit.
 pub fn span(millis: i64) -> String {
     match millis {
         ..1_000 => format!("{millis} ms"),
@@ -78,8 +79,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_terminal_would_obey_is_spelled_out_and_all_else_is_left() {
-        for (text, shown) in [
+    fn only_control_and_invisible_characters_are_escaped() {
+        for (text, expected) in [
             ("orders", "orders"),
             ("größe-注文", "größe-注文"),
             ("a\nb\tc\rd", "a\\nb\\tc\\rd"),
@@ -87,18 +88,18 @@ mod tests {
             ("\u{202e}sredro\u{2066}", "\\u{202e}sredro\\u{2066}"),
             ("<script>\"'", "<script>\"'"),
         ] {
-            assert_eq!(Visible(text).to_string(), shown);
+            assert_eq!(Escaped(text).to_string(), expected);
         }
     }
 
     #[test]
-    fn long_text_is_cut_between_characters() {
-        assert_eq!(Visible("ääää").shortened(3), "äää…");
-        assert_eq!(Visible("äää").shortened(3), "äää");
+    fn truncation_respects_character_boundaries() {
+        assert_eq!(Escaped("ääää").truncated(3), "äää…");
+        assert_eq!(Escaped("äää").truncated(3), "äää");
     }
 
     #[test]
-    fn thousands_are_set_apart() {
+    fn thousands_are_separated() {
         for (count, text) in [(0, "0"), (999, "999"), (1000, "1,000"), (1_204_511, "1,204,511")] {
             assert_eq!(grouped(count), text);
         }

@@ -1,4 +1,4 @@
-//! Kafka's 128-bit ids and their text: base64 with the URL alphabet, no padding, 22 characters.
+//! Kafka's 128-bit ids. Their text form is 22 characters of unpadded URL-safe base64.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,8 +7,8 @@ use base64::Engine;
 use base64::alphabet::URL_SAFE;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
-/// As lenient as the JVM's decoder: padding is optional and spare low bits are ignored.
-const TEXT: GeneralPurpose = GeneralPurpose::new(
+/// As lenient as Java's decoder: padding is optional and trailing bits are ignored.
+const BASE64: GeneralPurpose = GeneralPurpose::new(
     &URL_SAFE,
     GeneralPurposeConfig::new()
         .with_encode_padding(false)
@@ -21,32 +21,32 @@ const TEXT: GeneralPurpose = GeneralPurpose::new(
 pub struct Uuid(pub [u8; 16]);
 
 impl Uuid {
-    /// All zero: "no id"; as a directory id MIGRATING (replica exists, directory not yet known).
+    /// The zero id, meaning "no id". As a directory id, MIGRATING (the directory is not known yet).
     pub const ZERO: Uuid = Uuid::from_u128(0);
-    /// Topic id of `__cluster_metadata`; as a directory id UNASSIGNED.
+    /// The topic id of `__cluster_metadata`. As a directory id, UNASSIGNED.
     pub const ONE: Uuid = Uuid::from_u128(1);
     /// Directory id of a replica in an unknown offline directory (LOST).
     pub const LOST: Uuid = Uuid::from_u128(2);
 
-    /// The id whose big-endian bytes are those of `value`.
+    /// Creates an id from the big-endian bytes of `value`.
     pub const fn from_u128(value: u128) -> Uuid {
         Uuid(value.to_be_bytes())
     }
 
-    /// The version-4 uuid (RFC 9562) made of 122 of these bits.
+    /// Creates a version 4 UUID (RFC 9562) from 122 of the given bits.
     pub const fn version_4(mut bytes: [u8; 16]) -> Uuid {
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;
         Uuid(bytes)
     }
 
-    /// This id, unless its text begins with a dash, which command lines take for an option.
+    /// Returns `None` if the text form starts with a dash, which a CLI would parse as an option.
     pub fn without_leading_dash(self) -> Option<Uuid> {
-        // In URL-safe base64 a dash is six bits of the value 62.
+        // In URL-safe base64, a dash encodes the 6-bit value 62.
         (self.0[0] >> 2 != 62).then_some(self)
     }
 
-    /// Whether a directory id is one of the first hundred, which Kafka keeps for itself.
+    /// Returns true if this is one of the first 100 directory ids, which Kafka reserves.
     pub fn is_reserved_directory(self) -> bool {
         u128::from_be_bytes(self.0) < 100
     }
@@ -54,7 +54,7 @@ impl Uuid {
 
 impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&TEXT.encode(self.0))
+        f.write_str(&BASE64.encode(self.0))
     }
 }
 
@@ -70,11 +70,11 @@ impl serde::Serialize for Uuid {
     }
 }
 
-/// The text is not a Kafka uuid.
+/// An error parsing a Kafka UUID.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a Kafka uuid: expected 16 bytes in URL-safe base64, 22 characters")]
 pub struct ParseUuidError {
-    /// What was read.
+    /// The invalid input.
     pub text: String,
 }
 
@@ -85,7 +85,7 @@ impl FromStr for Uuid {
         let error = || ParseUuidError {
             text: text.to_owned(),
         };
-        let bytes = TEXT.decode(text).map_err(|_| error())?;
+        let bytes = BASE64.decode(text).map_err(|_| error())?;
         Ok(Uuid(bytes.try_into().map_err(|_| error())?))
     }
 }
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leading_dash_is_told_from_the_bytes() {
+    fn leading_dash_is_detected_from_bytes() {
         for first in 0..=u8::MAX {
             let id = Uuid([first; 16]);
             let has_dash = id.to_string().starts_with('-');
@@ -122,13 +122,13 @@ mod tests {
     }
 
     #[test]
-    fn a_leading_dash_and_padding_are_accepted() {
+    fn parse_accepts_leading_dash_and_padding() {
         assert!("-k3vWq1xTLa0hM6tPz8sCg".parse::<Uuid>().is_ok());
         assert_eq!("AAAAAAAAAAAAAAAAAAAAAQ==".parse(), Ok(Uuid::ONE));
     }
 
     #[test]
-    fn anything_but_sixteen_bytes_is_refused() {
+    fn parse_rejects_other_lengths() {
         for text in ["", "AAAA", "AAAAAAAAAAAAAAAAAAAAAAAA", "not base64 at all!!!!!"] {
             assert!(text.parse::<Uuid>().is_err(), "{text:?}");
         }

@@ -1,4 +1,4 @@
-//! Primitive encodings of Kafka's flexible messages, and a reader that never trusts a length.
+//! Primitive encodings of Kafka's flexible messages, and a reader that validates every length.
 //!
 //! | type | encoding |
 //! |---|---|
@@ -8,7 +8,7 @@
 //! | compact string, bytes, array | length + 1 as unsigned varint, 0 for null |
 //! | tagged section | count, then tag, size and payload of each, ascending |
 //!
-//! Messages that are not flexible differ in lengths alone, and have no tagged section: see [`Form`].
+//! Non-flexible messages encode lengths differently and have no tagged section. See [`WireFormat`].
 //!
 //! Source: Kafka protocol guide; KIP-482.
 
@@ -22,143 +22,143 @@ pub use values::{Blob, LogBytes};
 use crate::Uuid;
 use crate::messages::EncodeError;
 
-/// Why bytes could not be decoded.
+/// A decoding error and its position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("at byte {position}: {problem}")]
 pub struct WireError {
-    /// Position within the value that was decoded.
+    /// Byte position within the input.
     pub position: usize,
-    /// What was wrong.
-    pub problem: WireProblem,
+    /// The kind of error.
+    pub problem: WireErrorKind,
 }
 
-/// What can be wrong with encoded bytes.
+/// The kind of a decoding error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum WireProblem {
-    /// The value ends before the field does.
+pub enum WireErrorKind {
+    /// The input ends before the field does.
     #[error("{needed} more bytes needed, {left} left")]
     Truncated {
-        /// Bytes the field needs.
+        /// Number of bytes that the field requires.
         needed: u64,
-        /// Bytes there are.
+        /// Number of bytes remaining.
         left: usize,
     },
-    /// More than the greatest number of the type.
-    #[error("variable-length number is too large")]
+    /// A varint overflows its type.
+    #[error("varint is too large")]
     VarintTooLong,
-    /// A string that is not UTF-8.
+    /// A string is not valid UTF-8.
     #[error("string is not UTF-8")]
     NotUtf8,
-    /// A string that no JVM would read.
-    #[error("{field} has {length} bytes, and {TEXT_BYTES_MAX} is the most")]
-    TextTooLong {
-        /// The field.
+    /// A string exceeds Kafka's length limit.
+    #[error("{field} is {length} bytes long, but the limit is {STRING_BYTES_MAX}")]
+    StringTooLong {
+        /// Field name.
         field: &'static str,
-        /// Its bytes.
+        /// Length in bytes.
         length: usize,
     },
-    /// Null where the schema has none.
-    #[error("null in field {field}, which can't be null")]
+    /// A non-nullable field is null.
+    #[error("non-nullable field {field} is null")]
     Null {
-        /// The field.
+        /// Field name.
         field: &'static str,
     },
-    /// A number that means nothing here.
+    /// A field has an invalid value.
     #[error("{field} is {value}, which is out of range")]
     OutOfRange {
-        /// The field.
+        /// Field name.
         field: &'static str,
-        /// Its value.
+        /// The invalid value.
         value: i64,
     },
-    /// A tagged field whose size is not that of its content, or tags out of order.
-    #[error("tagged field {tag} has the wrong size or place")]
+    /// A tagged field does not match its declared size, or tags are out of order.
+    #[error("tagged field {tag} has the wrong size or is out of order")]
     Tag {
         /// The tag.
         tag: u32,
     },
-    /// Arrays of parts that are small on the wire and large in memory.
-    #[error("{field} has more elements than any message of Kafka's")]
+    /// Decoding an array would exceed the reader's memory budget.
+    #[error("{field} has too many elements")]
     TooMany {
-        /// The field.
+        /// Field name.
         field: &'static str,
     },
-    /// Bytes left over after the message.
+    /// Unread bytes follow the message.
     #[error("{0} bytes left over after the message")]
     Trailing(usize),
-    /// No schema for this version.
+    /// The version is not supported.
     #[error("{message} version {version} is unknown (known: {lowest} to {highest})")]
     Version {
         /// Message name.
         message: &'static str,
-        /// Version found.
+        /// The version in the input.
         version: i64,
-        /// Lowest known.
+        /// Minimum supported version.
         lowest: i16,
-        /// Highest known.
+        /// Maximum supported version.
         highest: i16,
     },
 }
 
-/// How much more memory decoded values may take than their bytes on the wire.
+/// Memory in bytes that decoded values may use in addition to their encoded size.
 const EXPANSION_BYTES_MAX: usize = 512 * 1024;
-/// How many times its bytes on the wire a message may take beyond that, if it is a whole frame.
+/// Factor by which the decoded values of a frame may exceed their encoded size.
 const FRAME_EXPANSION: usize = 8;
-/// Bytes of the longest string that a JVM reads, or writes: a record with a longer one ends every one that meets it.
-pub const TEXT_BYTES_MAX: usize = 32_767;
+/// Maximum string length in bytes that Kafka reads or writes. A longer one in a record is fatal to JVM nodes.
+pub const STRING_BYTES_MAX: usize = 32_767;
 
-/// Reads primitives from a slice, in order.
+/// Reads primitives sequentially from a slice.
 ///
-/// What is decoded takes no more memory than the slice is long and half a mebibyte; of a frame, eight times as long.
+/// Decoded values may use at most the slice's length (eight times that for a frame) plus 512 KiB of memory.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
     bytes: &'a [u8],
     position: usize,
-    /// Memory that decoded values may still take.
+    /// Remaining memory budget for decoded values, in bytes.
     budget: usize,
-    /// Bytes of the longest string that is taken.
-    text_max: usize,
-    /// What the slice is a part of, if long values may go on sharing its memory.
+    /// Maximum accepted string length, in bytes.
+    string_bytes_max: usize,
+    /// The buffer that contains the slice, if large values may reference it without copying.
     shared: Option<&'a Bytes>,
 }
 
 impl<'a> Reader<'a> {
-    /// A reader at the start of `bytes`.
+    /// Creates a reader at the start of `bytes`.
     pub fn new(bytes: &'a [u8]) -> Reader<'a> {
         Reader {
             bytes,
             position: 0,
             budget: bytes.len() + EXPANSION_BYTES_MAX,
-            text_max: usize::MAX,
+            string_bytes_max: usize::MAX,
             shared: None,
         }
     }
 
-    /// A reader at the start of `bytes`, whose memory [`LogBytes`] go on sharing.
-    pub fn sharing(bytes: &'a Bytes) -> Reader<'a> {
+    /// Creates a reader whose [`LogBytes`] values reference `bytes` without copying.
+    pub fn zero_copy(bytes: &'a Bytes) -> Reader<'a> {
         Reader {
             shared: Some(bytes),
             ..Reader::new(bytes)
         }
     }
 
-    /// A reader at the start of a frame's content, whose elements are small and may be many.
+    /// Creates a reader for the content of a frame, which may have many small elements.
     ///
-    /// A broker that leads ten thousand partitions names all of them in one AlterPartition, at 40 bytes each on the wire
-    /// and four times that in memory. The frame's own limit bounds the rest. Strings are no longer than Kafka's, whose
-    /// requests end up in records.
-    pub fn of_frame(bytes: &'a [u8]) -> Reader<'a> {
+    /// A broker that leads 10,000 partitions lists them all in one AlterPartition request, at 40 bytes each
+    /// on the wire and four times that in memory. The frame size limit bounds the total. Strings are limited
+    /// to Kafka's maximum length because request values end up in records.
+    pub fn for_frame(bytes: &'a [u8]) -> Reader<'a> {
         Reader {
             budget: bytes
                 .len()
                 .saturating_mul(FRAME_EXPANSION)
                 .saturating_add(EXPANSION_BYTES_MAX),
-            text_max: TEXT_BYTES_MAX,
+            string_bytes_max: STRING_BYTES_MAX,
             ..Reader::new(bytes)
         }
     }
 
-    /// Reads `bytes`, a part of this reader's, with `read`, at the cost of this reader's memory.
+    /// Runs `read` on `bytes`, a subslice of the input, charging this reader's memory budget.
     pub(crate) fn nested<T>(&mut self, bytes: &'a [u8], read: impl FnOnce(&mut Reader<'a>) -> T) -> T {
         let mut part = Reader {
             bytes,
@@ -170,42 +170,42 @@ impl<'a> Reader<'a> {
         result
     }
 
-    /// Takes memory for `count` values of `T` from what decoded values may take.
+    /// Charges the memory budget for `count` values of `T`.
     ///
     /// # Errors
     ///
-    /// [`WireProblem::TooMany`] if so much is not left.
-    pub(crate) fn claim<T>(&mut self, count: usize, field: &'static str) -> Result<(), WireError> {
+    /// Returns [`WireErrorKind::TooMany`] if the budget is exhausted.
+    pub(crate) fn charge<T>(&mut self, count: usize, field: &'static str) -> Result<(), WireError> {
         let left = count
             .checked_mul(size_of::<T>())
             .and_then(|bytes| self.budget.checked_sub(bytes));
-        self.budget = left.ok_or_else(|| self.error(WireProblem::TooMany { field }))?;
+        self.budget = left.ok_or_else(|| self.error(WireErrorKind::TooMany { field }))?;
         Ok(())
     }
 
-    /// Bytes not yet read.
+    /// Returns the number of unread bytes.
     pub fn remaining(&self) -> usize {
         self.bytes.len() - self.position
     }
 
-    /// Bytes read so far.
+    /// Returns the number of bytes read.
     pub fn position(&self) -> usize {
         self.position
     }
 
-    /// An error at the present position.
-    pub fn error(&self, problem: WireProblem) -> WireError {
+    /// Creates an error at the current position.
+    pub fn error(&self, problem: WireErrorKind) -> WireError {
         WireError {
             position: self.position,
             problem,
         }
     }
 
-    /// The next `length` bytes.
+    /// Consumes and returns the next `length` bytes.
     ///
     /// # Errors
     ///
-    /// [`WireProblem::Truncated`] if fewer are left. The other readers fail alike.
+    /// Returns [`WireErrorKind::Truncated`] if fewer bytes remain, as do all other read methods.
     pub fn take(&mut self, length: u64) -> Result<&'a [u8], WireError> {
         let left = self.remaining();
         match usize::try_from(length) {
@@ -214,7 +214,7 @@ impl<'a> Reader<'a> {
                 self.position += count;
                 Ok(taken)
             }
-            _ => Err(self.error(WireProblem::Truncated { needed: length, left })),
+            _ => Err(self.error(WireErrorKind::Truncated { needed: length, left })),
         }
     }
 
@@ -224,14 +224,14 @@ impl<'a> Reader<'a> {
         Ok(array)
     }
 
-    /// An unsigned varint of at most 32 bits.
+    /// Reads an unsigned varint of at most 32 bits.
     ///
     /// # Errors
     ///
-    /// [`WireProblem::VarintTooLong`] above 32 bits.
+    /// Returns [`WireErrorKind::VarintTooLong`] if the value exceeds 32 bits.
     pub fn unsigned_varint(&mut self) -> Result<u32, WireError> {
         let value = self.unsigned_varlong()?;
-        u32::try_from(value).map_err(|_| self.error(WireProblem::VarintTooLong))
+        u32::try_from(value).map_err(|_| self.error(WireErrorKind::VarintTooLong))
     }
 
     fn unsigned_varlong(&mut self) -> Result<u64, WireError> {
@@ -258,88 +258,88 @@ impl<'a> Reader<'a> {
                 return Ok(value);
             }
         }
-        Err(self.error(WireProblem::VarintTooLong))
+        Err(self.error(WireErrorKind::VarintTooLong))
     }
 
-    /// A zig-zag varint of at most 32 bits.
+    /// Reads a zig-zag varint of at most 32 bits.
     ///
     /// # Errors
     ///
-    /// As [`Reader::unsigned_varint`].
+    /// See [`Reader::unsigned_varint`].
     pub fn varint(&mut self) -> Result<i32, WireError> {
         let raw = self.unsigned_varint()?;
         Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
     }
 
-    /// A zig-zag varint of at most 64 bits.
+    /// Reads a zig-zag varint of at most 64 bits.
     ///
     /// # Errors
     ///
-    /// As [`Reader::unsigned_varint`].
+    /// See [`Reader::unsigned_varint`].
     pub fn varlong(&mut self) -> Result<i64, WireError> {
         let raw = self.unsigned_varlong()?;
         Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
     }
 
-    /// The length of a compact string, byte string or array: `None` for null.
+    /// Reads the length of a compact string, byte string or array. Returns `None` for null.
     ///
     /// # Errors
     ///
-    /// As [`Reader::unsigned_varint`].
+    /// See [`Reader::unsigned_varint`].
     pub fn compact_length(&mut self) -> Result<Option<u32>, WireError> {
         Ok(self.unsigned_varint()?.checked_sub(1))
     }
 
-    /// Fails unless everything was read.
+    /// Checks that all input was consumed.
     ///
     /// # Errors
     ///
-    /// [`WireProblem::Trailing`] if bytes are left.
+    /// Returns [`WireErrorKind::Trailing`] if bytes remain.
     pub fn finish(&self) -> Result<(), WireError> {
         match self.remaining() {
             0 => Ok(()),
-            left => Err(self.error(WireProblem::Trailing(left))),
+            left => Err(self.error(WireErrorKind::Trailing(left))),
         }
     }
 }
 
-/// What the encoding of a field depends on besides its type.
+/// The message version and flexibility, which determine how a field is encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Form {
-    /// Version of the message that the field stands in.
+pub struct WireFormat {
+    /// Version of the enclosing message.
     pub version: i16,
     /// Whether that version is flexible (KIP-482).
     pub flexible: bool,
 }
 
-/// A value with an encoding of its own inside a message.
+/// A value that can be encoded as a message field.
 pub trait Wire: Sized {
-    /// Appends the value as a flexible message has it.
+    /// Appends the value in the flexible encoding.
     fn write(&self, out: &mut Vec<u8>);
 
-    /// Reads a value; `field` names it in errors.
+    /// Reads a value. `field` is the name used in errors.
     ///
     /// # Errors
     ///
-    /// [`WireError`] with the position and what was wrong.
+    /// Returns [`WireError`] if the input is malformed.
     fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError>;
 
-    /// As [`Wire::write`], where a message of this form is written.
+    /// Like [`Wire::write`], but uses the given format.
     ///
     /// # Errors
     ///
-    /// [`EncodeError`] when the form has no place for the value.
-    fn write_in(&self, _form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    /// Returns [`EncodeError`] if the value cannot be encoded in this format.
+    fn write_in(&self, _form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         self.write(out);
         Ok(())
     }
 
-    /// As [`Wire::read`], where a message of this form is read.
+    /// Like [`Wire::read`], but uses the given format.
     ///
     /// # Errors
     ///
-    /// As [`Wire::read`].
-    fn read_in(_form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+    /// See [`Wire::read`].
+    fn read_in(_form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         Self::read(reader, field)
     }
 }
@@ -391,12 +391,12 @@ pub fn write_unsigned_varint(out: &mut Vec<u8>, value: u64) {
     out.push((rest & 0x7f) as u8);
 }
 
-/// Appends a zig-zag varint; the same bytes serve 32 and 64 bits.
+/// Appends a zig-zag varint. The encoding is the same for 32-bit and 64-bit values.
 pub fn write_varint(out: &mut Vec<u8>, value: i64) {
     write_unsigned_varint(out, zig_zag(value));
 }
 
-/// Bytes that [`write_varint`] appends.
+/// Returns the number of bytes that [`write_varint`] appends.
 pub(crate) fn varint_length(value: i64) -> usize {
     let bits = u64::BITS - (zig_zag(value) | 1).leading_zeros();
     bits.div_ceil(7) as usize
@@ -413,7 +413,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_zig_zag_varints_in_record_framing() {
+    fn varints_use_zig_zag_encoding() {
         for (value, bytes) in [
             (0i32, &[0x00][..]),
             (-1, &[0x01]),
@@ -430,12 +430,12 @@ mod tests {
     }
 
     #[test]
-    fn an_array_longer_than_the_input_is_refused_before_anything_is_reserved() {
+    fn array_longer_than_input_is_rejected_before_allocating() {
         let bytes = [0xff, 0xff, 0xff, 0xff, 0x0f];
         let error = Vec::<i32>::read(&mut Reader::new(&bytes), "replicas").unwrap_err();
         assert_eq!(
             error.problem,
-            WireProblem::Truncated {
+            WireErrorKind::Truncated {
                 needed: 0xffff_fffe,
                 left: 0
             }
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn small_elements_that_become_large_ones_are_refused_beyond_half_a_mebibyte() {
+    fn array_exceeding_memory_budget_is_rejected() {
         let empty_strings = |count: usize| {
             let mut bytes = Vec::new();
             write_unsigned_varint(&mut bytes, count as u64 + 1);
@@ -452,25 +452,25 @@ mod tests {
         };
         assert_eq!(empty_strings(20_000).unwrap().len(), 20_000);
         let error = empty_strings(30_000).unwrap_err();
-        assert_eq!(error.problem, WireProblem::TooMany { field: "names" });
+        assert_eq!(error.problem, WireErrorKind::TooMany { field: "names" });
     }
 
     #[test]
-    fn a_string_that_is_not_utf8_is_refused() {
+    fn invalid_utf8_string_is_rejected() {
         let error = String::read(&mut Reader::new(&[2, 0xff]), "name").unwrap_err();
-        assert_eq!(error.problem, WireProblem::NotUtf8);
+        assert_eq!(error.problem, WireErrorKind::NotUtf8);
     }
 
     #[test]
-    fn a_string_of_a_frame_that_no_jvm_would_read_is_refused() {
+    fn frame_string_over_kafka_limit_is_rejected() {
         let read = |length| {
             let mut bytes = Vec::new();
             "x".repeat(length).write(&mut bytes);
-            String::read(&mut Reader::of_frame(&bytes), "name").map(|text| text.len())
+            String::read(&mut Reader::for_frame(&bytes), "name").map(|text| text.len())
         };
         assert_eq!(read(32_767), Ok(32_767));
         let length = 32_768;
-        let problem = WireProblem::TextTooLong {
+        let problem = WireErrorKind::StringTooLong {
             field: "name",
             length,
         };
@@ -479,7 +479,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_was_written_is_read_back(number: i64, text: Option<String>, ids: Option<Vec<i32>>) {
+        fn values_round_trip(number: i64, text: Option<String>, ids: Option<Vec<i32>>) {
             let mut out = Vec::new();
             write_varint(&mut out, number);
             text.write(&mut out);

@@ -1,7 +1,7 @@
-//! The KRaft log directory (checkpoints, segments, identity files, and how a node's directories are made), a node of the
-//! quorum that replicates it, and an observer that reads it.
+//! KRaft replication: the metadata log directory (snapshots, segments, identity files, formatting), a quorum
+//! replica, and a read-only observer.
 //!
-//! Payloads are bytes here: this crate cannot name a metadata record.
+//! Payloads are opaque bytes: this crate cannot name a metadata record type.
 
 #[macro_use(mutant)]
 extern crate kraft_bridge_protocol;

@@ -1,45 +1,45 @@
-//! Faults of the protocol that can be put in, to see whether the simulation finds them. Never part of a product: without
-//! the feature `mutants` neither this module nor a trace of it is there.
+//! Protocol bugs that can be injected to check that the simulation detects them. They are compiled only with
+//! the `mutants` feature, never into a release.
 
 kraft_bridge_protocol::mutants! {
-    /// A vote is granted to another candidate of the same epoch.
+    /// A voter grants its vote to a second candidate in the same epoch.
     VotesTwice,
-    /// A vote is granted to a candidate whose log is shorter.
+    /// A voter grants its vote to a candidate with a shorter log.
     VotesForShorterLogs,
-    /// Records of earlier epochs are committed before one of the leader's own is.
+    /// A leader commits records of earlier epochs before one of its own epoch.
     CommitsOldEpochs,
-    /// Half of the voters, rounded down, commit.
+    /// Half of the voters, rounded down, are enough to commit.
     CommitsByMinority,
-    /// A leader counts what it has appended and not flushed.
+    /// A leader counts its own unflushed records toward the high watermark.
     LeaderCountsUndurable,
-    /// The election state is not written before the answer.
+    /// The election state is not persisted before the response is sent.
     ForgetsElectionState,
-    /// Where two logs part, a follower cuts off what it knows to be committed, too.
+    /// A follower with a diverging log also truncates committed records.
     CutsCommitted,
-    /// A fetched checkpoint is put beside the old log instead of in its place.
+    /// A fetched snapshot is installed without discarding the old log.
     InstallsBesideLog,
-    /// Observers count like voters.
+    /// Observers are counted as voters.
     CountsObservers,
-    /// A follower fetches on before what it has is on disk.
+    /// A follower sends the next fetch before flushing its log.
     FetchesBeforeFlush,
-    /// A leader that was restarted leads its old epoch on.
+    /// A restarted leader remains the leader of its old epoch.
     LeadsOldEpochOn,
-    /// A leader that nobody fetches from leads on.
+    /// A leader does not resign when the voters stop fetching.
     LeadsWithoutMajority,
-    /// Asking for a pre-vote begins another epoch.
+    /// Starting a pre-vote increments the epoch.
     PreVoteBeginsEpoch,
-    /// A follower is not told where its log parts from the leader's.
+    /// The leader does not report the diverging epoch to a follower.
     HidesDivergence,
-    /// An answer counts after the role that asked is over.
+    /// A response is handled after leaving the role that sent the request.
     TakesStaleAnswers,
-    /// A follower takes the leader's high watermark although its log ends before.
+    /// A follower adopts a high watermark beyond its log end offset.
     TrustsHighWatermark,
     /// Two voters are removed at once.
     RemovesTwoVoters,
-    /// Voters are changed before the last change is committed.
+    /// A voter change starts before the previous one is committed.
     ChangesUncommitted,
-    /// A set of voters is in force only when it is committed.
+    /// A voter set takes effect only once it is committed.
     CountsByOldVoters,
-    /// A voter with another directory is the same voter.
+    /// Directory ids are ignored when comparing voters.
     IgnoresDirectories,
 }

@@ -1,9 +1,9 @@
-//! A JVM controller and our log, in many small segments, take turns in one directory, and Kafka's dump tool
-//! reads what our turn left.
+//! Apache Kafka and this crate's log use one directory in turn, with many small segments. Kafka's dump tool
+//! verifies the files that this crate wrote.
 //!
 //! ```text
-//! format ─▶ JVM, killed ─▶ our log, closed ─▶ dump tool
-//!                                    └─▶ JVM, stopped ─▶ our log, not closed ─▶ JVM ─▶ our log
+//! format ─▶ Kafka, killed ─▶ Log, closed ─▶ dump tool
+//!                                  └─▶ Kafka, stopped ─▶ Log, not closed ─▶ Kafka ─▶ Log
 //! ```
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
@@ -23,11 +23,11 @@ use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
 const NODE: NodeId = NodeId(3000);
-/// `metadata.version` at level 21, which both releases know.
+/// `metadata.version` at level 21, which both releases support.
 const FEATURE: &[u8] = b"\x01\x0c\x00\x11metadata.version\x00\x15\x00";
-/// A record that changes nothing.
+/// An encoded `NoOpRecord`.
 const NO_OP: &[u8] = &[1, 20, 0, 0];
-/// Later than anything that a JVM wrote, so that times go on.
+/// Later than any timestamp that Kafka writes, so that timestamps increase.
 const NOW: Timestamp = Timestamp(4_000_000_000_000);
 
 struct Node {
@@ -45,7 +45,7 @@ impl Node {
             cluster_id: "bXktY2x1c3Rlci1pZC0xMg".to_owned(),
             metadata_log_dir: data.clone(),
             log_dirs: vec![(data.clone(), Uuid::from_u128(0x77))],
-            beside_topics: false,
+            allow_topic_data: false,
             voters: VoterSet::Static(vec![NODE]),
             timestamp: Timestamp(0),
             bootstrap: vec![FEATURE.to_vec()],
@@ -67,24 +67,24 @@ impl Node {
         self.dir.path().join("data").join(file_names::METADATA_PARTITION)
     }
 
-    /// Lets a JVM have the directory until it has led, and ends it; it must not complain of what it finds.
-    fn run_jvm(&self, end: fn(Kafka) -> anyhow::Result<()>) {
+    /// Runs Kafka on the directory until it is ready, ends it with `stop`, and checks its output for errors.
+    fn run_jvm(&self, stop: fn(Kafka) -> anyhow::Result<()>) {
         let mut kafka = Kafka::spawn(self.version, &self.config, &[]).unwrap();
         kafka.wait_until_ready().unwrap();
         let output = kafka.output().unwrap();
-        end(kafka).unwrap();
-        // log4j 2 says so of a configuration of log4j 1, and goes on with it.
+        stop(kafka).unwrap();
+        // Log4j 2 prints this for a Log4j 1 configuration, but continues.
         for line in output
             .lines()
             .filter(|line| !line.contains("Reconfiguration failed"))
         {
-            for complaint in ["ERROR", "orrupt", "runcating"] {
-                assert!(!line.contains(complaint), "{}: {line}", self.version);
+            for pattern in ["ERROR", "orrupt", "runcating"] {
+                assert!(!line.contains(pattern), "{}: {line}", self.version);
             }
         }
     }
 
-    /// The log, with segments of a few batches.
+    /// Opens the log with segments of a few batches.
     fn log(&self) -> Log {
         let config = LogConfig {
             segment_bytes: 6000,
@@ -93,17 +93,17 @@ impl Node {
         Log::open(Arc::new(Directory::open(&self.partition()).unwrap()), config).unwrap()
     }
 
-    fn files(&self, ending: &str) -> Vec<PathBuf> {
-        let listed = fs::read_dir(self.partition()).unwrap();
-        let paths = listed.map(|entry| entry.unwrap().path());
+    fn files(&self, suffix: &str) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.partition()).unwrap();
+        let paths = entries.map(|entry| entry.unwrap().path());
         let mut paths: Vec<PathBuf> = paths
-            .filter(|path| path.extension().is_some_and(|extension| extension == ending))
+            .filter(|path| path.extension().is_some_and(|extension| extension == suffix))
             .collect();
         paths.sort();
         paths
     }
 
-    /// What Kafka's dump tool says of files.
+    /// Returns the output of Kafka's dump tool for `files`.
     fn dump(&self, files: &[PathBuf]) -> String {
         let class = match self.version {
             "3.9.2" => "kafka.tools.DumpLogSegments",
@@ -128,10 +128,10 @@ impl Node {
     }
 }
 
-/// Leads an epoch of our own: its first batch, and many that change nothing.
-fn lead(log: &mut Log) {
-    let known = log.quorum_state().unwrap().clone();
-    let epoch = Epoch(known.leader_epoch.0 + 1);
+/// Appends a new epoch: a LeaderChange batch and 200 batches of no-op records.
+fn append_epoch(log: &mut Log) {
+    let state = log.quorum_state().unwrap().clone();
+    let epoch = Epoch(state.leader_epoch.0 + 1);
     let voter = LeaderChangeVoter {
         voter_id: NODE,
         ..Default::default()
@@ -140,7 +140,7 @@ fn lead(log: &mut Log) {
         leader_epoch: epoch,
         leader: Some(NODE),
         voted: None,
-        ..known
+        ..state
     })
     .unwrap();
     let change = ControlRecord::LeaderChange(LeaderChange {
@@ -162,18 +162,18 @@ fn lead(log: &mut Log) {
     log.flush().unwrap();
 }
 
-/// The whole log from its start.
+/// Reads the entire log.
 fn bytes(log: &Log) -> Vec<u8> {
     let (mut bytes, mut offset, end) = (Vec::new(), log.start_offset(), log.end().offset);
     while offset < end {
         let read = log.read(offset, end, 1 << 20).unwrap();
-        offset = end_of(&read);
+        offset = end_offset(&read);
         bytes.extend(read);
     }
     bytes
 }
 
-fn end_of(mut batches: &[u8]) -> Offset {
+fn end_offset(mut batches: &[u8]) -> Offset {
     let mut end = Offset(0);
     while !batches.is_empty() {
         let (batch, length) = Batch::decode(batches).unwrap();
@@ -182,23 +182,23 @@ fn end_of(mut batches: &[u8]) -> Offset {
     end
 }
 
-fn take_turns(version: &'static str) {
+fn alternate_with_kafka(version: &'static str) {
     let node = Node::formatted(version);
     node.run_jvm(Kafka::kill);
 
     let mut log = node.log();
-    let jvms = bytes(&log);
+    let kafka_bytes = bytes(&log);
     assert!(log.end().epoch >= Epoch(1) && log.end().offset > Offset(0));
-    lead(&mut log);
-    let ours = bytes(&log);
-    assert!(ours.starts_with(&jvms));
+    append_epoch(&mut log);
+    let written = bytes(&log);
+    assert!(written.starts_with(&kafka_bytes));
     log.close().unwrap();
 
     assert!(node.files("log").len() > 3);
-    for ending in ["log", "index", "timeindex"] {
-        let text = node.dump(&node.files(ending));
-        for complaint in ["rror", "xception", "ismatch", "isvalid: false"] {
-            assert!(!text.contains(complaint), "{version}, {ending}: {text}");
+    for suffix in ["log", "index", "timeindex"] {
+        let text = node.dump(&node.files(suffix));
+        for pattern in ["rror", "xception", "ismatch", "isvalid: false"] {
+            assert!(!text.contains(pattern), "{version}, {suffix}: {text}");
         }
     }
 
@@ -206,31 +206,31 @@ fn take_turns(version: &'static str) {
 
     let mut log = node.log();
     assert!(
-        bytes(&log).starts_with(&ours),
-        "{version}: the JVM kept every byte"
+        bytes(&log).starts_with(&written),
+        "{version}: Kafka kept every byte"
     );
-    lead(&mut log);
-    let ours = bytes(&log);
+    append_epoch(&mut log);
+    let written = bytes(&log);
     let end = log.end();
-    // As if it had been killed.
+    // Drop without closing, as in a crash.
     drop(log);
 
     node.run_jvm(Kafka::stop);
 
     let log = node.log();
     assert!(
-        bytes(&log).starts_with(&ours),
-        "{version}: the JVM kept every byte"
+        bytes(&log).starts_with(&written),
+        "{version}: Kafka kept every byte"
     );
     assert!(log.end() > end && log.end().epoch > end.epoch);
 }
 
 #[test]
-fn a_jvm_of_3_9_and_our_log_take_turns_in_one_directory() {
-    take_turns("3.9.2");
+fn log_directory_is_interchangeable_with_kafka_3_9() {
+    alternate_with_kafka("3.9.2");
 }
 
 #[test]
-fn a_jvm_of_4_3_and_our_log_take_turns_in_one_directory() {
-    take_turns("4.3.1");
+fn log_directory_is_interchangeable_with_kafka_4_3() {
+    alternate_with_kafka("4.3.1");
 }

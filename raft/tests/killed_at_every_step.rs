@@ -1,14 +1,14 @@
-//! A process that works with the log on a real file system is killed with SIGKILL at each of its steps on disk,
-//! before, in the middle of and after it; whoever opens the directory next finds what was done.
+//! Kills a process with SIGKILL before, during and after each disk operation of a log workload on a real file
+//! system, and checks that recovery finds all completed actions.
 //!
 //! ```text
-//! this test ─ starts itself again ─▶ child: acts, and tells the parent which are begun and done
-//!     │ ◀─────────── "now" ─────────────┘ stands still at the chosen step
-//!     └ SIGKILL ▸ opens the directory ▸ holds it against the acts that were done
+//! parent ─ spawns itself ─▶ child: runs the actions and reports each completed one
+//!     │ ◀─────── "now" ───────┘ blocks at the chosen step
+//!     └ SIGKILL ▸ opens the directory ▸ compares it with the completed actions
 //! ```
 //!
-//! A killed process loses nothing that it wrote, synced or not. What a power cut loses of that is played out in memory,
-//! step by step too (`raft/src/log/tests/crash.rs`).
+//! A killed process loses none of its writes, synced or not. The log's unit tests cover power failures with
+//! `MemoryDisk`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -16,7 +16,7 @@ mod killed {
     pub(crate) mod disk;
     pub(crate) mod workload;
 
-    /// Begins the lines that are for the parent, among others on the same stream.
+    /// Prefix of the stderr lines that are meant for the parent.
     pub(crate) const PREFIX: &str = "killed: ";
 }
 
@@ -28,8 +28,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use killed::PREFIX;
-use killed::disk::{CountedDisk, Death, Kind, Moment, tell};
-use killed::workload::{ACTS, Act, Life, open, voted};
+use killed::disk::{CountedDisk, KillPoint, Moment, StepKind, notify_parent};
+use killed::workload::{ACTIONS, Action, Workload, open, voted};
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 use kraft_bridge_raft::log::{Directory, Disk, Log};
@@ -38,80 +38,84 @@ use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::LogDir;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
-/// Directory, step and moment for the child, separated by spaces.
-const TASK: &str = "KILLED_AT_EVERY_STEP";
+/// Environment variable with the child's step, moment and directory, separated by spaces.
+const CHILD_ENV: &str = "KILLED_AT_EVERY_STEP";
 
 #[test]
 fn a_process_killed_at_any_step_leaves_what_it_had_done() {
-    if let Ok(task) = env::var(TASK) {
-        return live(&task);
+    if let Ok(task) = env::var(CHILD_ENV) {
+        return run_child(&task);
     }
-    let states: Vec<State> = (0..=ACTS.len()).map(State::after).collect();
+    let states: Vec<State> = (0..=ACTIONS.len()).map(State::after).collect();
     let steps = steps();
-    let moments = |(step, kind): (usize, &Kind)| Moment::of(*kind).iter().map(move |moment| (step, *moment));
-    let deaths: Vec<Death> = steps
+    let moments =
+        |(step, kind): (usize, &StepKind)| Moment::for_kind(*kind).iter().map(move |moment| (step, *moment));
+    let kill_points: Vec<KillPoint> = steps
         .iter()
         .enumerate()
         .flat_map(moments)
-        .map(|(step, moment)| Death { step, moment })
+        .map(|(step, moment)| KillPoint { step, moment })
         .collect();
-    let (next, between) = (AtomicUsize::new(0), AtomicUsize::new(0));
-    // They mostly wait for the disk.
+    let (next, partial) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    // The children mostly wait for the disk, so run several in parallel.
     std::thread::scope(|scope| {
         for _ in 0..8 {
             scope.spawn(|| {
-                while let Some(death) = deaths.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    between.fetch_add(usize::from(is_between(*death, &states)), Ordering::Relaxed);
+                while let Some(kill_point) = kill_points.get(next.fetch_add(1, Ordering::Relaxed)) {
+                    partial.fetch_add(
+                        usize::from(kill_and_check(*kill_point, &states)),
+                        Ordering::Relaxed,
+                    );
                 }
             });
         }
     });
-    let (count, between) = (deaths.len(), between.into_inner());
+    let (count, partial) = (kill_points.len(), partial.into_inner());
     println!(
-        "{} steps, {count} deaths, {between} of them found between two acts",
+        "{} steps, {count} kills, {partial} of them left a partial action",
         steps.len()
     );
-    assert!(steps.len() > 200 && between > 100);
+    assert!(steps.len() > 200 && partial > 100);
 }
 
-/// Lets a child die so and looks at what it left; whether that is a part of an act.
-fn is_between(death: Death, states: &[State]) -> bool {
+/// Kills a child at `kill_point` and checks the directory. Returns true if it has a partial action.
+fn kill_and_check(kill_point: KillPoint, states: &[State]) -> bool {
     let dir = tempfile::tempdir().unwrap();
-    let done = die(dir.path(), death);
-    let what = format!("{death:?}, after {done} acts");
-    let found = State::found(dir.path());
+    let done = spawn_and_kill(dir.path(), kill_point);
+    let case = format!("{kill_point:?}, after {done} acts");
+    let recovered = State::recover(dir.path());
     let next = states.get(done + 1).unwrap_or(&states[done]);
-    found.check(&states[done], next, &what);
-    check_files(dir.path(), &what);
-    goes_on(dir.path());
-    found != states[done] && found != *next
+    recovered.check(&states[done], next, &case);
+    check_files(dir.path(), &case);
+    assert_usable(dir.path());
+    recovered != states[done] && recovered != *next
 }
 
-/// The child: acts until it is killed.
-fn live(task: &str) {
+/// Runs the workload in the child process until it is killed.
+fn run_child(task: &str) {
     let mut parts = task.splitn(3, ' ');
     let step = parts.next().unwrap().parse().unwrap();
     let moment = parts.next().unwrap();
-    let mut moments = Moment::of(Kind::Write).iter().copied();
+    let mut moments = Moment::for_kind(StepKind::Write).iter().copied();
     let moment = moments.find(|known| format!("{known:?}") == moment).unwrap();
-    let disk = CountedDisk::open(Path::new(parts.next().unwrap()), Some(Death { step, moment }));
-    let mut life = Life::begin(Arc::new(disk));
-    for act in ACTS {
-        life.act(act);
-        tell("done");
+    let disk = CountedDisk::open(Path::new(parts.next().unwrap()), Some(KillPoint { step, moment }));
+    let mut workload = Workload::new(Arc::new(disk));
+    for action in ACTIONS {
+        workload.apply(action);
+        notify_parent("done");
     }
 }
 
-/// Starts the child and kills it when it says so; returns how many acts were done.
-fn die(path: &Path, death: Death) -> usize {
-    let Death { step, moment } = death;
+/// Spawns the child and kills it at `kill_point`. Returns the number of completed actions.
+fn spawn_and_kill(path: &Path, kill_point: KillPoint) -> usize {
+    let KillPoint { step, moment } = kill_point;
     let mut child = Command::new(env::current_exe().unwrap())
         .args([
             "--exact",
             "a_process_killed_at_any_step_leaves_what_it_had_done",
             "--nocapture",
         ])
-        .env(TASK, format!("{step} {moment:?} {}", path.display()))
+        .env(CHILD_ENV, format!("{step} {moment:?} {}", path.display()))
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .spawn()
@@ -130,44 +134,47 @@ fn die(path: &Path, death: Death) -> usize {
             _ => other.push_str(&format!("{line}\n")),
         }
     }
-    panic!("step {step}, {moment:?}: the child ended by itself: {other}");
+    panic!("step {step}, {moment:?}: the child exited before it was killed: {other}");
 }
 
-/// The steps of the whole workload.
-fn steps() -> Vec<Kind> {
+/// Returns the disk operations of the entire workload.
+fn steps() -> Vec<StepKind> {
     let dir = tempfile::tempdir().unwrap();
     let disk = Arc::new(CountedDisk::open(dir.path(), None));
-    let mut life = Life::begin(Arc::clone(&disk) as Arc<dyn Disk>);
-    ACTS.into_iter().for_each(|act| life.act(act));
+    let mut workload = Workload::new(Arc::clone(&disk) as Arc<dyn Disk>);
+    ACTIONS.into_iter().for_each(|action| workload.apply(action));
     disk.steps()
 }
 
-/// What a start finds.
+/// The state of a recovered log.
 #[derive(Clone, Debug, PartialEq)]
 struct State {
     start: Offset,
-    /// Base and end offset and bytes of each batch.
+    /// Base offset, end offset and bytes of each batch.
     batches: Vec<(Offset, Offset, Vec<u8>)>,
     end: OffsetAndEpoch,
     voted: Option<QuorumState>,
-    checkpoints: Vec<OffsetAndEpoch>,
+    snapshots: Vec<OffsetAndEpoch>,
 }
 
 impl State {
-    /// After so many acts.
-    fn after(acts: usize) -> State {
+    /// Returns the state after this number of actions.
+    fn after(actions: usize) -> State {
         let dir = tempfile::tempdir().unwrap();
-        let mut life = Life::begin(Arc::new(Directory::open(dir.path()).unwrap()));
-        ACTS.iter().take(acts).for_each(|act| life.act(*act));
-        State::found(dir.path())
+        let mut workload = Workload::new(Arc::new(Directory::open(dir.path()).unwrap()));
+        ACTIONS
+            .iter()
+            .take(actions)
+            .for_each(|action| workload.apply(*action));
+        State::recover(dir.path())
     }
 
-    fn found(path: &Path) -> State {
+    fn recover(path: &Path) -> State {
         let disk: Arc<dyn Disk> = Arc::new(Directory::open(path).unwrap());
-        State::of(&open(&disk))
+        State::from_log(&open(&disk))
     }
 
-    fn of(log: &Log) -> State {
+    fn from_log(log: &Log) -> State {
         let mut batches = Vec::new();
         let mut offset = log.start_offset();
         while offset < log.end().offset {
@@ -181,11 +188,11 @@ impl State {
             batches,
             end: log.end(),
             voted: log.quorum_state().cloned(),
-            checkpoints: log.checkpoints().map(|checkpoint| checkpoint.id).collect(),
+            snapshots: log.snapshots().map(|snapshot| snapshot.id).collect(),
         }
     }
 
-    /// Whether every batch here is one of the other, and none of those is missing in between.
+    /// Returns true if these batches are a contiguous range of those in `other`.
     fn is_part_of(&self, other: &State) -> bool {
         let within =
             |(base, end, _): &&(Offset, Offset, Vec<u8>)| *base >= self.start && *end <= self.end.offset;
@@ -193,58 +200,58 @@ impl State {
         same == self.batches
     }
 
-    /// Holds what was found against the acts that were done and the one that may be done in part.
-    fn check(&self, done: &State, next: &State, what: &str) {
-        let (least, most) = (
+    /// Checks that this state lies between the last completed action and the next one.
+    fn check(&self, done: &State, next: &State, case: &str) {
+        let (min_end, max_end) = (
             done.end.offset.min(next.end.offset),
             done.end.offset.max(next.end.offset),
         );
         let (first, last) = (done.start.min(next.start), done.start.max(next.start));
-        assert!(self.is_part_of(done) || self.is_part_of(next), "{what}: {self:?}");
+        assert!(self.is_part_of(done) || self.is_part_of(next), "{case}: {self:?}");
         assert!(
-            least <= self.end.offset && self.end.offset <= most,
-            "{what}: {self:?}"
+            min_end <= self.end.offset && self.end.offset <= max_end,
+            "{case}: {self:?}"
         );
-        assert!(first <= self.start && self.start <= last, "{what}: {self:?}");
+        assert!(first <= self.start && self.start <= last, "{case}: {self:?}");
         assert!(
             self.voted == done.voted || self.voted == next.voted,
-            "{what}: {self:?}"
+            "{case}: {self:?}"
         );
-        let newest = |state: &State| state.checkpoints.last().copied();
+        let latest = |state: &State| state.snapshots.last().copied();
         assert!(
-            newest(self) == newest(done) || newest(self) == newest(next),
-            "{what}: {self:?}"
+            latest(self) == latest(done) || latest(self) == latest(next),
+            "{case}: {self:?}"
         );
     }
 }
 
-/// That nothing unfinished is left under a name that counts: every file reads whole, from its first byte to its last.
-fn check_files(path: &Path, what: &str) {
+/// Checks that no temporary file is left and that the log and all snapshots are readable.
+fn check_files(path: &Path, case: &str) {
     let dir = LogDir::open(path).unwrap();
     dir.for_each(|_, _| Ok::<(), ReadError>(()))
-        .unwrap_or_else(|error| panic!("{what}: {error}"));
+        .unwrap_or_else(|error| panic!("{case}: {error}"));
     for entry in std::fs::read_dir(path).unwrap() {
         let entry = entry.unwrap();
         let name = entry.file_name().into_string().unwrap();
         assert!(
             !name.ends_with(".part") && !name.ends_with(".tmp"),
-            "{what}: {name}"
+            "{case}: {name}"
         );
-        if file_names::parse_checkpoint(&name).is_some() {
+        if file_names::parse_snapshot(&name).is_some() {
             let mut file = BatchFile::open(&entry.path()).unwrap();
-            file.for_each_of_checkpoint(|_, _| Ok::<(), ReadError>(()))
-                .unwrap_or_else(|error| panic!("{what}: {error}"));
+            file.for_each_in_snapshot(|_, _| Ok::<(), ReadError>(()))
+                .unwrap_or_else(|error| panic!("{case}: {error}"));
         }
     }
 }
 
-/// That the log can be used: a vote and a batch are there at the next start.
-fn goes_on(path: &Path) {
+/// Checks that the log accepts a vote and a batch and keeps them across a restart.
+fn assert_usable(path: &Path) {
     let disk: Arc<dyn Disk> = Arc::new(Directory::open(path).unwrap());
-    let mut life = Life::begin(Arc::clone(&disk));
-    [Act::Vote(9, 3), Act::Lead(9, 1), Act::Flush]
+    let mut workload = Workload::new(Arc::clone(&disk));
+    [Action::Vote(9, 3), Action::Lead(9, 1), Action::Flush]
         .into_iter()
-        .for_each(|act| life.act(act));
+        .for_each(|action| workload.apply(action));
     let log = open(&disk);
     assert_eq!(log.quorum_state(), Some(&voted(9, 3)));
     assert_eq!(log.end().epoch, Epoch(9));

@@ -1,175 +1,180 @@
-//! A node with all that belongs to it, from its start to its end.
+//! Starts, supervises and stops all components of a controller.
 
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use std::{io, thread};
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::config::OnlineMigration;
-use kraft_bridge_migration::online::driver::Terms;
+use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_migration::online::driver::DriverConfig;
 use kraft_bridge_migration::zk::{ConnectOptions, Outage};
-use kraft_bridge_network::client::Peers;
+use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_network::clock::{Clock, wall};
-use kraft_bridge_network::listener::Server;
+use kraft_bridge_network::listener::SocketServer;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Uuid};
 use kraft_bridge_raft::log::Directory;
 use kraft_bridge_raft::node::{self, Node, NodeError};
-use kraft_bridge_raft::storage::{Lock, file_names};
+use kraft_bridge_raft::storage::{DirLock, file_names};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::{Mutex, oneshot, watch};
 
 use crate::ServeError;
-use crate::apis::{Admission, Answering};
-use crate::controller::event_loop::Controlling;
-use crate::controller::registration::Registration;
+use crate::apis::{ControllerApis, FetchGate};
+use crate::controller::event_loop::ControllerEventLoop;
+use crate::controller::registration::RegistrationTask;
 use crate::controller::{event_loop, registration};
-use crate::http::{Migration, Shown};
-use crate::loader::{Image, Replayer, ReplayingError};
-use crate::metrics::{Figures, QueueTimes, Standing};
-use crate::migration::{Comparing, Migrating, Orders, Parity, Progress, Telling};
-use crate::raft::{Driver, Event, Events, Outgoing, Status, Told, queue};
-use crate::startup::{Identity, bootstrap, settings, supported_keys};
+use crate::http::{MigrationPreview, StatusResponse};
+use crate::loader::{LoaderError, MetadataLoader, SharedImage};
+use crate::metrics::{Metrics, QueueTimes, QuorumMetrics};
+use crate::migration::{
+    MigrationApi, MigrationTask, MigrationTaskProgress, ParityMonitor, ParityState, Propagator,
+};
+use crate::raft::{RaftChannel, RaftDriver, RaftEvent, RaftHandle, RaftStatus, RaftWatch, queue};
+use crate::startup::{DirectoryIdentity, bootstrap, settings, supported_keys};
 use crate::workers::Workers;
 
-/// A node that runs. Dropping it closes its listeners; only [`Running::stop`] lets it hand over first.
-pub struct Running {
-    own: NodeId,
-    events: Events,
-    status: watch::Receiver<Status>,
-    leads: watch::Receiver<Option<Epoch>>,
-    driving: Driving,
-    replaying: Ended<Result<(), ReplayingError>>,
+/// A running controller. Dropping it closes the listeners; [`ControllerServer::stop`] resigns leadership
+/// first.
+pub struct ControllerServer {
+    node_id: NodeId,
+    raft: RaftHandle,
+    status: watch::Receiver<RaftStatus>,
+    leader_epoch: watch::Receiver<Option<Epoch>>,
+    driver_exit: DriverExit,
+    loader_exit: ThreadExit<Result<(), LoaderError>>,
     /// Threads that use the caller's runtime; dropping the node joins them.
     workers: Workers,
-    image: Image,
+    image: SharedImage,
     times: QueueTimes,
-    migration: Orders,
-    _servers: Vec<Server>,
-    _lock: Lock,
+    migration: MigrationApi,
+    _servers: Vec<SocketServer>,
+    _lock: DirLock,
 }
 
-impl Running {
-    /// Starts a node as its configuration says, on the present runtime. While it leads it migrates a cluster from
-    /// ZooKeeper, if it is told how.
+impl ControllerServer {
+    /// Starts a controller on the current runtime. If `migration` is set, it runs the online migration while
+    /// it is the leader.
     ///
     /// # Errors
     ///
-    /// [`ServeError`] says what to do.
+    /// [`ServeError`] if the configuration or directory is invalid, or a component fails to start.
     pub async fn start(
         config: &KafkaConfig,
         keeps_leadership: bool,
-        migration: Option<OnlineMigration>,
-    ) -> Result<Running, ServeError> {
+        migration: Option<OnlineMigrationConfig>,
+    ) -> Result<ControllerServer, ServeError> {
         supported_keys::check_roles(config)?;
         if keeps_leadership {
-            supported_keys::check(&config.properties)?;
+            supported_keys::check_policies(&config.properties)?;
         }
-        let without_effect = supported_keys::without_effect(&config.properties);
-        if !without_effect.is_empty() {
+        let ignored = supported_keys::ignored_keys(&config.properties);
+        if !ignored.is_empty() {
             tracing::warn!(
-                keys = without_effect.join(", "),
-                "keys of the file that change nothing here"
+                keys = ignored.join(", "),
+                "Ignoring configuration keys that have no effect on this controller"
             );
         }
-        if let Some(principal) = config.powerless_principal()? {
+        if let Some(principal) = config.unprivileged_principal()? {
             tracing::warn!(
                 principal,
-                "this controller's own principal is none of super.users: once most controllers were stopped at the same time, \
-                 none is elected any more. Let controllers log in to each other, and name them there"
+                "This controller's principal is not in super.users, so no leader can be elected after a \
+                 majority of controllers restarts; configure authentication between the controllers and add \
+                 their principals to super.users"
             );
         }
         if config
             .authorizer()?
-            .is_some_and(|authorizer| authorizer.trusts_anybody())
+            .is_some_and(|authorizer| authorizer.anonymous_is_super_user())
         {
             tracing::warn!(
-                "super.users names User:ANONYMOUS: whoever reaches a listener that asks for no login may do everything"
+                "super.users contains User:ANONYMOUS, so any client of a listener without authentication \
+                 has full access"
             );
         }
         let dir = &config.metadata_log_dir;
-        let identity = Identity::read(dir, config.node_id)?;
-        let lock = Lock::take(dir)?.ok_or_else(|| ServeError::InUse { path: dir.clone() })?;
-        let (events, received) = queue();
-        let (peers, lost) = Peers::new(&config.peers()?)?;
+        let identity = DirectoryIdentity::read(dir, config.node_id)?;
+        let lock = DirLock::try_acquire(dir)?.ok_or_else(|| ServeError::InUse { path: dir.clone() })?;
+        let (raft, raft_events) = queue();
+        let (peers, lost) = PeerPool::new(&config.quorum_client()?)?;
         let peers = Arc::new(peers);
-        let (node, first) = start_node(config, &identity, keeps_leadership)?;
-        // To open the log may take longer than a leader is waited for.
+        let (node, initial) = start_node(config, &identity, keeps_leadership)?;
+        // Start the clock only now: opening the log may take longer than the fetch timeout.
         let clock = Clock::start();
-        // On one thread with the connections to its peers, a node that follows is woken once for what it fetched.
+        // Sharing a thread with the peer connections means that a follower wakes up only once per fetch.
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let outgoing = Outgoing::new(Arc::clone(&peers), lost, runtime.handle().clone(), events.clone());
-        let (driver, told) = Driver::new(node, clock, first, outgoing, &events);
-        let driving = start_thread("node", move || runtime.block_on(driver.run(received)))?;
+        let channel = RaftChannel::new(Arc::clone(&peers), lost, runtime.handle().clone(), raft.clone());
+        let (driver, watchers) = RaftDriver::new(node, clock, initial, channel, &raft);
+        let driver_exit = start_thread("node", move || runtime.block_on(driver.run(raft_events)))?;
 
-        let checkpoints = settings::checkpoints(&config.properties)?;
-        let replayer = Replayer::new(events.clone(), told.clone(), config.authorizer()?, checkpoints);
-        let Told { status, leads } = told;
-        let (image, replayed) = (replayer.image(), replayer.replayed());
-        let (decisions, asked) = event_loop::queue(clock);
+        let snapshots = settings::snapshots(&config.properties)?;
+        let loader = MetadataLoader::new(raft.clone(), watchers.clone(), config.authorizer()?, snapshots);
+        let RaftWatch { status, leader_epoch } = watchers;
+        let (image, replayed) = (loader.image(), loader.replayed());
+        let (controller, controller_events) = event_loop::queue(clock);
         let times = QueueTimes::default();
         let mut settings = settings::controller(config, &identity)?;
         if let Some(migration) = &migration {
             settings.migration_enabled = true;
-            settings.forgets_acls = migration.forgets_acls;
+            settings.lacks_authorizer = migration.lacks_authorizer;
             settings.encodes_passwords = migration.password_encoder.is_some();
-            settings.inter_broker_listener = config.brokers()?.0;
+            settings.inter_broker_listener = config.broker_client()?.0;
         }
-        let (progress, told) = watch::channel(Progress::default());
-        let orders = Orders {
-            own: config.node_id,
+        let (progress, watchers) = watch::channel(MigrationTaskProgress::default());
+        let migration_api = MigrationApi {
+            node_id: config.node_id,
             cluster_id: identity.cluster_id.clone(),
             image: Arc::clone(&image),
             status: status.clone(),
-            decisions: decisions.clone(),
+            controller: controller.clone(),
             replayed: replayed.clone(),
-            progress: migration.is_some().then_some(told),
+            progress: migration.is_some().then_some(watchers),
             outage: Outage::default(),
         };
-        let handler = Arc::new(Answering {
-            own: config.node_id,
-            decisions: decisions.clone(),
+        let handler = Arc::new(ControllerApis {
+            node_id: config.node_id,
+            controller: controller.clone(),
             cluster_id: identity.cluster_id.clone(),
-            file: settings::file(config),
+            static_config: settings::static_config(config),
             token_secret: settings.token_secret.clone(),
-            events: events.clone(),
+            raft: raft.clone(),
             image: Arc::clone(&image),
             status: status.clone(),
-            migration: orders.clone(),
+            migration: migration_api.clone(),
             updating_features: Mutex::default(),
-            admission: Admission::default(),
+            fetch_gate: FetchGate::default(),
         });
         let runtime = Builder::new_current_thread().enable_time().build()?;
-        let replaying = start_thread("replaying", move || runtime.block_on(replayer.run()))?;
-        let registration = Registration {
+        let loader_exit = start_thread("replaying", move || runtime.block_on(loader.run()))?;
+        let registration = RegistrationTask {
             request: registration::request(config, incarnation_id()?, migration.is_some())?,
             peers,
             image: Arc::clone(&image),
-            events: events.clone(),
-            decisions: decisions.clone(),
+            raft: raft.clone(),
+            controller: controller.clone(),
             status: status.clone(),
         };
         tokio::spawn(registration.run());
-        let controlling = Controlling {
-            keeps: keeps_leadership,
+        let event_loop = ControllerEventLoop {
+            keeps_leadership: keeps_leadership,
             settings,
             bootstrap: bootstrap::read(dir)?,
             clock,
-            heartbeat_patience: settings::heartbeat_patience(&config.properties)?,
+            heartbeat_timeout: settings::heartbeat_timeout(&config.properties)?,
             times: times.clone(),
             image: Arc::clone(&image),
-            events: events.clone(),
+            raft: raft.clone(),
             status: status.clone(),
-            leads: leads.clone(),
+            leader_epoch: leader_epoch.clone(),
             runtime: Handle::current(),
         };
         let runtime = Builder::new_current_thread().enable_time().build()?;
         let mut workers = Workers::new();
         workers.spawn("controlling", move |_, stop| {
-            runtime.block_on(stop.cancels(controlling.run(asked)));
+            runtime.block_on(stop.run_until_stopped(event_loop.run(controller_events)));
         })?;
         if let Some(migration) = migration {
-            let (parity, compared) = watch::channel(Parity::default());
-            let comparing = Comparing {
+            let (parity, parity_rx) = watch::channel(ParityState::default());
+            let parity_monitor = ParityMonitor {
                 cluster_id: identity.cluster_id.clone(),
                 zookeeper: migration.zookeeper.clone(),
                 password_encoder: migration.password_encoder.clone(),
@@ -177,164 +182,165 @@ impl Running {
                 progress: progress.subscribe(),
                 parity,
             };
-            let migrating = Migrating {
-                terms: Terms {
-                    own: config.node_id,
+            let migration_task = MigrationTask {
+                config: DriverConfig {
+                    node_id: config.node_id,
                     cluster_id: identity.cluster_id.clone(),
                     password_encoder: migration.password_encoder,
-                    forgets_acls: migration.forgets_acls,
+                    lacks_authorizer: migration.lacks_authorizer,
                     inter_broker_listener: Some(config.inter_broker_listener()?),
-                    consent: migration.consent,
+                    overrides: migration.overrides,
                 },
                 zookeeper: ConnectOptions {
-                    outage: orders.outage.clone(),
+                    outage: migration_api.outage.clone(),
                     ..migration.zookeeper
                 },
                 sets_acls: migration.sets_acls,
                 image: Arc::clone(&image),
-                events: events.clone(),
-                decisions,
+                raft: raft.clone(),
+                controller,
                 clock,
-                telling: Telling::start(config)?,
+                propagator: Propagator::start(config)?,
                 status: status.clone(),
-                leads: leads.clone(),
+                leader_epoch: leader_epoch.clone(),
                 replayed,
                 progress,
-                parity: compared,
+                parity: parity_rx,
             };
             workers.spawn("migration", move |runtime, stop| {
-                runtime.block_on(stop.cancels(migrating.run()));
+                runtime.block_on(stop.run_until_stopped(migration_task.run()));
             })?;
-            // Brokers can do without it: nothing but the end of the migration waits for what it finds. A comparison only reads,
-            // and can take minutes, so the thread has its own runtime and is not joined.
-            drop(start_thread("comparing", comparing.into_task()?)?);
+            // Only finalization depends on the parity check. A comparison is read-only and can take minutes,
+            // so the thread has its own runtime and is not joined.
+            drop(start_thread("comparing", parity_monitor.into_task()?)?);
         }
         let mut servers = Vec::new();
         for listener in config.controller_listeners()? {
-            servers.push(Server::bind(listener, Arc::clone(&handler)).await?);
+            servers.push(SocketServer::bind(listener, Arc::clone(&handler)).await?);
         }
-        let addresses: Vec<_> = servers.iter().map(Server::address).collect();
+        let addresses: Vec<_> = servers.iter().map(SocketServer::address).collect();
         tracing::info!(node = %config.node_id, cluster = identity.cluster_id, ?addresses, "serving");
-        Ok(Running {
-            own: config.node_id,
-            events,
+        Ok(ControllerServer {
+            node_id: config.node_id,
+            raft,
             status,
-            leads,
-            driving,
-            replaying,
+            leader_epoch,
+            driver_exit,
+            loader_exit,
             workers,
             image,
             times,
-            migration: orders,
+            migration: migration_api,
             _servers: servers,
             _lock: lock,
         })
     }
 
-    /// Waits until the node cannot go on.
+    /// Waits until a component exits.
     ///
     /// # Errors
     ///
-    /// [`ServeError`], why it cannot.
-    pub(crate) async fn ended(&mut self) -> Result<(), ServeError> {
+    /// [`ServeError`] with the cause.
+    pub(crate) async fn wait(&mut self) -> Result<(), ServeError> {
         tokio::select! {
-            driven = &mut self.driving => Ok(driven.map_err(|_| ServeError::Defect)??),
-            replayed = &mut self.replaying => Ok(replayed.map_err(|_| ServeError::Defect)??),
-            () = self.workers.panicked() => Err(ServeError::Defect),
+            driver_result = &mut self.driver_exit => Ok(driver_result.map_err(|_| ServeError::ThreadPanicked)??),
+            loader_result = &mut self.loader_exit => Ok(loader_result.map_err(|_| ServeError::ThreadPanicked)??),
+            () = self.workers.panicked() => Err(ServeError::ThreadPanicked),
         }
     }
 
-    /// Hands over what the node leads, and ends it.
+    /// Resigns leadership and shuts the node down.
     ///
     /// # Errors
     ///
-    /// [`ServeError`] if it could not be ended in order.
+    /// [`ServeError`] if the shutdown was not clean.
     pub async fn stop(self) -> Result<(), ServeError> {
-        // A node that has stopped meanwhile says so itself.
-        drop(self.events.0.send(Event::ShutDown).await);
-        Ok(self.driving.await.map_err(|_| ServeError::Defect)??)
+        // If the node has already stopped, its result is returned below.
+        drop(self.raft.0.send(RaftEvent::ShutDown).await);
+        Ok(self.driver_exit.await.map_err(|_| ServeError::ThreadPanicked)??)
     }
 
-    /// Waits until the node leads and has committed its first record; tells the epoch, or nothing if it stops before.
-    pub fn leads(&self) -> impl Future<Output = Option<Epoch>> + Send + use<> {
-        let mut leads = self.leads.clone();
-        async move { *leads.wait_for(Option::is_some).await.ok()? }
+    /// Waits until the node is the leader and has committed its first record. Returns the epoch, or `None` if
+    /// the node stops first.
+    pub fn wait_for_leadership(&self) -> impl Future<Output = Option<Epoch>> + Send + use<> {
+        let mut leader_epoch = self.leader_epoch.clone();
+        async move { *leader_epoch.wait_for(Option::is_some).await.ok()? }
     }
 
-    /// What its metrics tell, at whatever moment that is asked for.
-    pub(crate) fn figures(&self) -> impl Fn() -> Figures + Clone + Send + Sync + use<> {
-        let (own, status, image) = (self.own, self.status.clone(), Arc::clone(&self.image));
+    /// Returns a function that collects the current metrics.
+    pub(crate) fn metrics_source(&self) -> impl Fn() -> Metrics + Clone + Send + Sync + use<> {
+        let (node_id, status, image) = (self.node_id, self.status.clone(), Arc::clone(&self.image));
         let (times, migration) = (self.times.clone(), self.migration.clone());
         move || {
-            // Before the status: what is committed only grows.
-            let written = migration.written();
+            // Read this before the status, so that it cannot exceed the high watermark.
+            let zk_end = migration.zookeeper_offset();
             let status = *status.borrow();
-            // Counting takes a while, and nobody else is to wait for it.
+            // Clone the image so that the lock is not held while counting.
             let (end, image) = {
-                let published = image.read().unwrap_or_else(PoisonError::into_inner);
-                (published.end, published.replay.image().clone())
+                let loaded = image.read().unwrap_or_else(PoisonError::into_inner);
+                (loaded.end, loaded.replay.image().clone())
             };
-            let standing = Standing {
-                is_active: status.leads(own).is_some(),
+            let quorum = QuorumMetrics {
+                is_active: status.leader_epoch(node_id).is_some(),
                 leader: status.leader.leader,
                 epoch: status.leader.epoch,
                 high_watermark: status.high_watermark,
-                applied: end.map(|end| end.offset),
-                written,
+                applied_end: end.map(|end| end.offset),
+                zk_end,
             };
-            Figures::of(&standing, &image, &times)
+            Metrics::collect(&quorum, &image, &times)
         }
     }
 
-    /// How it stands, and the migration with it, at whatever moment that is asked for.
-    pub(crate) fn shown(&self) -> impl Fn() -> Shown + Clone + Send + Sync + use<> {
-        let (own, status, migration) = (self.own, self.status.clone(), self.migration.clone());
+    /// Returns a function that reports the current quorum and migration status.
+    pub(crate) fn status_source(&self) -> impl Fn() -> StatusResponse + Clone + Send + Sync + use<> {
+        let (node_id, status, migration) = (self.node_id, self.status.clone(), self.migration.clone());
         move || {
             let status = *status.borrow();
-            Shown {
-                node: own,
+            StatusResponse {
+                node: node_id,
                 leader: status.leader.leader,
                 epoch: status.leader.epoch,
                 high_watermark: status.high_watermark,
-                migration: Migration::of(migration.tell()),
+                migration: MigrationPreview::from_response(migration.describe()),
             }
         }
     }
 
-    /// A way to append records while the node leads.
-    pub fn appender(&self) -> Events {
-        self.events.clone()
+    /// Returns a handle for appending records while the node is the leader.
+    pub fn appender(&self) -> RaftHandle {
+        self.raft.clone()
     }
 }
 
-/// Tells this run of the node from every other.
+/// Generates a random ID for this incarnation of the node.
 fn incarnation_id() -> io::Result<Uuid> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(io::Error::other)?;
     Ok(Uuid::version_4(bytes))
 }
 
-/// Tells how a thread ended; nothing if it panicked.
-type Ended<T> = oneshot::Receiver<T>;
-type Driving = Ended<Result<(), NodeError>>;
+/// Receives a thread's result. Closes without a value if the thread panics.
+type ThreadExit<T> = oneshot::Receiver<T>;
+type DriverExit = ThreadExit<Result<(), NodeError>>;
 
-/// Starts what may work for long without a pause: on a thread of its own it keeps no listener from answering.
+/// Runs long blocking work on its own thread, so that it does not delay the listeners.
 fn start_thread<T: Send + 'static>(
     name: &str,
     work: impl FnOnce() -> T + Send + 'static,
-) -> io::Result<Ended<T>> {
-    let (ended, end) = oneshot::channel();
+) -> io::Result<ThreadExit<T>> {
+    let (sender, receiver) = oneshot::channel();
     thread::Builder::new().name(name.to_owned()).spawn(move || {
-        // Whoever asked for the end may be gone.
-        drop(ended.send(work()));
+        // The receiver may have been dropped.
+        drop(sender.send(work()));
     })?;
-    Ok(end)
+    Ok(receiver)
 }
 
-/// Starts the node on its directory, with what must be done first.
+/// Opens the log directory and starts the Raft node. Returns it with its initial effects.
 fn start_node(
     config: &KafkaConfig,
-    identity: &Identity,
+    identity: &DirectoryIdentity,
     keeps_leadership: bool,
 ) -> Result<(Node, Vec<node::Outgoing>), ServeError> {
     let mut seed = [0; 8];

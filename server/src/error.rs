@@ -1,95 +1,96 @@
-//! Why a node does not start, or stopped.
+//! Errors that prevent a controller from starting or make it stop.
 
 use std::io;
 use std::path::PathBuf;
 
 use kraft_bridge_config::ConfigError;
-use kraft_bridge_network::listener::ServerError;
+use kraft_bridge_network::listener::ListenerError;
 use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_raft::node::NodeError;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::meta_properties::MetaPropertiesError;
 
-use crate::http::WebError;
-use crate::loader::ReplayingError;
+use crate::http::HttpServerError;
+use crate::loader::LoaderError;
 
-/// Why a node does not start, or stopped.
+/// A startup failure or fatal error of a controller.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// The configuration is wrong.
+    /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// Another process has the directory.
-    #[error("{}: another process uses it: stop it first", path.display())]
+    /// Another process holds the directory lock.
+    #[error("{}: the directory is in use by another process; stop that process first", path.display())]
     InUse {
         /// The metadata log directory.
         path: PathBuf,
     },
     /// The directory was never formatted.
     #[error(
-        "{} is missing: format the directory first (kraft-bridge format or migrate, or kafka-storage format)",
+        "{} is missing; format the directory first with kraft-bridge format, kraft-bridge migrate or \
+         kafka-storage format",
         path.display()
     )]
     NotFormatted {
-        /// `meta.properties`.
+        /// Path of `meta.properties`.
         path: PathBuf,
     },
-    /// The directory's identity cannot be read.
+    /// `meta.properties` is malformed.
     #[error("{}: {source}", path.display())]
     Identity {
-        /// `meta.properties`.
+        /// Path of `meta.properties`.
         path: PathBuf,
-        /// What is wrong.
+        /// The parse error.
         source: MetaPropertiesError,
     },
-    /// The directory is of another node, or of ZooKeeper mode.
+    /// The directory belongs to another node or a ZooKeeper-mode broker, or its IDs are missing.
     #[error("{}: {problem}", path.display())]
-    Foreign {
-        /// `meta.properties`.
+    WrongDirectory {
+        /// Path of `meta.properties`.
         path: PathBuf,
-        /// What is wrong, and what to do.
+        /// The problem and its fix.
         problem: String,
     },
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
-    /// What an empty log is to begin with cannot be told.
+    /// `bootstrap.checkpoint` is unreadable or invalid.
     #[error(transparent)]
     Bootstrap(#[from] BootstrapError),
-    /// Metrics cannot be served.
+    /// The HTTP server failed to start.
     #[error(transparent)]
-    Web(#[from] WebError),
-    /// The node cannot go on.
+    Web(#[from] HttpServerError),
+    /// The Raft node hit a fatal error.
     #[error(transparent)]
     Node(#[from] NodeError),
-    /// The metadata cannot be replayed.
-    #[error("the metadata log cannot be replayed: {0}")]
-    Replaying(#[from] ReplayingError),
-    /// The other nodes cannot be reached as configured.
+    /// The metadata log cannot be replayed.
+    #[error("failed to replay the metadata log: {0}")]
+    Loader(#[from] LoaderError),
+    /// The client settings for the other controllers are invalid.
     #[error(transparent)]
     Peers(#[from] TlsError),
     /// A listener cannot be opened.
     #[error(transparent)]
-    Listener(#[from] ServerError),
-    /// The system gives no thread, no random number, or no signal.
-    #[error("the system: {0}")]
+    Listener(#[from] ListenerError),
+    /// A system call for a thread, randomness or a signal handler failed.
+    #[error("system error: {0}")]
     System(#[from] io::Error),
-    /// A defect of this program.
-    #[error("a part of the node ended for no known reason: this is a defect, and the log above says more")]
-    Defect,
+    /// A thread panicked, which is a bug.
+    #[error("a controller thread exited unexpectedly; this is a bug, see the preceding log messages")]
+    ThreadPanicked,
 }
 
-/// Why the file is of no use.
+/// An error reading `bootstrap.checkpoint`.
 #[derive(Debug, thiserror::Error)]
 pub enum BootstrapError {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// It holds what no log can begin with.
-    #[error("{}: {problem}: restore it from another controller, or format the directory anew", path.display())]
-    Content {
-        /// The file.
+    /// The records are not a valid start of a log.
+    #[error("{}: {problem}; restore the file from another controller, or reformat the directory", path.display())]
+    Invalid {
+        /// Path of the file.
         path: PathBuf,
         /// What is wrong.
         problem: String,

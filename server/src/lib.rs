@@ -1,15 +1,15 @@
-//! A controller node that runs: the shell around `raft`'s node.
+//! The controller process: the threads, tasks and I/O around the `raft` and `controller` state machines.
 //!
 //! ```text
-//!            server: listeners ─┐            ┌─ Driver, a thread: the node and its log
-//!  other nodes                  ├─▶ events ─▶│
-//!            client: peers ─────┘            └─▶ status ─▶ Replayer: the image, checkpoints
-//!                                                      ├─▶ Controlling: what decides for brokers while this node leads
-//!                                                      ├─▶ Migrating: what keeps ZooKeeper in step, as long as brokers need it
-//!                                                      └─▶ Registration: who this node is, told to the one that leads
+//!               listeners ─┐            ┌─ RaftDriver (thread): the Raft node and its log
+//!  other nodes             ├─▶ events ─▶│
+//!               peer pool ─┘            └─▶ status ─▶ MetadataLoader: the image, snapshots
+//!                                                 ├─▶ ControllerEventLoop: handles requests on the active controller
+//!                                                 ├─▶ MigrationTask: keeps ZooKeeper in sync during a migration
+//!                                                 └─▶ Registration: registers this node with the active controller
 //! ```
 //!
-//! Nothing here decides anything about the quorum: `raft` does.
+//! All quorum logic is in `raft`.
 
 mod apis;
 mod controller;
@@ -28,28 +28,28 @@ mod workers;
 use std::io;
 use std::net::SocketAddr;
 
-pub use controller_server::Running;
+pub use controller_server::ControllerServer;
 pub(crate) use error::ServeError;
-use http::Web;
-pub use http::html::Page;
+use http::HttpServer;
+pub use http::html::HtmlPage;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::config::OnlineMigration;
-pub use raft::driver::Events;
+use kraft_bridge_migration::config::OnlineMigrationConfig;
+pub use raft::driver::RaftHandle;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Serves as the configuration says until the process is told to stop (SIGTERM, SIGINT) or the node cannot go on.
+/// Runs a controller until it receives SIGTERM or SIGINT, or fails.
 ///
-/// With `keeps_leadership` it stays leader once it is, and decides for brokers; else it hands over. It migrates a cluster
-/// from ZooKeeper if it is told how. At the address, if there is one, it tells of itself.
+/// If `keeps_leadership` is false, the node resigns whenever it is elected. `migration` enables an online
+/// migration. `web` is the address for the metrics and status pages.
 ///
 /// # Errors
 ///
-/// [`ServeError`] says what to do.
+/// [`ServeError`] if startup fails or the node hits a fatal error.
 pub fn serve(
     config: &KafkaConfig,
     keeps_leadership: bool,
-    migration: Option<OnlineMigration>,
+    migration: Option<OnlineMigrationConfig>,
     web: Option<SocketAddr>,
 ) -> Result<(), ServeError> {
     let runtime = Builder::new_multi_thread()
@@ -57,20 +57,22 @@ pub fn serve(
         .enable_all()
         .build()?;
     runtime.block_on(async {
-        let mut node = Running::start(config, keeps_leadership, migration).await?;
+        let mut node = ControllerServer::start(config, keeps_leadership, migration).await?;
         let _web = match web {
-            Some(address) => Some(Web::serve(address, node.figures(), node.shown()).await?),
+            Some(address) => {
+                Some(HttpServer::serve(address, node.metrics_source(), node.status_source()).await?)
+            }
             None => None,
         };
         tokio::select! {
-            ended = node.ended() => return ended,
-            stopped = told_to_stop() => stopped?,
+            result = node.wait() => return result,
+            signaled = shutdown_signal() => signaled?,
         }
         node.stop().await
     })
 }
 
-async fn told_to_stop() -> io::Result<()> {
+async fn shutdown_signal() -> io::Result<()> {
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     tokio::select! {
         _ = terminate.recv() => {}

@@ -1,4 +1,4 @@
-//! What answers at a listener, without the node behind it: a test plays the controller and the quorum.
+//! Test fixtures: a request handler whose controller and Raft node are played by the test.
 
 use std::collections::BTreeMap;
 
@@ -10,64 +10,66 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 use kraft_bridge_raft::quorum::LeaderAndEpoch;
 use tokio::sync::{Mutex, mpsc, watch};
 
-use crate::apis::{Admission, Answering};
+use crate::apis::{ControllerApis, FetchGate};
 use crate::controller::event_loop;
-use crate::controller::event_loop::Receiver;
-use crate::loader::Image;
-use crate::migration::Orders;
-use crate::raft::driver::Event;
-use crate::raft::{Status, driver};
+use crate::controller::event_loop::ControllerEventReceiver;
+use crate::loader::SharedImage;
+use crate::migration::MigrationApi;
+use crate::raft::driver::RaftEvent;
+use crate::raft::{RaftStatus, driver};
 
-/// Node 1, which has replayed nothing, with what it asks its controller, and its quorum.
-pub(super) fn started(status: watch::Receiver<Status>) -> (Answering, Receiver, mpsc::Receiver<Event>) {
-    let (own, cluster_id, image) = (NodeId(1), "c".to_owned(), Image::default());
-    let (decisions, asked) = event_loop::queue(Clock::start());
-    let (events, happened) = driver::queue();
-    let answering = Answering {
-        own,
+/// Returns the handler of node 1 with an empty image, and the receivers of its controller and Raft events.
+pub(super) fn test_apis(
+    status: watch::Receiver<RaftStatus>,
+) -> (ControllerApis, ControllerEventReceiver, mpsc::Receiver<RaftEvent>) {
+    let (node_id, cluster_id, image) = (NodeId(1), "c".to_owned(), SharedImage::default());
+    let (controller, controller_events) = event_loop::queue(Clock::start());
+    let (raft, raft_events) = driver::queue();
+    let apis = ControllerApis {
+        node_id,
         cluster_id: cluster_id.clone(),
-        file: BTreeMap::new(),
+        static_config: BTreeMap::new(),
         token_secret: None,
-        events,
-        decisions: decisions.clone(),
+        raft,
+        controller: controller.clone(),
         image: image.clone(),
         status: status.clone(),
-        migration: Orders {
-            own,
+        migration: MigrationApi {
+            node_id,
             cluster_id,
             image,
             status,
-            decisions,
+            controller,
             replayed: watch::channel(None).1,
             progress: None,
             outage: Outage::default(),
         },
         updating_features: Mutex::default(),
-        admission: Admission::default(),
+        fetch_gate: FetchGate::default(),
     };
-    (answering, asked, happened)
+    (apis, controller_events, raft_events)
 }
 
-/// The node that leads.
+/// The leader's node ID.
 pub(super) const LEADER: NodeId = NodeId(2);
 
-/// How a quorum stands that has this leader.
-pub(super) fn status(leader: Option<NodeId>) -> Status {
-    Status {
+/// Returns a quorum status with this leader.
+pub(super) fn status(leader: Option<NodeId>) -> RaftStatus {
+    RaftStatus {
         leader: LeaderAndEpoch {
             epoch: Epoch(3),
             leader,
             epoch_start: None,
         },
         high_watermark: Offset(0),
-        is_high_watermark_told: false,
+        is_high_watermark_confirmed: false,
         kraft_version: 1,
-        is_checkpoint_doubted: false,
+        is_snapshot_suspect: false,
     }
 }
 
-/// Has the node know what the log says of the cluster.
-pub(super) fn replay(image: &Image) {
+/// Loads a metadata version and the leader's registration into the image, and marks it as caught up.
+pub(super) fn replay(image: &SharedImage) {
     let level = FeatureLevelRecord {
         name: METADATA_VERSION.to_owned(),
         feature_level: 21,
@@ -81,12 +83,12 @@ pub(super) fn replay(image: &Image) {
         }],
         ..Default::default()
     };
-    let mut published = image.write().unwrap();
-    published.replay.push(Offset(0), level.into()).unwrap();
-    published.replay.push(Offset(1), controller.into()).unwrap();
-    published.end = Some(OffsetAndEpoch {
+    let mut loaded = image.write().unwrap();
+    loaded.replay.push(Offset(0), level.into()).unwrap();
+    loaded.replay.push(Offset(1), controller.into()).unwrap();
+    loaded.end = Some(OffsetAndEpoch {
         epoch: Epoch(3),
         offset: Offset(2),
     });
-    published.has_caught_up = true;
+    loaded.has_caught_up = true;
 }

@@ -1,4 +1,5 @@
-//! Threads that use the node's shared Tokio runtime. They are stopped and joined before that runtime shuts down, because a timer of
+//! Threads that use the node's shared Tokio runtime. They are stopped and joined before that runtime shuts
+//! down, because a timer of
 //! a runtime that is shutting down panics.
 
 use std::io;
@@ -31,7 +32,7 @@ pub(super) struct StopSignal(watch::Receiver<bool>);
 
 impl StopSignal {
     /// Runs `work` until it completes or the signal arrives.
-    pub(super) async fn cancels(mut self, work: impl Future<Output = ()>) {
+    pub(super) async fn run_until_stopped(mut self, work: impl Future<Output = ()>) {
         tokio::select! {
             biased;
             _ = self.0.wait_for(|is_stopped| *is_stopped) => {}
@@ -98,7 +99,7 @@ mod tests {
         let (ended, has_ended) = std::sync::mpsc::channel();
         let mut workers = Workers::new();
         let work = move |runtime: Handle, stop: StopSignal| {
-            runtime.block_on(stop.cancels(async { sleep(Duration::from_hours(1)).await }));
+            runtime.block_on(stop.run_until_stopped(async { sleep(Duration::from_hours(1)).await }));
             ended.send(()).unwrap();
         };
         workers.spawn("sleeping", work).unwrap();
@@ -111,7 +112,7 @@ mod tests {
     #[tokio::test]
     async fn panic_of_a_thread_is_reported() {
         let mut workers = Workers::new();
-        workers.spawn("failing", |_, _| panic!("a defect")).unwrap();
+        workers.spawn("failing", |_, _| panic!("injected panic")).unwrap();
         let reported = tokio::time::timeout(Duration::from_mins(1), workers.panicked()).await;
         assert!(reported.is_ok());
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{Connection, Settings, within};
+use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::Request;
 use tokio::runtime::Runtime;
@@ -14,8 +14,8 @@ use super::QuorumError;
 /// Connections to brokers, opened on first use. Must not be used inside an asynchronous runtime.
 pub(crate) struct BrokerClient {
     // Declared before the runtime, so that they are dropped first.
-    connections: BTreeMap<Endpoint, Connection>,
-    settings: Settings,
+    connections: BTreeMap<Endpoint, ClientConnection>,
+    settings: ConnectionSettings,
     runtime: Runtime,
 }
 
@@ -26,8 +26,8 @@ impl BrokerClient {
     ///
     /// [`QuorumError`] if a key store or trust store is invalid.
     pub(crate) fn new(config: &ClientConfig) -> Result<BrokerClient, QuorumError> {
-        let mut settings = Settings::new(config)?;
-        settings.wants_controllers = false;
+        let mut settings = ConnectionSettings::new(config)?;
+        settings.requires_controller = false;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         Ok(BrokerClient {
             connections: BTreeMap::new(),
@@ -48,15 +48,15 @@ impl BrokerClient {
     ) -> Result<R::Response, ConnectionError> {
         let open = self.connections.remove(broker);
         let exchange = async {
-            let mut connection = match open.filter(|connection| !connection.is_to_be_renewed()) {
+            let mut connection = match open.filter(|connection| !connection.is_expiring()) {
                 Some(connection) => connection,
-                None => Connection::open(broker, &self.settings).await?,
+                None => ClientConnection::open(broker, &self.settings).await?,
             };
-            Ok((connection.ask(request).await?, connection))
+            Ok((connection.send(request).await?, connection))
         };
         let (response, connection) = self
             .runtime
-            .block_on(within(self.settings.request_timeout, exchange))?;
+            .block_on(with_timeout(self.settings.request_timeout, exchange))?;
         self.connections.insert(broker.clone(), connection);
         Ok(response)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_network::client::Peers;
+use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -20,20 +20,21 @@ use super::QuorumError;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Each node's value, or the reason why it is unknown.
+/// Each node's value, or the reason it is unknown.
 pub(crate) type ConfigValues = BTreeMap<NodeId, Result<String, String>>;
 
-/// Queries all `nodes` concurrently for the value of `key`. A node without an endpoint keeps the reason that it comes with.
+/// Queries all `nodes` concurrently for the value of `key`. For a node without an endpoint, its error is
+/// returned unchanged.
 ///
-/// Must not be called from within an asynchronous runtime: `peers` is called on the one that this function creates.
+/// Must not be called from an async runtime: this function creates its own and calls `peers` on it.
 ///
 /// # Errors
 ///
-/// When no runtime can be started, or `peers` fails.
+/// Fails if the runtime cannot be started or `peers` fails.
 pub(crate) fn config_values(
     key: &'static str,
     nodes: impl Iterator<Item = (NodeId, Result<Endpoint, String>)>,
-    peers: impl FnOnce() -> Result<Peers, TlsError>,
+    peers: impl FnOnce() -> Result<PeerPool, TlsError>,
 ) -> Result<ConfigValues, QuorumError> {
     let runtime = Builder::new_current_thread().enable_all().build();
     runtime.map_err(QuorumError::Runtime)?.block_on(async {
@@ -48,7 +49,7 @@ pub(crate) fn config_values(
     })
 }
 
-async fn query(peers: &Peers, id: NodeId, endpoint: &Endpoint, key: &str) -> Result<String, String> {
+async fn query(peers: &PeerPool, id: NodeId, endpoint: &Endpoint, key: &str) -> Result<String, String> {
     let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
         resources: vec![DescribableResource {
             resource_type: ConfigResource::Broker.code(),
@@ -58,7 +59,7 @@ async fn query(peers: &Peers, id: NodeId, endpoint: &Endpoint, key: &str) -> Res
         }],
         ..Default::default()
     });
-    let response = timeout(RESPONSE_TIMEOUT, peers.ask(endpoint, request))
+    let response = timeout(RESPONSE_TIMEOUT, peers.send(endpoint, request))
         .await
         .map_err(|_| format!("{endpoint}: no response within {RESPONSE_TIMEOUT:?}"))?
         .map_err(|error| format!("{endpoint}: {error}"))?;
@@ -71,6 +72,6 @@ async fn query(peers: &Peers, id: NodeId, endpoint: &Endpoint, key: &str) -> Res
         return Err(format!("DescribeConfigs failed with {}", resource.error_code));
     }
     let config = resource.configs.into_iter().find(|config| config.name == key);
-    let version = config.and_then(|config| config.value);
-    version.ok_or_else(|| format!("the response contains no {key}"))
+    let value = config.and_then(|config| config.value);
+    value.ok_or_else(|| format!("the response contains no {key}"))
 }

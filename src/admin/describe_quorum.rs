@@ -1,21 +1,21 @@
-//! Finding the leader of a quorum, to ask it how the quorum fares.
+//! Finds the quorum leader and requests the quorum status from it.
 //!
 //! ```text
-//!  servers ─▶ DescribeQuorum of all at once ─▶ one leads: done
+//!  servers ─▶ DescribeQuorum to all, concurrently ─▶ one is the leader: done
 //!     ▲              │
-//!     │              └ none does ─▶ the controllers that their DescribeCluster names
-//!     └── pause ◀── nobody new ◀──────┘
+//!     │              └ none is ─▶ add the controllers from their DescribeCluster responses
+//!     └── backoff ◀── no new server ◀──┘
 //! ```
 //!
-//! A follower says no more than that it does not lead. From Kafka 3.7 on it names the other controllers by
-//! DescribeCluster, if they have registered; before, all of them must be named by the user.
+//! A follower only responds that it is not the leader. From Kafka 3.7 on, DescribeCluster lists the other
+//! registered controllers. With older releases, the user must list all of them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{Connection, Settings, within};
+use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
 use kraft_bridge_protocol::PartitionId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
@@ -32,61 +32,61 @@ use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
 use super::{QuorumError, log_reader};
 
-/// Pause between two rounds through the servers: an election takes a few of them.
-const PAUSE: Duration = Duration::from_millis(200);
-/// No election takes longer, if there is a majority.
-const PATIENCE_MAX: Duration = Duration::from_secs(10);
-/// Servers that are asked, whoever names them.
+/// Backoff between two rounds of requests. An election takes a few rounds.
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
+/// Upper bound on the search. An election finishes sooner if a majority is available.
+const SEARCH_TIMEOUT_MAX: Duration = Duration::from_secs(10);
+/// Maximum number of servers to query, configured or discovered.
 const SERVERS_MAX: usize = 64;
 
-/// What a server made of the question.
-enum Answer {
+/// Result of querying one server.
+enum QueryResult {
     Leader(QuorumStatus),
-    /// It does not lead; what it said, and the controllers that it named.
-    Other(String, Vec<Endpoint>),
-    /// We may not ask.
+    /// The server is not the leader. Holds the reason and the controllers that it listed.
+    NotLeader(String, Vec<Endpoint>),
+    /// The client is not authorized to describe the quorum.
     NotAuthorized,
 }
 
-/// What is known of a server.
-enum Known {
-    /// Nothing: it has not been asked.
-    Named,
-    /// What it said last, and whether it would say so again.
-    Said { what: String, is_final: bool },
+/// Search state of one server.
+enum ServerState {
+    /// Not queried yet.
+    Pending,
+    /// The reason of the last failure, and whether it is permanent.
+    Failed { reason: String, is_final: bool },
 }
 
-/// Asks the servers, and those that they name, until one answers that it leads. Waits as long as an election may take,
-/// and no longer than the configuration allows.
+/// Queries the given and the discovered servers until one responds as the leader. Waits for at most the
+/// duration of an election or the configured timeout, whichever is shorter.
 ///
-/// Must not be called from within an asynchronous runtime: it has its own.
+/// Must not be called from an async runtime: this function creates its own.
 ///
 /// # Errors
 ///
-/// [`QuorumError`] when no leader is found, with what each server said, or when we may not ask.
+/// [`QuorumError`] if no leader is found, with a reason for each server, or if authorization fails.
 pub(crate) fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<QuorumStatus, QuorumError> {
-    let settings = Settings::new(config)?;
+    let settings = ConnectionSettings::new(config)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .map_err(QuorumError::Runtime)?;
     runtime.block_on(async {
-        let mut search = Search {
+        let mut search = LeaderSearch {
             settings,
-            begun: Instant::now(),
-            patience: config.patience.min(PATIENCE_MAX),
+            started: Instant::now(),
+            timeout: config.api_timeout.min(SEARCH_TIMEOUT_MAX),
             servers: BTreeMap::new(),
         };
         search.add(uri.servers.clone());
         match search.run().await {
             Ok(status) => Ok(status),
-            Err(Failure::NotAuthorized(server)) => Err(QuorumError::NotAuthorized {
+            Err(SearchError::NotAuthorized(server)) => Err(QuorumError::NotAuthorized {
                 server,
                 principal: log_reader::principal(config),
-                what: "ask how the quorum fares",
+                action: "describe the quorum",
                 operation: "Describe",
             }),
-            Err(Failure::NoLeader { waited, reasons }) => {
+            Err(SearchError::NoLeader { waited, reasons }) => {
                 Err(QuorumError::Observer(ObserverError::NoLeader {
                     servers: uri.to_string().replace(super::uri::SCHEME, ""),
                     waited,
@@ -97,63 +97,70 @@ pub(crate) fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<
     })
 }
 
-struct Search {
-    settings: Settings,
-    begun: Instant,
-    patience: Duration,
-    servers: BTreeMap<Endpoint, Known>,
+struct LeaderSearch {
+    settings: ConnectionSettings,
+    started: Instant,
+    timeout: Duration,
+    servers: BTreeMap<Endpoint, ServerState>,
 }
 
-enum Failure {
+enum SearchError {
     NotAuthorized(Endpoint),
     NoLeader { waited: Duration, reasons: String },
 }
 
-impl Search {
-    async fn run(&mut self) -> Result<QuorumStatus, Failure> {
+impl LeaderSearch {
+    async fn run(&mut self) -> Result<QuorumStatus, SearchError> {
         loop {
             if let Some(status) = self.round().await? {
                 return Ok(status);
             }
-            if self.servers.values().any(|known| matches!(known, Known::Named)) {
+            if self
+                .servers
+                .values()
+                .any(|state| matches!(state, ServerState::Pending))
+            {
                 continue;
             }
-            let waited = self.begun.elapsed();
-            if waited >= self.patience || self.to_ask().is_empty() {
-                return Err(Failure::NoLeader {
+            let waited = self.started.elapsed();
+            if waited >= self.timeout || self.candidates().is_empty() {
+                return Err(SearchError::NoLeader {
                     waited,
                     reasons: self.reasons(),
                 });
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_BACKOFF).await;
         }
     }
 
-    /// Asks all who may lead at once: one that hangs must not hold up the others.
-    async fn round(&mut self) -> Result<Option<QuorumStatus>, Failure> {
-        let left = self.patience.saturating_sub(self.begun.elapsed()).max(PAUSE);
-        let limit = self.settings.request_timeout.min(left);
-        let mut asked = JoinSet::new();
-        for server in self.to_ask() {
+    /// Queries all candidates concurrently, so that an unresponsive server does not delay the others.
+    async fn round(&mut self) -> Result<Option<QuorumStatus>, SearchError> {
+        let remaining = self
+            .timeout
+            .saturating_sub(self.started.elapsed())
+            .max(RETRY_BACKOFF);
+        let limit = self.settings.request_timeout.min(remaining);
+        let mut queries = JoinSet::new();
+        for server in self.candidates() {
             let settings = self.settings.clone();
-            asked.spawn(async move {
-                let answer = within(limit, ask(&server, &settings)).await;
-                (server, answer)
+            queries.spawn(async move {
+                let result = with_timeout(limit, query(&server, &settings)).await;
+                (server, result)
             });
         }
-        while let Some(joined) = asked.join_next().await {
-            // Nothing in there panics, and nobody stops it.
-            let Ok((server, answer)) = joined else { continue };
-            match answer {
-                Ok(Answer::Leader(status)) => return Ok(Some(status)),
-                Ok(Answer::NotAuthorized) => return Err(Failure::NotAuthorized(server)),
-                Ok(Answer::Other(what, named)) => {
-                    self.said(server, what, false);
-                    self.add(named);
+        while let Some(joined) = queries.join_next().await {
+            // The tasks neither panic nor get cancelled.
+            let Ok((server, result)) = joined else { continue };
+            match result {
+                Ok(QueryResult::Leader(status)) => return Ok(Some(status)),
+                Ok(QueryResult::NotAuthorized) => return Err(SearchError::NotAuthorized(server)),
+                Ok(QueryResult::NotLeader(reason, discovered)) => {
+                    self.record_failure(server, reason, false);
+                    self.add(discovered);
                 }
                 Err(error) => {
                     let loss = connection_loss(&error);
-                    self.said(server, loss.reason, loss.is_final);
+                    self.record_failure(server, loss.reason, loss.is_permanent);
                 }
             }
         }
@@ -163,81 +170,82 @@ impl Search {
     fn add(&mut self, servers: Vec<Endpoint>) {
         for server in servers {
             if self.servers.len() < SERVERS_MAX {
-                self.servers.entry(server).or_insert(Known::Named);
+                self.servers.entry(server).or_insert(ServerState::Pending);
             }
         }
     }
 
-    fn said(&mut self, server: Endpoint, what: String, is_final: bool) {
-        self.servers.insert(server, Known::Said { what, is_final });
+    fn record_failure(&mut self, server: Endpoint, reason: String, is_final: bool) {
+        self.servers
+            .insert(server, ServerState::Failed { reason, is_final });
     }
 
-    /// Those who have not been asked, else all whose answer may change.
-    fn to_ask(&self) -> Vec<Endpoint> {
-        let of = |wanted: fn(&Known) -> bool| -> Vec<Endpoint> {
-            let found = self.servers.iter().filter(|(_, known)| wanted(known));
+    /// Returns the servers not queried yet, or else all whose failure is retriable.
+    fn candidates(&self) -> Vec<Endpoint> {
+        let select = |predicate: fn(&ServerState) -> bool| -> Vec<Endpoint> {
+            let found = self.servers.iter().filter(|(_, state)| predicate(state));
             found.map(|(server, _)| server.clone()).collect()
         };
-        let new = of(|known| matches!(known, Known::Named));
+        let new = select(|state| matches!(state, ServerState::Pending));
         match new.is_empty() {
-            true => of(|known| matches!(known, Known::Said { is_final: false, .. })),
+            true => select(|state| matches!(state, ServerState::Failed { is_final: false, .. })),
             false => new,
         }
     }
 
     fn reasons(&self) -> String {
-        let said = self.servers.iter().filter_map(|(server, known)| match known {
-            Known::Named => None,
-            Known::Said { what, .. } => Some(format!("{server} {what}")),
+        let reasons = self.servers.iter().filter_map(|(server, state)| match state {
+            ServerState::Pending => None,
+            ServerState::Failed { reason, .. } => Some(format!("{server} {reason}")),
         });
-        said.collect::<Vec<_>>().join("; ")
+        reasons.collect::<Vec<_>>().join("; ")
     }
 }
 
-async fn ask(server: &Endpoint, settings: &Settings) -> Result<Answer, ConnectionError> {
-    let mut connection = Connection::open(server, settings).await?;
-    let described = connection.ask(&question()).await?;
-    let cluster = cluster(&mut connection).await;
-    Ok(understand(&described, cluster.as_ref()))
+async fn query(server: &Endpoint, settings: &ConnectionSettings) -> Result<QueryResult, ConnectionError> {
+    let mut connection = ClientConnection::open(server, settings).await?;
+    let response = connection.send(&describe_quorum_request()).await?;
+    let cluster = describe_controllers(&mut connection).await;
+    Ok(interpret(&response, cluster.as_ref()))
 }
 
-/// Asks of the metadata log.
-pub(super) fn question() -> DescribeQuorumRequest {
+/// Builds a DescribeQuorum request for the metadata log.
+pub(super) fn describe_quorum_request() -> DescribeQuorumRequest {
     DescribeQuorumRequest {
         topics: DescribeQuorumTopic::metadata_log(DescribeQuorumPartition::default()),
         ..Default::default()
     }
 }
 
-/// The controllers that have registered. Not every release knows them; and nothing hangs on it.
-async fn cluster(connection: &mut Connection) -> Option<DescribeClusterResponse> {
+/// Returns the registered controllers, on a best-effort basis: older releases do not list them.
+async fn describe_controllers(connection: &mut ClientConnection) -> Option<DescribeClusterResponse> {
     let request = DescribeClusterRequest {
         endpoint_type: ENDPOINT_TYPE_CONTROLLER,
         ..Default::default()
     };
-    let response = connection.ask(&request).await.ok()?;
+    let response = connection.send(&request).await.ok()?;
     (response.error_code == ErrorCode::None).then_some(response)
 }
 
-fn understand(described: &DescribeQuorumResponse, cluster: Option<&DescribeClusterResponse>) -> Answer {
-    let partition = described
+fn interpret(response: &DescribeQuorumResponse, cluster: Option<&DescribeClusterResponse>) -> QueryResult {
+    let partition = response
         .topics
         .iter()
         .flat_map(|topic| &topic.partitions)
         .find(|partition| partition.partition_index == PartitionId(0));
     let (error, message) = match partition {
-        _ if described.error_code != ErrorCode::None => (described.error_code, &described.error_message),
-        None => return Answer::Other("describes no quorum".to_owned(), Vec::new()),
+        _ if response.error_code != ErrorCode::None => (response.error_code, &response.error_message),
+        None => return QueryResult::NotLeader("returned no quorum description".to_owned(), Vec::new()),
         Some(partition) => (partition.error_code, &partition.error_message),
     };
     match (error, partition) {
-        (ErrorCode::None, Some(partition)) => leader(partition, described, cluster),
-        (ErrorCode::ClusterAuthorizationFailed, _) => Answer::NotAuthorized,
+        (ErrorCode::None, Some(partition)) => leader(partition, response, cluster),
+        (ErrorCode::ClusterAuthorizationFailed, _) => QueryResult::NotAuthorized,
         (ErrorCode::NotLeaderOrFollower, _) => not_leader(cluster),
         (error, _) => {
             let message = message.as_ref().map(|message| format!(": {message}"));
-            Answer::Other(
-                format!("answers {error}{}", message.unwrap_or_default()),
+            QueryResult::NotLeader(
+                format!("responded with {error}{}", message.unwrap_or_default()),
                 Vec::new(),
             )
         }
@@ -246,37 +254,33 @@ fn understand(described: &DescribeQuorumResponse, cluster: Option<&DescribeClust
 
 fn leader(
     partition: &DescribeQuorumPartitionResponse,
-    described: &DescribeQuorumResponse,
+    response: &DescribeQuorumResponse,
     cluster: Option<&DescribeClusterResponse>,
-) -> Answer {
-    QuorumStatus::of(partition, &described.nodes, cluster).map_or_else(
-        || {
-            Answer::Other(
-                "takes somebody for the leader who does not vote".to_owned(),
-                Vec::new(),
-            )
-        },
-        Answer::Leader,
+) -> QueryResult {
+    QuorumStatus::from_responses(partition, &response.nodes, cluster).map_or_else(
+        || QueryResult::NotLeader("reports a leader that is not a voter".to_owned(), Vec::new()),
+        QueryResult::Leader,
     )
 }
 
-fn not_leader(cluster: Option<&DescribeClusterResponse>) -> Answer {
+fn not_leader(cluster: Option<&DescribeClusterResponse>) -> QueryResult {
     let Some(cluster) = cluster else {
-        let remedy = "does not lead, and its release names no other controller: name all of them";
-        return Answer::Other(remedy.to_owned(), Vec::new());
+        let hint =
+            "is not the leader, and its release does not list the other controllers; specify all of them";
+        return QueryResult::NotLeader(hint.to_owned(), Vec::new());
     };
-    let what = match cluster.controller_id {
-        Some(id) => format!("does not lead, and takes controller {id} for the leader"),
-        None => "does not lead, and knows of no leader".to_owned(),
+    let reason = match cluster.controller_id {
+        Some(id) => format!("is not the leader; it reports controller {id} as the leader"),
+        None => "is not the leader and knows of no leader".to_owned(),
     };
-    let named = cluster.brokers.iter().filter_map(|node| {
+    let discovered = cluster.brokers.iter().filter_map(|node| {
         let port = u16::try_from(node.port).ok()?;
         Some(Endpoint {
             host: node.host.clone(),
             port,
         })
     });
-    Answer::Other(what, named.collect())
+    QueryResult::NotLeader(reason, discovered.collect())
 }
 
 #[cfg(test)]
@@ -286,7 +290,7 @@ mod tests {
 
     use super::*;
 
-    fn answering(error_code: ErrorCode, error_message: Option<&str>) -> DescribeQuorumResponse {
+    fn error_response(error_code: ErrorCode, error_message: Option<&str>) -> DescribeQuorumResponse {
         let partition = DescribeQuorumPartitionResponse {
             error_code,
             error_message: error_message.map(str::to_owned),
@@ -301,26 +305,29 @@ mod tests {
         }
     }
 
-    fn other(
-        described: &DescribeQuorumResponse,
+    fn expect_not_leader(
+        response: &DescribeQuorumResponse,
         cluster: Option<&DescribeClusterResponse>,
     ) -> (String, Vec<String>) {
-        match understand(described, cluster) {
-            Answer::Other(what, named) => (what, named.iter().map(Endpoint::to_string).collect()),
-            Answer::Leader(status) => panic!("{status:?}"),
-            Answer::NotAuthorized => panic!("not authorized"),
+        match interpret(response, cluster) {
+            QueryResult::NotLeader(reason, discovered) => {
+                (reason, discovered.iter().map(Endpoint::to_string).collect())
+            }
+            QueryResult::Leader(status) => panic!("{status:?}"),
+            QueryResult::NotAuthorized => panic!("not authorized"),
         }
     }
 
     #[test]
-    fn a_follower_of_before_3_7_leaves_it_to_the_user_to_name_the_others() {
-        let (what, named) = other(&answering(ErrorCode::NotLeaderOrFollower, None), None);
-        assert!(what.ends_with("name all of them"), "{what}");
-        assert!(named.is_empty());
+    fn follower_before_3_7_requires_all_controllers() {
+        let (reason, discovered) =
+            expect_not_leader(&error_response(ErrorCode::NotLeaderOrFollower, None), None);
+        assert!(reason.ends_with("specify all of them"), "{reason}");
+        assert!(discovered.is_empty());
     }
 
     #[test]
-    fn a_follower_of_today_names_the_others() {
+    fn follower_lists_the_other_controllers() {
         let node = |id, port| DescribedNode {
             broker_id: NodeId(id),
             host: "c".to_owned(),
@@ -332,38 +339,44 @@ mod tests {
             brokers: vec![node(1, 9093), node(2, 9094), node(3, 70_000)],
             ..Default::default()
         };
-        let follower = answering(ErrorCode::NotLeaderOrFollower, None);
-        let named = vec!["c:9093".to_owned(), "c:9094".to_owned()];
-        let knowing = "does not lead, and takes controller 2 for the leader".to_owned();
+        let follower = error_response(ErrorCode::NotLeaderOrFollower, None);
+        let discovered = vec!["c:9093".to_owned(), "c:9094".to_owned()];
+        let with_leader = "is not the leader; it reports controller 2 as the leader".to_owned();
         assert_eq!(
-            other(&follower, Some(&cluster(Some(NodeId(2))))),
-            (knowing, named.clone())
+            expect_not_leader(&follower, Some(&cluster(Some(NodeId(2))))),
+            (with_leader, discovered.clone())
         );
-        let unknowing = "does not lead, and knows of no leader".to_owned();
-        assert_eq!(other(&follower, Some(&cluster(None))), (unknowing, named));
+        let without_leader = "is not the leader and knows of no leader".to_owned();
+        assert_eq!(
+            expect_not_leader(&follower, Some(&cluster(None))),
+            (without_leader, discovered)
+        );
     }
 
     #[test]
-    fn whoever_may_not_ask_is_told_apart_wherever_the_refusal_stands() {
-        let whole = DescribeQuorumResponse {
+    fn authorization_failure_is_detected_at_both_levels() {
+        let top_level = DescribeQuorumResponse {
             error_code: ErrorCode::ClusterAuthorizationFailed,
             ..Default::default()
         };
-        for refusal in [answering(ErrorCode::ClusterAuthorizationFailed, None), whole] {
-            assert!(matches!(understand(&refusal, None), Answer::NotAuthorized));
+        for denial in [
+            error_response(ErrorCode::ClusterAuthorizationFailed, None),
+            top_level,
+        ] {
+            assert!(matches!(interpret(&denial, None), QueryResult::NotAuthorized));
         }
     }
 
     #[test]
-    fn any_other_error_is_shown_in_the_servers_words() {
-        let (what, _) = other(
-            &answering(ErrorCode::UnknownTopicOrPartition, Some("no such log")),
+    fn other_errors_include_the_server_message() {
+        let (reason, _) = expect_not_leader(
+            &error_response(ErrorCode::UnknownTopicOrPartition, Some("no such log")),
             None,
         );
-        assert_eq!(what, "answers UNKNOWN_TOPIC_OR_PARTITION: no such log");
+        assert_eq!(reason, "responded with UNKNOWN_TOPIC_OR_PARTITION: no such log");
         assert_eq!(
-            other(&DescribeQuorumResponse::default(), None).0,
-            "describes no quorum"
+            expect_not_leader(&DescribeQuorumResponse::default(), None).0,
+            "returned no quorum description"
         );
     }
 }

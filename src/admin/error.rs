@@ -5,42 +5,43 @@ use std::io;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_raft::observer::{Loss, ObserverError};
+use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 
-/// Why a live quorum cannot be read.
+/// An error reading from a live quorum.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum QuorumError {
     /// A key store or trust store is invalid.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// The system gives no thread.
-    #[error("no thread can be started: {0}")]
+    /// The async runtime cannot be started.
+    #[error("failed to start a thread: {0}")]
     Runtime(#[source] io::Error),
-    /// The controllers have an authorizer, and we may not ask this.
+    /// The controllers' authorizer denied the request.
     #[error(
-        "{server}: {principal} may not {what} (CLUSTER_AUTHORIZATION_FAILED); grant it by `kafka-acls \
-         --bootstrap-server BROKER:9092 --command-config ADMIN.properties --add --allow-principal '{principal}' \
-         --operation {operation} --cluster`, or name it in super.users of the controllers"
+        "{server}: {principal} is not authorized to {action} (CLUSTER_AUTHORIZATION_FAILED); run \
+         `kafka-acls --bootstrap-server BROKER:9092 --command-config ADMIN.properties --add \
+         --allow-principal '{principal}' --operation {operation} --cluster`, or add the principal to \
+         super.users on the controllers"
     )]
     NotAuthorized {
-        /// Who refused.
+        /// The server that denied the request.
         server: Endpoint,
-        /// Who we are there.
+        /// The client's principal.
         principal: String,
-        /// What was asked for.
-        what: &'static str,
-        /// The operation on the cluster that it takes.
+        /// Description of the denied action.
+        action: &'static str,
+        /// The required ACL operation on the cluster resource.
         operation: &'static str,
     },
-    /// Anything else that the servers answered, or did not.
+    /// Any other error response, or no response.
     #[error(transparent)]
     Observer(ObserverError),
 }
 
 /// Converts a failed request into the observer's input.
-pub(super) fn connection_loss(error: &ConnectionError) -> Loss {
-    Loss {
+pub(super) fn connection_loss(error: &ConnectionError) -> FetchFailure {
+    FetchFailure {
         reason: error.to_string(),
-        is_final: error.is_permanent(),
+        is_permanent: error.is_permanent(),
     }
 }

@@ -1,4 +1,5 @@
-//! Real controllers as peers, reached by what their own file says of the listener that they share with us.
+//! Tests against Apache Kafka controllers as peers, using the listener settings from their own configuration
+//! file.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -6,7 +7,7 @@ use std::time::Duration;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_harness::{Kafka, Properties, Tool, Tools, free_port, keystore};
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{ConnectionLost, Lane, Peers};
+use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ApiVersionsRequest, ErrorCode, FetchPartition, FetchRequest, FetchTopic,
@@ -15,23 +16,23 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId};
 use tokio::time::timeout;
 
-use super::describe_quorum::question;
+use super::describe_quorum::describe_quorum_request;
 
 const PASSWORD: &str = "made-up-secret";
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
-/// For what comes at once, if it comes.
-const SOON: Duration = Duration::from_secs(30);
+/// Timeout for events that are expected immediately.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A controller that wants TLS with certificates on both sides, and a login.
-struct Controller {
+/// A controller that requires mutual TLS and SASL.
+struct JvmController {
     _dir: tempfile::TempDir,
     config: PathBuf,
     endpoint: Endpoint,
-    running: Kafka,
+    process: Kafka,
 }
 
-impl Controller {
-    fn start(version: &str, release: &str) -> Controller {
+impl JvmController {
+    fn start(version: &str, release: &str) -> JvmController {
         let dir = tempfile::tempdir().unwrap();
         let port = free_port().unwrap();
         let config = dir.path().join("controller.properties");
@@ -40,15 +41,15 @@ impl Controller {
             "format -c {} -t {CLUSTER_ID} --release-version {release}",
             config.display()
         );
-        Tools::of(version).unwrap().call(Tool::Storage, &format).unwrap();
-        let mut running = Kafka::spawn(version, &config, &[]).unwrap();
-        running.wait_until_ready().unwrap();
+        Tools::new(version).unwrap().call(Tool::Storage, &format).unwrap();
+        let mut process = Kafka::spawn(version, &config, &[]).unwrap();
+        process.wait_until_ready().unwrap();
         let host = "127.0.0.1".to_owned();
-        Controller {
+        JvmController {
             _dir: dir,
             config,
             endpoint: Endpoint { host, port },
-            running,
+            process,
         }
     }
 }
@@ -56,8 +57,8 @@ impl Controller {
 fn settings(dir: &Path, port: u16) -> Properties {
     let store = dir.join("node.p12");
     let trust = dir.join("trusts-nodes.p12");
-    keystore::make(&store, PASSWORD).unwrap();
-    keystore::trust(&trust, &store, PASSWORD).unwrap();
+    keystore::create(&store, PASSWORD).unwrap();
+    keystore::create_truststore(&trust, &store, PASSWORD).unwrap();
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
     Properties::new()
         .with("process.roles", "controller")
@@ -67,8 +68,8 @@ fn settings(dir: &Path, port: u16) -> Properties {
         .with("listeners", format!("QUORUM://127.0.0.1:{port}"))
         .with("listener.security.protocol.map", "QUORUM:SASL_SSL")
         .with("log.dirs", dir.join("data").display())
-        // A JVM's first handshake takes seconds where many run at once.
-        .with("controller.quorum.request.timeout.ms", SOON.as_millis())
+        // A JVM's first handshake takes seconds on a loaded machine.
+        .with("controller.quorum.request.timeout.ms", TIMEOUT.as_millis())
         .with("listener.name.quorum.ssl.keystore.location", store.display())
         .with("listener.name.quorum.ssl.keystore.password", PASSWORD)
         .with("listener.name.quorum.ssl.key.password", PASSWORD)
@@ -90,7 +91,7 @@ fn fetch() -> AnyRequest {
     })
 }
 
-/// Whether we would be voted for: nobody knows us, so that the answer is no, if there is one.
+/// Builds a pre-vote request from an unknown replica. It is rejected if the API is supported.
 fn pre_vote() -> AnyRequest {
     let partition = VotePartition {
         replica_epoch: Epoch(1),
@@ -104,57 +105,63 @@ fn pre_vote() -> AnyRequest {
     })
 }
 
-/// Asks it, and kills it while both connections are idle; returns the answer to a pre-vote.
-async fn visit(version: &str, release: &str) -> Result<AnyResponse, ConnectionError> {
-    let controller = Controller::start(version, release);
-    let config = KafkaConfig::load(&controller.config).unwrap().peers().unwrap();
-    let (peers, mut lost) = Peers::new(&config).unwrap();
+/// Sends requests to a controller, then kills it while both connections are idle. Returns the pre-vote
+/// response.
+async fn exercise_peer(version: &str, release: &str) -> Result<AnyResponse, ConnectionError> {
+    let controller = JvmController::start(version, release);
+    let config = KafkaConfig::load(&controller.config)
+        .unwrap()
+        .quorum_client()
+        .unwrap();
+    let (peers, mut lost) = PeerPool::new(&config).unwrap();
     let peer = &controller.endpoint;
 
-    let described = peers.ask(peer, AnyRequest::DescribeQuorum(question())).await;
+    let described = peers
+        .send(peer, AnyRequest::DescribeQuorum(describe_quorum_request()))
+        .await;
     let AnyResponse::DescribeQuorum(described) = described.unwrap() else {
-        panic!("another answer");
+        panic!("unexpected response type");
     };
     assert_eq!(described.topics[0].partitions[0].leader_id, Some(NodeId(1)));
-    let AnyResponse::Fetch(fetched) = peers.ask(peer, fetch()).await.unwrap() else {
-        panic!("another answer");
+    let AnyResponse::Fetch(fetched) = peers.send(peer, fetch()).await.unwrap() else {
+        panic!("unexpected response type");
     };
     assert_eq!(fetched.error_code, ErrorCode::None);
     let versions = AnyRequest::ApiVersions(ApiVersionsRequest::default());
-    let AnyResponse::ApiVersions(said) = peers.ask(peer, versions).await.unwrap() else {
-        panic!("another answer");
+    let AnyResponse::ApiVersions(api_versions) = peers.send(peer, versions).await.unwrap() else {
+        panic!("unexpected response type");
     };
-    let features = said.supported_features;
+    let features = api_versions.supported_features;
     let kraft_version = features.iter().find(|feature| feature.name == "kraft.version");
-    assert_eq!(
-        kraft_version.unwrap().max_version,
-        1,
-        "which only version 4 shows"
-    );
-    let voted = peers.ask(peer, pre_vote()).await;
+    assert_eq!(kraft_version.unwrap().max_version, 1, "requires ApiVersions v4");
+    let vote_result = peers.send(peer, pre_vote()).await;
 
-    controller.running.kill().unwrap();
+    controller.process.kill().unwrap();
     let mut lanes = Vec::new();
     for _ in 0..2 {
-        let ConnectionLost { peer: of, lane, .. } = timeout(SOON, lost.recv()).await.unwrap().unwrap();
-        assert_eq!(of, *peer);
+        let ConnectionLost {
+            peer: lost_peer,
+            lane,
+            ..
+        } = timeout(TIMEOUT, lost.recv()).await.unwrap().unwrap();
+        assert_eq!(lost_peer, *peer);
         lanes.push(lane);
     }
     lanes.sort();
-    assert_eq!(lanes, [Lane::Fetch, Lane::Prompt]);
-    let error = peers.ask(peer, fetch()).await.unwrap_err();
+    assert_eq!(lanes, [Lane::Fetch, Lane::Immediate]);
+    let error = peers.send(peer, fetch()).await.unwrap_err();
     assert!(matches!(error, ConnectionError::Connect(_)), "{error}");
-    voted
+    vote_result
 }
 
 #[tokio::test]
-async fn a_controller_of_3_9_is_a_peer_that_knows_no_pre_vote() {
-    let error = visit("3.9.2", "3.9").await.unwrap_err();
+async fn kafka_3_9_peer_does_not_support_pre_vote() {
+    let error = exercise_peer("3.9.2", "3.9").await.unwrap_err();
     assert!(
         matches!(
             error,
             ConnectionError::NoCommonVersion {
-                lacks: Some("pre_vote"),
+                missing_field: Some("pre_vote"),
                 ..
             }
         ),
@@ -163,9 +170,9 @@ async fn a_controller_of_3_9_is_a_peer_that_knows_no_pre_vote() {
 }
 
 #[tokio::test]
-async fn a_controller_of_4_3_is_a_peer_that_answers_a_pre_vote() {
-    let AnyResponse::Vote(response) = visit("4.3.1", "4.3").await.unwrap() else {
-        panic!("another answer");
+async fn kafka_4_3_peer_responds_to_pre_vote() {
+    let AnyResponse::Vote(response) = exercise_peer("4.3.1", "4.3").await.unwrap() else {
+        panic!("unexpected response type");
     };
     assert!(!response.topics[0].partitions[0].vote_granted, "{response:?}");
 }

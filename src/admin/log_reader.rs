@@ -1,17 +1,17 @@
-//! A live quorum as a source of records: performs what [`Observer`] decides.
+//! Reads the metadata log of a live quorum by performing the I/O for [`Observer`].
 
 use std::path::Path;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{Connection, Settings, within};
+use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{FetchResponse, FetchSnapshotResponse};
 use kraft_bridge_raft::observer::{
-    Observer, ObserverError, ObserverOptions, Question, ReadUpTo, StartOver, Step,
+    Observer, ObserverError, ObserverOptions, ObserverRequest, ObserverStep, ReadProgress, RestartReason,
 };
-use kraft_bridge_raft::storage::batch_reader::{Entry, Place};
+use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 use tokio::runtime::Runtime;
 use tokio::time::{Instant, sleep};
 
@@ -19,39 +19,40 @@ use super::QuorumError;
 use super::error::connection_loss;
 use super::uri::QuorumUri;
 
-/// A quorum that runs, and how far its metadata log has been read. Nothing is ever written to it.
+/// A read-only client of a live quorum that tracks its position in the metadata log.
 pub(crate) struct LiveQuorum {
     runtime: Runtime,
-    settings: Settings,
+    settings: ConnectionSettings,
     principal: String,
     observer: Observer,
-    connection: Option<(Endpoint, Connection)>,
-    /// The moment that times count from.
+    connection: Option<(Endpoint, ClientConnection)>,
+    /// Origin of the monotonic times passed to the observer.
     start: Instant,
 }
 
-/// How a reading ended.
+/// Outcome of one [`LiveQuorum::read`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reading {
-    /// All that was committed when it began has been given out; the next one goes on from there.
-    UpTo(ReadUpTo),
-    /// All that was given out, in this reading and those before, is void: the next one begins anew.
-    StartOver(StartOver),
+pub(crate) enum ReadOutcome {
+    /// All records that were committed when the read began were delivered. The next read continues after
+    /// them.
+    UpTo(ReadProgress),
+    /// All records delivered so far, including earlier reads, must be discarded. The next read starts over.
+    StartOver(RestartReason),
 }
 
 impl LiveQuorum {
-    /// A quorum that nothing has been read of; servers are reached when it is read. If `cluster_id` is given, the
-    /// servers refuse to be read when theirs is another.
+    /// Creates a client that connects on the first read. If `cluster_id` is given, servers of another cluster
+    /// reject the requests.
     ///
     /// # Errors
     ///
-    /// [`QuorumError`] when a key store or trust store is of no use.
+    /// [`QuorumError`] if a key store or trust store is invalid.
     pub(crate) fn connect(
         uri: &QuorumUri,
         config: &ClientConfig,
         cluster_id: Option<&str>,
     ) -> Result<LiveQuorum, QuorumError> {
-        let settings = Settings::new(config)?;
+        let settings = ConnectionSettings::new(config)?;
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()
@@ -59,7 +60,7 @@ impl LiveQuorum {
         let options = ObserverOptions {
             servers: uri.servers.clone(),
             cluster_id: cluster_id.map(str::to_owned),
-            patience: config.patience,
+            timeout: config.api_timeout,
         };
         Ok(LiveQuorum {
             start: runtime.block_on(async { Instant::now() }),
@@ -71,87 +72,88 @@ impl LiveQuorum {
         })
     }
 
-    /// Reads what is committed by now and has not been read yet: the newest checkpoint first, if the leader offers
-    /// one, then the log. Each record goes to `each`, in order; those of a checkpoint begin with its header.
+    /// Reads the committed records that were not read yet: the latest snapshot, if the leader offers one,
+    /// then the log. Passes each record to `on_entry` in order. A snapshot starts with its header.
     ///
-    /// Must not be called from within an asynchronous runtime: it has its own.
+    /// Must not be called from an async runtime: the client has its own.
     ///
     /// # Errors
     ///
-    /// [`QuorumError`] when the quorum cannot be read, or whatever `each` fails with. After a failure of `each` this
-    /// must be called no more: what was read twice or never can't be told.
+    /// [`QuorumError`] if the quorum cannot be read, or the error of `on_entry`. Do not call this again after
+    /// `on_entry` fails: records could be repeated or skipped.
     pub(crate) fn read<E: From<QuorumError>>(
         &mut self,
-        mut each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
-    ) -> Result<Reading, E> {
-        let mut shell = Shell {
+        mut on_entry: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
+    ) -> Result<ReadOutcome, E> {
+        let mut session = ReadSession {
             settings: &self.settings,
             observer: &mut self.observer,
             connection: &mut self.connection,
             start: self.start,
         };
-        let read = shell.read(&mut each);
+        let read = session.read(&mut on_entry);
         self.runtime.block_on(read).map_err(|failure| match failure {
-            Failure::Caller(error) => error,
-            Failure::Observer(ObserverError::NotAuthorized { server }) => QuorumError::NotAuthorized {
+            ReadError::Callback(error) => error,
+            ReadError::Observer(ObserverError::NotAuthorized { server }) => QuorumError::NotAuthorized {
                 server,
                 principal: self.principal.clone(),
-                what: "read the metadata log",
+                action: "read the metadata log",
                 operation: "ClusterAction",
             }
             .into(),
-            Failure::Observer(error) => QuorumError::Observer(error).into(),
+            ReadError::Observer(error) => QuorumError::Observer(error).into(),
         })
     }
 }
 
-/// Who we are to the servers' authorizer, for whoever has to grant us something.
+/// Returns the client's principal, for messages that suggest an ACL.
 pub(super) fn principal(config: &ClientConfig) -> String {
-    let by_certificate = |path: &Path| format!("User:<the subject of the certificate in {}>", path.display());
-    config.principal().unwrap_or_else(by_certificate)
+    let from_certificate =
+        |path: &Path| format!("User:<the subject of the certificate in {}>", path.display());
+    config.principal().unwrap_or_else(from_certificate)
 }
 
-/// Why a reading ended early.
-enum Failure<E> {
+/// The reason a read was aborted.
+enum ReadError<E> {
     Observer(ObserverError),
-    Caller(E),
+    Callback(E),
 }
 
-impl<E> From<ObserverError> for Failure<E> {
+impl<E> From<ObserverError> for ReadError<E> {
     fn from(error: ObserverError) -> Self {
-        Failure::Observer(error)
+        ReadError::Observer(error)
     }
 }
 
-/// The parts of a [`LiveQuorum`] that a reading works with.
-struct Shell<'a> {
-    settings: &'a Settings,
+/// The fields of a [`LiveQuorum`] that one read borrows.
+struct ReadSession<'a> {
+    settings: &'a ConnectionSettings,
     observer: &'a mut Observer,
-    connection: &'a mut Option<(Endpoint, Connection)>,
+    connection: &'a mut Option<(Endpoint, ClientConnection)>,
     start: Instant,
 }
 
-/// An answer to a [`Question`].
-enum Answer {
+/// The response to a [`ObserverRequest`].
+enum ObserverResponse {
     Fetch(FetchResponse),
     FetchSnapshot(FetchSnapshotResponse),
 }
 
-impl Shell<'_> {
+impl ReadSession<'_> {
     async fn read<E>(
         &mut self,
-        each: &mut impl FnMut(Place, Entry<'_>) -> Result<(), E>,
-    ) -> Result<Reading, Failure<E>> {
+        on_entry: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
+    ) -> Result<ReadOutcome, ReadError<E>> {
         self.observer.begin(self.now());
         loop {
             let now = self.now();
             match self.observer.next(now)? {
-                Step::Done(up_to) => return Ok(Reading::UpTo(up_to)),
-                Step::StartOver(reason) => return Ok(Reading::StartOver(reason)),
-                Step::Pause(pause) => sleep(pause).await,
-                Step::Ask(server, question) => {
-                    let answer = self.ask(&server, &question).await;
-                    self.take(&server, answer, each)?;
+                ObserverStep::Done(up_to) => return Ok(ReadOutcome::UpTo(up_to)),
+                ObserverStep::Restart(reason) => return Ok(ReadOutcome::StartOver(reason)),
+                ObserverStep::Pause(backoff) => sleep(backoff).await,
+                ObserverStep::Send(server, request) => {
+                    let response = self.send(&server, &request).await;
+                    self.handle_response(&server, response, on_entry)?;
                 }
             }
         }
@@ -161,44 +163,52 @@ impl Shell<'_> {
         self.start.elapsed()
     }
 
-    fn take<E>(
+    fn handle_response<E>(
         &mut self,
         server: &Endpoint,
-        answer: Result<Answer, ConnectionError>,
-        each: &mut impl FnMut(Place, Entry<'_>) -> Result<(), E>,
-    ) -> Result<(), Failure<E>> {
+        result: Result<ObserverResponse, ConnectionError>,
+        on_entry: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
+    ) -> Result<(), ReadError<E>> {
         let now = self.now();
-        let each = |place, entry: Entry<'_>| each(place, entry).map_err(Failure::Caller);
-        match answer {
-            Ok(Answer::Fetch(response)) => self.observer.fetched(now, server, &response, each),
-            Ok(Answer::FetchSnapshot(response)) => {
-                self.observer.checkpoint_fetched(now, server, &response, each)
-            }
+        let on_entry = |position, entry: Entry<'_>| on_entry(position, entry).map_err(ReadError::Callback);
+        match result {
+            Ok(ObserverResponse::Fetch(response)) => self
+                .observer
+                .handle_fetch_response(now, server, &response, on_entry),
+            Ok(ObserverResponse::FetchSnapshot(response)) => self
+                .observer
+                .handle_snapshot_response(now, server, &response, on_entry),
             Err(error) => {
-                tracing::debug!(%server, %error, "no answer");
+                tracing::debug!(%server, %error, "Request failed");
                 *self.connection = None;
-                self.observer.lost(now, server, connection_loss(&error));
+                self.observer.handle_failure(now, server, connection_loss(&error));
                 Ok(())
             }
         }
     }
 
-    /// Asks on the connection that stands, if it is to this server, else on a new one.
-    async fn ask(&mut self, server: &Endpoint, question: &Question) -> Result<Answer, ConnectionError> {
+    /// Sends a request, reusing the open connection if it is to the same server.
+    async fn send(
+        &mut self,
+        server: &Endpoint,
+        query: &ObserverRequest,
+    ) -> Result<ObserverResponse, ConnectionError> {
         let limit = self.settings.request_timeout;
         let (_, connection) = match self.connection.take() {
-            Some((to, connection)) if to == *server && !connection.is_to_be_renewed() => {
-                self.connection.insert((to, connection))
+            Some((endpoint, connection)) if endpoint == *server && !connection.is_expiring() => {
+                self.connection.insert((endpoint, connection))
             }
             _ => {
-                let connection = within(limit, Connection::open(server, self.settings)).await?;
+                let connection = with_timeout(limit, ClientConnection::open(server, self.settings)).await?;
                 self.connection.insert((server.clone(), connection))
             }
         };
-        Ok(match question {
-            Question::Fetch(request) => Answer::Fetch(within(limit, connection.ask(request)).await?),
-            Question::FetchSnapshot(request) => {
-                Answer::FetchSnapshot(within(limit, connection.ask(request)).await?)
+        Ok(match query {
+            ObserverRequest::Fetch(request) => {
+                ObserverResponse::Fetch(with_timeout(limit, connection.send(request)).await?)
+            }
+            ObserverRequest::FetchSnapshot(request) => {
+                ObserverResponse::FetchSnapshot(with_timeout(limit, connection.send(request)).await?)
             }
         })
     }

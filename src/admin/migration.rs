@@ -1,8 +1,8 @@
-//! Asking the active controller how an online migration stands, or to end it.
+//! Sends online migration requests to the active controller.
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{Connection, Settings, within};
+use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrationResponse};
 
@@ -11,35 +11,36 @@ use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
 use super::{QuorumError, log_reader};
 
-/// Why a migration cannot be asked for.
+/// An error sending a migration request.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum MigrationError {
-    /// The quorum's leader is not found, or lets us not ask.
+pub(crate) enum MigrationRequestError {
+    /// The leader was not found, or authorization failed.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
-    /// The leader cannot be asked.
+    /// The request to the leader failed.
     #[error(
-        "{leader} {error}. Only controllers of kraft-bridge know of online migrations; if it is one, ask by the same build of \
-         kraft-bridge that it runs"
+        "{leader} {error}. Only kraft-bridge controllers support the online migration API; if this is one, \
+         use the same kraft-bridge build as the controller"
     )]
     Leader {
-        /// Who.
+        /// The leader's address.
         leader: Endpoint,
-        /// Why.
+        /// The cause.
         error: ConnectionError,
     },
-    /// Another one leads by now.
-    #[error("the quorum has just changed its leader: try again")]
-    Moved,
+    /// Leadership changed during the request.
+    #[error("the quorum leader changed during the request; try again")]
+    LeaderChanged,
 }
 
-impl MigrationError {
-    /// Whether it only means that we are told of no migration: Kafka's own controllers know of none, and not everybody may ask.
-    pub(crate) fn is_silence(&self) -> bool {
+impl MigrationRequestError {
+    /// Returns whether the migration status is merely unavailable: the leader is an Apache Kafka controller,
+    /// or the client is not authorized.
+    pub(crate) fn is_unavailable(&self) -> bool {
         matches!(
             self,
-            MigrationError::Quorum(QuorumError::NotAuthorized { .. })
-                | MigrationError::Leader {
+            MigrationRequestError::Quorum(QuorumError::NotAuthorized { .. })
+                | MigrationRequestError::Leader {
                     error: ConnectionError::NoCommonVersion { .. },
                     ..
                 }
@@ -47,66 +48,68 @@ impl MigrationError {
     }
 }
 
-/// Asks the leader of a quorum.
+/// Finds the quorum leader and sends it the request.
 ///
-/// Must not be called from within an asynchronous runtime: it has its own.
+/// Must not be called from an async runtime: this function creates its own.
 ///
 /// # Errors
 ///
-/// [`MigrationError`].
-pub(crate) fn ask_migration(
+/// [`MigrationRequestError`] if the leader is not found or the request fails.
+pub(crate) fn send_migration_request(
     uri: &QuorumUri,
     config: &ClientConfig,
     request: &OnlineMigrationRequest,
-) -> Result<OnlineMigrationResponse, MigrationError> {
-    ask_leader(&describe_quorum(uri, config)?, uri, config, request)
+) -> Result<OnlineMigrationResponse, MigrationRequestError> {
+    send_to_leader(&describe_quorum(uri, config)?, uri, config, request)
 }
 
-/// The same of a quorum whose leader is known.
+/// Like [`send_migration_request`], but takes the leader from `status`.
 ///
 /// # Errors
 ///
-/// As [`ask_migration`].
-pub(crate) fn ask_leader(
+/// Same as [`send_migration_request`].
+pub(crate) fn send_to_leader(
     status: &QuorumStatus,
     uri: &QuorumUri,
     config: &ClientConfig,
     request: &OnlineMigrationRequest,
-) -> Result<OnlineMigrationResponse, MigrationError> {
+) -> Result<OnlineMigrationResponse, MigrationRequestError> {
     let leader = status
         .voters
         .iter()
         .find(|voter| voter.node_id == status.leader_id);
     let endpoints = leader.into_iter().flat_map(|leader| &leader.endpoints);
-    let mut endpoints = endpoints.filter_map(|at| {
-        let port = u16::try_from(at.port).ok()?;
+    let mut endpoints = endpoints.filter_map(|endpoint| {
+        let port = u16::try_from(endpoint.port).ok()?;
         Some(Endpoint {
-            host: at.host.clone(),
+            host: endpoint.host.clone(),
             port,
         })
     });
     let leader = endpoints.next().unwrap_or_else(|| uri.servers[0].clone());
-    let settings = Settings::new(config).map_err(QuorumError::Tls)?;
+    let settings = ConnectionSettings::new(config).map_err(QuorumError::Tls)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .map_err(QuorumError::Runtime)?;
-    let asked = runtime.block_on(within(settings.request_timeout, async {
-        let mut connection = Connection::open(&leader, &settings).await?;
-        connection.ask(request).await
+    let result = runtime.block_on(with_timeout(settings.request_timeout, async {
+        let mut connection = ClientConnection::open(&leader, &settings).await?;
+        connection.send(request).await
     }));
-    match asked {
-        Ok(response) if response.error_code == ErrorCode::NotController => Err(MigrationError::Moved),
+    match result {
+        Ok(response) if response.error_code == ErrorCode::NotController => {
+            Err(MigrationRequestError::LeaderChanged)
+        }
         Ok(response) if response.error_code == ErrorCode::ClusterAuthorizationFailed => {
-            Err(MigrationError::Quorum(QuorumError::NotAuthorized {
+            Err(MigrationRequestError::Quorum(QuorumError::NotAuthorized {
                 server: leader,
                 principal: log_reader::principal(config),
-                what: "ask for the migration",
+                action: "manage the migration",
                 operation: "Alter",
             }))
         }
         Ok(response) => Ok(response),
-        Err(error) => Err(MigrationError::Leader { leader, error }),
+        Err(error) => Err(MigrationRequestError::Leader { leader, error }),
     }
 }
 
@@ -115,21 +118,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_controller_of_kafkas_own_is_silent_and_one_that_is_not_understood_is_a_problem() {
-        let leader = |error| MigrationError::Leader {
+    fn unsupported_api_is_unavailable_but_other_errors_are_not() {
+        let leader = |error| MigrationRequestError::Leader {
             leader: Endpoint {
                 host: "c1".to_owned(),
                 port: 9093,
             },
             error,
         };
-        let of_kafka = ConnectionError::NoCommonVersion {
+        let unsupported = ConnectionError::NoCommonVersion {
             api: "OnlineMigration",
-            theirs: "(none)".to_owned(),
-            lacks: None,
+            server_versions: "(none)".to_owned(),
+            missing_field: None,
         };
-        assert!(leader(of_kafka).is_silence());
-        assert!(!leader(ConnectionError::HungUp).is_silence());
-        assert!(!MigrationError::Moved.is_silence());
+        assert!(leader(unsupported).is_unavailable());
+        assert!(!leader(ConnectionError::Closed).is_unavailable());
+        assert!(!MigrationRequestError::LeaderChanged.is_unavailable());
     }
 }

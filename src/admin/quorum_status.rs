@@ -1,9 +1,10 @@
-//! How a quorum fares: who leads it, and how far everybody in it has come.
+//! Quorum status: the leader, and the replication progress of each voter and observer.
 //!
-//! Put together from the leader's answers to DescribeQuorum, and to DescribeCluster where it gives one. What the release
-//! of the leader does not tell is `None`: times before version 1, directories and endpoints before version 2.
+//! Built from the leader's DescribeQuorum response and, if available, its DescribeCluster response. Fields
+//! that the leader's release does not report are `None`: timestamps before version 1, directories and
+//! endpoints before version 2.
 //!
-//! Source: KIP-595, KIP-836, KIP-853; the figures are those of `kafka-metadata-quorum describe`.
+//! Source: KIP-595, KIP-836, KIP-853. The values match `kafka-metadata-quorum describe`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,59 +15,59 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
 use serde::Serialize;
 
-/// A quorum, as its leader sees it.
+/// The status of a quorum as reported by its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct QuorumStatus {
-    /// The cluster; `None` before Kafka 3.7, and while its `metadata.version` is older.
+    /// Cluster ID, or `None` if the release or the `metadata.version` is older than 3.7.
     pub(crate) cluster_id: Option<String>,
-    /// Who leads.
+    /// Node ID of the leader.
     pub(crate) leader_id: NodeId,
-    /// Since which epoch.
+    /// Current leader epoch.
     pub(crate) leader_epoch: Epoch,
-    /// Offset before which everything is committed; `None` until the leader knows it.
+    /// End of the committed records (exclusive), or `None` until the leader knows it.
     pub(crate) high_watermark: Option<Offset>,
-    /// How many records a voter lacks at most; `None` while one has not fetched from this leader.
+    /// Largest voter lag in records, or `None` if a voter has not fetched from this leader yet.
     pub(crate) max_follower_lag: Option<i64>,
-    /// How long ago each voter had all that the leader had, at most, in milliseconds.
+    /// Longest time since a voter was last caught up, in milliseconds.
     pub(crate) max_follower_lag_time_ms: Option<i64>,
-    /// Who votes, the leader among them, by id.
-    pub(crate) voters: Vec<Replica>,
-    /// Who fetched of late without a vote, by id.
-    pub(crate) observers: Vec<Replica>,
+    /// The voters, including the leader, sorted by node ID.
+    pub(crate) voters: Vec<ReplicaStatus>,
+    /// The observers that fetched recently, sorted by node ID.
+    pub(crate) observers: Vec<ReplicaStatus>,
 }
 
-/// A member of the quorum.
+/// The status of a voter or observer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Replica {
-    /// The node.
+pub(crate) struct ReplicaStatus {
+    /// Node ID.
     pub(crate) node_id: NodeId,
-    /// Its log directory, if it has told.
+    /// Directory ID, if the replica reported one.
     pub(crate) directory_id: Option<Uuid>,
-    /// What it is.
-    pub(crate) role: Role,
-    /// End of its log, exclusive.
+    /// Role in the quorum.
+    pub(crate) role: ReplicaRole,
+    /// Log end offset (exclusive).
     pub(crate) log_end_offset: Option<Offset>,
-    /// How many records it lacks.
+    /// Number of records behind the leader.
     pub(crate) lag: Option<i64>,
-    /// When it fetched last, in milliseconds by the leader's clock; for the leader itself the present.
+    /// Time of the last fetch on the leader's clock. For the leader itself, the current time.
     pub(crate) last_fetch_timestamp: Option<Timestamp>,
-    /// When it had last all that the leader had, likewise.
+    /// Time at which the replica was last caught up, on the leader's clock.
     pub(crate) last_caught_up_timestamp: Option<Timestamp>,
-    /// Where it is reached, as far as the leader says.
+    /// The endpoints that the leader reported.
     pub(crate) endpoints: Vec<ReplicaEndpoint>,
 }
 
-/// Part that a replica plays.
+/// A replica's role in the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) enum Role {
-    /// Leads.
+pub(crate) enum ReplicaRole {
+    /// The leader.
     Leader,
-    /// Votes.
+    /// A voter other than the leader.
     Follower,
-    /// Neither.
+    /// A replica that does not vote.
     Observer,
 }
 
@@ -74,17 +75,17 @@ pub(crate) enum Role {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ReplicaEndpoint {
-    /// Its name, if the leader tells.
+    /// Listener name, if the leader reported it.
     pub(crate) listener: Option<String>,
-    /// Name or address; an IPv6 address without brackets.
+    /// Host name or IP address. IPv6 addresses have no brackets.
     pub(crate) host: String,
     /// Port.
     pub(crate) port: i32,
 }
 
 impl QuorumStatus {
-    /// What the leader's answers say; `None` if the first does not name a leader among the voters.
-    pub(super) fn of(
+    /// Builds the status from the leader's responses. Returns `None` if no voter is the leader.
+    pub(super) fn from_responses(
         quorum: &DescribeQuorumPartitionResponse,
         nodes: &[QuorumNode],
         cluster: Option<&DescribeClusterResponse>,
@@ -96,61 +97,64 @@ impl QuorumStatus {
             .find(|voter| voter.replica_id == leader_id)?;
         let endpoints = endpoints(nodes, cluster);
         let list = |replicas: &[QuorumReplica], role| {
-            let mut list: Vec<Replica> = replicas
+            let mut list: Vec<ReplicaStatus> = replicas
                 .iter()
-                .map(|replica| Replica::of(replica, leader, role, &endpoints))
+                .map(|replica| ReplicaStatus::new(replica, leader, role, &endpoints))
                 .collect();
             list.sort_by_key(|replica| replica.node_id);
             list
         };
-        let mut voters = list(&quorum.current_voters, Role::Follower);
+        let mut voters = list(&quorum.current_voters, ReplicaRole::Follower);
         for voter in &mut voters {
             if voter.node_id == leader_id {
-                voter.role = Role::Leader;
+                voter.role = ReplicaRole::Leader;
             }
         }
         Some(QuorumStatus {
             cluster_id: cluster.map(|cluster| cluster.cluster_id.clone()),
             leader_id,
             leader_epoch: quorum.leader_epoch,
-            high_watermark: known(quorum.high_watermark),
-            max_follower_lag: greatest(voters.iter().map(|voter| voter.lag)),
-            max_follower_lag_time_ms: greatest(voters.iter().map(|voter| {
-                let (now, then) = (
-                    at(leader.last_caught_up_timestamp)?,
+            high_watermark: known_offset(quorum.high_watermark),
+            max_follower_lag: max_if_known(voters.iter().map(|voter| voter.lag)),
+            max_follower_lag_time_ms: max_if_known(voters.iter().map(|voter| {
+                let (now, caught_up) = (
+                    known_timestamp(leader.last_caught_up_timestamp)?,
                     voter.last_caught_up_timestamp?,
                 );
-                Some(now.0.saturating_sub(then.0))
+                Some(now.0.saturating_sub(caught_up.0))
             })),
             voters,
-            observers: list(&quorum.observers, Role::Observer),
+            observers: list(&quorum.observers, ReplicaRole::Observer),
         })
     }
 
-    /// The present by the leader's clock, in milliseconds.
-    pub(crate) fn leaders_clock(&self) -> Option<Timestamp> {
-        let leader = self.voters.iter().find(|voter| voter.role == Role::Leader)?;
+    /// Returns the time of the response on the leader's clock.
+    pub(crate) fn leader_time(&self) -> Option<Timestamp> {
+        let leader = self
+            .voters
+            .iter()
+            .find(|voter| voter.role == ReplicaRole::Leader)?;
         leader.last_fetch_timestamp
     }
 }
 
-impl Replica {
-    fn of(
+impl ReplicaStatus {
+    fn new(
         replica: &QuorumReplica,
         leader: &QuorumReplica,
-        role: Role,
+        role: ReplicaRole,
         endpoints: &BTreeMap<NodeId, Vec<ReplicaEndpoint>>,
-    ) -> Replica {
-        let log_end_offset = known(replica.log_end_offset);
+    ) -> ReplicaStatus {
+        let log_end_offset = known_offset(replica.log_end_offset);
         let lag = log_end_offset.map(|end| leader.log_end_offset.0.saturating_sub(end.0));
-        Replica {
+        ReplicaStatus {
             node_id: replica.replica_id,
             directory_id: Some(replica.replica_directory_id).filter(|id| *id != Uuid::default()),
             role,
             log_end_offset,
             lag,
-            last_fetch_timestamp: at(replica.last_fetch_timestamp),
-            last_caught_up_timestamp: at(replica.last_caught_up_timestamp),
+            last_fetch_timestamp: known_timestamp(replica.last_fetch_timestamp),
+            last_caught_up_timestamp: known_timestamp(replica.last_caught_up_timestamp),
             endpoints: endpoints.get(&replica.replica_id).cloned().unwrap_or_default(),
         }
     }
@@ -168,7 +172,7 @@ impl fmt::Display for ReplicaEndpoint {
     }
 }
 
-/// What the voters' records say, else where the controllers have registered.
+/// Returns each node's endpoints from the voter set, or else from its controller registration.
 fn endpoints(
     nodes: &[QuorumNode],
     cluster: Option<&DescribeClusterResponse>,
@@ -185,26 +189,26 @@ fn endpoints(
         })
         .collect();
     for node in nodes {
-        let of_record = node.listeners.iter().map(|listener| ReplicaEndpoint {
+        let listeners = node.listeners.iter().map(|listener| ReplicaEndpoint {
             listener: Some(listener.name.clone()),
             host: listener.host.clone(),
             port: i32::from(listener.port),
         });
-        endpoints.insert(node.node_id, of_record.collect());
+        endpoints.insert(node.node_id, listeners.collect());
     }
     endpoints
 }
 
-/// The greatest of what each voter has; unknown if one of them is.
-fn greatest(of_each: impl Iterator<Item = Option<i64>>) -> Option<i64> {
-    of_each.collect::<Option<Vec<i64>>>()?.into_iter().max()
+/// Returns the maximum, or `None` if any value is unknown.
+fn max_if_known(values: impl Iterator<Item = Option<i64>>) -> Option<i64> {
+    values.collect::<Option<Vec<i64>>>()?.into_iter().max()
 }
 
-fn known(offset: Offset) -> Option<Offset> {
+fn known_offset(offset: Offset) -> Option<Offset> {
     (offset >= Offset(0)).then_some(offset)
 }
 
-fn at(timestamp: Timestamp) -> Option<Timestamp> {
+fn known_timestamp(timestamp: Timestamp) -> Option<Timestamp> {
     (timestamp >= Timestamp(0)).then_some(timestamp)
 }
 
@@ -250,36 +254,41 @@ mod tests {
     }
 
     #[test]
-    fn everybody_is_listed_by_id_with_what_they_lack() {
-        let status = QuorumStatus::of(&quorum(voters()), &[], None).unwrap();
-        let shown = |replicas: &[Replica]| -> Vec<(i32, Role, Option<i64>)> {
-            let shown = replicas.iter().map(|one| (one.node_id.0, one.role, one.lag));
-            shown.collect()
+    fn replicas_are_sorted_by_id_with_their_lag() {
+        let status = QuorumStatus::from_responses(&quorum(voters()), &[], None).unwrap();
+        let summary = |replicas: &[ReplicaStatus]| -> Vec<(i32, ReplicaRole, Option<i64>)> {
+            let summary = replicas
+                .iter()
+                .map(|replica| (replica.node_id.0, replica.role, replica.lag));
+            summary.collect()
         };
         assert_eq!(
-            shown(&status.voters),
+            summary(&status.voters),
             [
-                (1, Role::Follower, Some(0)),
-                (2, Role::Leader, Some(0)),
-                (3, Role::Follower, Some(10))
+                (1, ReplicaRole::Follower, Some(0)),
+                (2, ReplicaRole::Leader, Some(0)),
+                (3, ReplicaRole::Follower, Some(10))
             ]
         );
         assert_eq!(
-            shown(&status.observers),
-            [(8, Role::Observer, Some(0)), (9, Role::Observer, Some(60))]
+            summary(&status.observers),
+            [
+                (8, ReplicaRole::Observer, Some(0)),
+                (9, ReplicaRole::Observer, Some(60))
+            ]
         );
-        assert_eq!(status.max_follower_lag, Some(10), "observers do not count");
+        assert_eq!(status.max_follower_lag, Some(10), "observers are excluded");
         assert_eq!(status.max_follower_lag_time_ms, Some(400));
-        assert_eq!(status.leaders_clock(), Some(Timestamp(NOW)));
+        assert_eq!(status.leader_time(), Some(Timestamp(NOW)));
     }
 
     #[test]
-    fn what_is_not_known_is_not_made_up() {
+    fn unknown_values_are_none() {
         let mut unfetched = voters();
         unfetched[0] = replica(3, -1, -1, -1);
         let mut quorum = quorum(unfetched);
         quorum.high_watermark = Offset(-1);
-        let status = QuorumStatus::of(&quorum, &[], None).unwrap();
+        let status = QuorumStatus::from_responses(&quorum, &[], None).unwrap();
 
         assert_eq!(
             (
@@ -295,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn the_voters_records_say_where_they_are_reached_and_registrations_say_it_of_the_others() {
+    fn voter_set_endpoints_take_precedence_over_registrations() {
         let node = |id, host: &str| DescribedNode {
             broker_id: NodeId(id),
             host: host.to_owned(),
@@ -317,19 +326,22 @@ mod tests {
             }],
             ..Default::default()
         }];
-        let status = QuorumStatus::of(&quorum(voters()), &nodes, Some(&cluster)).unwrap();
-        let shown = |replica: &Replica| -> Vec<String> {
+        let status = QuorumStatus::from_responses(&quorum(voters()), &nodes, Some(&cluster)).unwrap();
+        let summary = |replica: &ReplicaStatus| -> Vec<String> {
             replica.endpoints.iter().map(ReplicaEndpoint::to_string).collect()
         };
-        assert_eq!(shown(&status.voters[1]), ["CONTROLLER://c2:9093"]);
-        assert_eq!(shown(&status.observers[0]), ["[::1]:9093"]);
-        assert!(shown(&status.voters[0]).is_empty());
+        assert_eq!(summary(&status.voters[1]), ["CONTROLLER://c2:9093"]);
+        assert_eq!(summary(&status.observers[0]), ["[::1]:9093"]);
+        assert!(summary(&status.voters[0]).is_empty());
         assert_eq!(status.cluster_id.as_deref(), Some("abc"));
     }
 
     #[test]
-    fn a_leader_that_does_not_vote_is_none() {
+    fn leader_that_is_not_a_voter_yields_none() {
         let others = voters().into_iter().filter(|voter| voter.replica_id != NodeId(2));
-        assert_eq!(QuorumStatus::of(&quorum(others.collect()), &[], None), None);
+        assert_eq!(
+            QuorumStatus::from_responses(&quorum(others.collect()), &[], None),
+            None
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! Where a live quorum is, in one line: `kafka://host1:9093,host2:9093`, listeners of its controllers.
+//! Quorum URIs, which list controller listeners: `kafka://host1:9093,host2:9093`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,20 +6,21 @@ use std::str::FromStr;
 use kraft_bridge_config::HostPort;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-/// How a URI of a quorum begins.
+/// Prefix of a quorum URI.
 pub(crate) const SCHEME: &str = "kafka://";
 
-/// Some or all controllers of a quorum.
+/// The addresses of some or all controllers of a quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct QuorumUri {
-    /// In the order given; at least one.
+    /// At least one address, in the order given.
     pub(crate) servers: Vec<Endpoint>,
 }
 
-/// Why a text names no quorum.
+/// An error parsing a quorum URI.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{text:?} names no quorum: {problem}; expected kafka://host1:9093,host2:9093, listeners of the controllers"
+    "invalid quorum URI {text:?}: {problem}; expected controller listeners, as in \
+     kafka://host1:9093,host2:9093"
 )]
 pub(crate) struct QuorumUriError {
     text: String,
@@ -37,10 +38,10 @@ impl FromStr for QuorumUri {
         let rest = text.trim();
         let rest = rest.strip_prefix(SCHEME).unwrap_or(rest);
         if rest.contains('@') {
-            // What stands before it would be a password in a process list.
+            // A password in the URI would be visible in the process list.
             return Err(QuorumUriError {
                 text: format!("{SCHEME}[redacted]"),
-                problem: "a login is given in a client's properties, not here",
+                problem: "credentials belong in the client properties file",
             });
         }
         let servers = rest.trim_end_matches('/').split(',').map(|server| {
@@ -49,7 +50,7 @@ impl FromStr for QuorumUri {
         });
         match servers.collect::<Option<Vec<_>>>() {
             Some(servers) => Ok(QuorumUri { servers }),
-            None => Err(error("a server is not of the form host:port")),
+            None => Err(error("each server must be host:port")),
         }
     }
 }
@@ -66,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_prints_as_it_is_read() {
+    fn display_round_trips() {
         for text in ["kafka://a:9093", "kafka://a:9093,b.example:1,[::1]:9093"] {
             assert_eq!(text.parse::<QuorumUri>().unwrap().to_string(), text);
         }
@@ -75,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_one_is_refused() {
+    fn malformed_uri_is_rejected() {
         for text in [
             "kafka://",
             "kafka://a",
@@ -85,12 +86,12 @@ mod tests {
             "kafka://a:1/topic",
         ] {
             let error = text.parse::<QuorumUri>().unwrap_err();
-            assert_eq!(error.problem, "a server is not of the form host:port", "{text}");
+            assert_eq!(error.problem, "each server must be host:port", "{text}");
         }
     }
 
     #[test]
-    fn a_password_in_it_is_refused_and_not_repeated() {
+    fn credentials_are_rejected_and_redacted() {
         let error = "kafka://alice:open-sesame@a:9093"
             .parse::<QuorumUri>()
             .unwrap_err();

@@ -1,54 +1,61 @@
-//! How long a commit takes, beside the disk that it waits for, and how many fit into a second.
+//! Commit latency, relative to the disk's sync latency, and commit throughput.
 
 use std::path::Path;
 
 use anyhow::ensure;
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::Epoch;
-use kraft_bridge_server::Events;
+use kraft_bridge_server::RaftHandle;
 use tokio::task::JoinSet;
 
-use super::disk::Pages;
-use super::nodes::{Quorum, format};
-use super::report::{Commits, Times, rate};
+use super::disk::DiskProbe;
+use super::nodes::{LocalQuorum, format};
+use super::report::{CommitStats, Percentiles, rate};
 
-/// As long as most metadata records.
+/// A record of typical size for metadata.
 const RECORD: [u8; 100] = [1; 100];
-/// Those that hand over one record each at the same time.
-const SINGLES: u32 = 256;
-/// Those that hand over batches at the same time.
-const BATCHES: u32 = 8;
+/// Number of concurrent writers that append single records.
+const RECORD_WRITERS: u32 = 256;
+/// Number of concurrent writers that append batches.
+const BATCH_WRITERS: u32 = 8;
 const BATCH_RECORDS: u32 = 1000;
 
-pub(crate) async fn measure(dir: &Path, voters: u16, commits: u32) -> anyhow::Result<Commits> {
-    let quorum = Quorum::of(&format(dir, voters)?).await?;
+pub(crate) async fn measure(dir: &Path, voters: u16, commits: u32) -> anyhow::Result<CommitStats> {
+    let quorum = LocalQuorum::start(&format(dir, voters)?).await?;
     let (epoch, appender) = quorum.leader().await?;
-    let mut pages = Pages::below(dir)?;
-    let (mut taken, mut disk) = (Vec::new(), Vec::new());
-    // In turn, since a disk is not as fast at each moment.
+    let mut probe = DiskProbe::create(dir)?;
+    let (mut latencies, mut disk) = (Vec::new(), Vec::new());
+    // Interleave the two measurements, because disk latency varies over time.
     for _ in 0..commits {
-        disk.push(pages.add()?);
+        disk.push(probe.sync_page()?);
         let clock = Clock::start();
         appender
             .append(epoch, [RECORD].into_iter().collect())
             .await
             .await??;
-        taken.push(clock.elapsed());
+        latencies.push(clock.elapsed());
     }
-    let singly = throughput(&appender, epoch, SINGLES, commits.div_ceil(10), 1).await?;
-    let batched = throughput(&appender, epoch, BATCHES, commits.div_ceil(20), BATCH_RECORDS).await?;
+    let singly = throughput(&appender, epoch, RECORD_WRITERS, commits.div_ceil(10), 1).await?;
+    let batched = throughput(
+        &appender,
+        epoch,
+        BATCH_WRITERS,
+        commits.div_ceil(20),
+        BATCH_RECORDS,
+    )
+    .await?;
     quorum.stop().await?;
-    Ok(Commits {
-        disk: Times::of(disk),
-        latency: Times::of(taken),
+    Ok(CommitStats {
+        disk: Percentiles::from_samples(disk),
+        latency: Percentiles::from_samples(latencies),
         singly,
         batched,
     })
 }
 
-/// Records a second, when so many append so often, so many records each time.
+/// Returns the records per second when each of `writers` appends `times` batches of `records`.
 async fn throughput(
-    appender: &Events,
+    appender: &RaftHandle,
     epoch: Epoch,
     writers: u32,
     times: u32,
@@ -71,7 +78,7 @@ async fn throughput(
         task??;
         done += 1;
     }
-    ensure!(done == writers, "a writer was lost");
+    ensure!(done == writers, "a writer task did not finish");
     Ok(rate(
         f64::from(writers) * f64::from(times) * f64::from(records),
         clock.elapsed(),

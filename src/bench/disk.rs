@@ -1,4 +1,4 @@
-//! What the disk takes to make 4 KiB durable.
+//! Measures the time to write and sync 4 KiB.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -10,16 +10,16 @@ use kraft_bridge_network::clock::Clock;
 const PAGE: [u8; 4096] = [0x5a; 4096];
 
 /// A file that grows by a page at a time.
-pub(super) struct Pages(File);
+pub(super) struct DiskProbe(File);
 
-impl Pages {
-    /// A new file below the directory.
-    pub(super) fn below(dir: &Path) -> io::Result<Pages> {
-        Ok(Pages(File::create_new(dir.join("pages"))?))
+impl DiskProbe {
+    /// Creates the file in `dir`.
+    pub(super) fn create(dir: &Path) -> io::Result<DiskProbe> {
+        Ok(DiskProbe(File::create_new(dir.join("pages"))?))
     }
 
-    /// Adds a page; tells how long it took until it was durable.
-    pub(super) fn add(&mut self) -> io::Result<Duration> {
+    /// Appends and syncs one page, and returns the elapsed time.
+    pub(super) fn sync_page(&mut self) -> io::Result<Duration> {
         let clock = Clock::start();
         self.0.write_all(&PAGE)?;
         self.0.sync_data()?;

@@ -1,4 +1,4 @@
-//! How long a quorum of three processes is without a leader when its leader is killed.
+//! Failover time of a quorum of three processes when its leader is killed.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -9,43 +9,43 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_protocol::{Epoch, NodeId};
 
-use super::nodes::{Formatted, format};
-use super::report::Times;
+use super::nodes::{FormattedQuorum, format};
+use super::report::Percentiles;
 use crate::admin::{QuorumUri, describe_quorum};
 
-/// How often the survivors are asked whether one of them leads.
-const POLL: Duration = Duration::from_millis(2);
-/// Without a leader for so long there will be none.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Interval between polls for a new leader.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// Maximum time to wait for a leader, or for the followers to catch up.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(crate) fn measure(dir: &Path, kills: u32) -> anyhow::Result<Option<Times>> {
+pub(crate) fn measure(dir: &Path, kills: u32) -> anyhow::Result<Option<Percentiles>> {
     if kills == 0 {
         return Ok(None);
     }
     let formatted = format(dir, 3)?;
     let mut processes = Processes::start(&formatted)?;
-    let mut taken = Vec::new();
+    let mut latencies = Vec::new();
     let (mut leader, mut epoch) = processes.leader_after(Epoch(0))?;
     for _ in 0..kills {
         processes.wait_until_all_follow(leader)?;
         let clock = Clock::start();
         processes.kill(leader)?;
         let next = processes.leader_after(epoch)?;
-        taken.push(clock.elapsed());
-        processes.start_again(leader)?;
+        latencies.push(clock.elapsed());
+        processes.restart(leader)?;
         (leader, epoch) = next;
     }
-    Ok(Some(Times::of(taken)))
+    Ok(Some(Percentiles::from_samples(latencies)))
 }
 
-/// Nodes 1, 2 and 3, each a process of this program.
+/// Nodes 1, 2 and 3, each a `kraft-bridge serve` process.
 struct Processes<'a> {
-    formatted: &'a Formatted,
+    formatted: &'a FormattedQuorum,
     running: Vec<Option<Child>>,
 }
 
 impl Processes<'_> {
-    fn start(formatted: &Formatted) -> anyhow::Result<Processes<'_>> {
+    fn start(formatted: &FormattedQuorum) -> anyhow::Result<Processes<'_>> {
         let running = formatted.configs.iter().map(|config| serve(config).map(Some));
         Ok(Processes {
             formatted,
@@ -54,23 +54,25 @@ impl Processes<'_> {
     }
 
     fn index(leader: NodeId) -> usize {
-        usize::try_from(leader.0 - 1).expect("ids begin at 1")
+        usize::try_from(leader.0 - 1).expect("node ids start at 1")
     }
 
     fn kill(&mut self, node: NodeId) -> anyhow::Result<()> {
-        let mut child = self.running[Self::index(node)].take().context("it runs")?;
+        let mut child = self.running[Self::index(node)]
+            .take()
+            .context("the node is not running")?;
         child.kill()?;
         child.wait()?;
         Ok(())
     }
 
-    fn start_again(&mut self, node: NodeId) -> anyhow::Result<()> {
+    fn restart(&mut self, node: NodeId) -> anyhow::Result<()> {
         let index = Self::index(node);
         self.running[index] = Some(serve(&self.formatted.configs[index])?);
         Ok(())
     }
 
-    /// A quorum of those that run.
+    /// Returns the URI of the running nodes.
     fn uri(&self) -> anyhow::Result<QuorumUri> {
         let running = self
             .running
@@ -81,13 +83,13 @@ impl Processes<'_> {
         Ok(format!("kafka://{}", addresses.join(",")).parse()?)
     }
 
-    /// Waits until one of them leads a later epoch and has committed its first record.
+    /// Waits until a leader in a later epoch has committed its first record.
     fn leader_after(&self, epoch: Epoch) -> anyhow::Result<(NodeId, Epoch)> {
         let uri = self.uri()?;
         let clock = Clock::start();
         loop {
             let config = ClientConfig {
-                patience: POLL,
+                api_timeout: POLL_INTERVAL,
                 ..ClientConfig::default()
             };
             if let Ok(status) = describe_quorum(&uri, &config)
@@ -97,14 +99,14 @@ impl Processes<'_> {
                 return Ok((status.leader_id, status.leader_epoch));
             }
             ensure!(
-                clock.elapsed() < PATIENCE,
-                "no leader of {uri} within {PATIENCE:?}"
+                clock.elapsed() < WAIT_TIMEOUT,
+                "no leader was elected in {uri} within {WAIT_TIMEOUT:?}"
             );
-            pause(POLL);
+            pause(POLL_INTERVAL);
         }
     }
 
-    /// A follower that has just been started must not be counted as one that takes over.
+    /// Waits until all followers have caught up, so that a restart does not distort the next failover.
     fn wait_until_all_follow(&self, leader: NodeId) -> anyhow::Result<()> {
         let uri = self.uri()?;
         let clock = Clock::start();
@@ -113,8 +115,11 @@ impl Processes<'_> {
             if status.leader_id == leader && status.max_follower_lag == Some(0) {
                 return Ok(());
             }
-            ensure!(clock.elapsed() < PATIENCE, "a follower of {uri} stays behind");
-            pause(POLL);
+            ensure!(
+                clock.elapsed() < WAIT_TIMEOUT,
+                "a follower in {uri} did not catch up"
+            );
+            pause(POLL_INTERVAL);
         }
     }
 }
@@ -122,7 +127,7 @@ impl Processes<'_> {
 impl Drop for Processes<'_> {
     fn drop(&mut self) {
         for mut child in self.running.drain(..).flatten() {
-            // It may have ended by itself.
+            // The process may have exited already.
             drop(child.kill());
             drop(child.wait());
         }
@@ -138,5 +143,5 @@ fn serve(config: &Path) -> anyhow::Result<Child> {
         .stdin(Stdio::null());
     command
         .spawn()
-        .with_context(|| format!("{}: can't be started", program.display()))
+        .with_context(|| format!("cannot start {}", program.display()))
 }

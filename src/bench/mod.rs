@@ -10,7 +10,7 @@ mod snapshots;
 
 use std::path::Path;
 
-use report::Report;
+use report::BenchReport;
 
 /// Runs all benchmarks below `dir`.
 pub(crate) fn measure(
@@ -19,7 +19,7 @@ pub(crate) fn measure(
     kills: u32,
     records: u32,
     observers: u32,
-) -> anyhow::Result<Report> {
+) -> anyhow::Result<BenchReport> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -30,7 +30,7 @@ pub(crate) fn measure(
     let formatted = nodes::format(&dir.join("replay"), 1)?;
     let (replay, checkpoint) = replay::measure(&formatted.log_dirs[0], records)?;
     let snapshots = runtime.block_on(snapshots::measure(&formatted, checkpoint, observers))?;
-    Ok(Report {
+    Ok(BenchReport {
         one,
         three,
         failover,

@@ -9,22 +9,22 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
-use kraft_bridge_server::{Events, Running};
+use kraft_bridge_server::{ControllerServer, RaftHandle};
 
 const CLUSTER_ID: &str = "kraft-bridge-bench";
 
 /// A quorum that is configured and formatted.
-pub(super) struct Formatted {
-    /// One file each.
+pub(super) struct FormattedQuorum {
+    /// Configuration file of each node.
     pub(super) configs: Vec<PathBuf>,
-    /// Where each listens.
+    /// Listener port of each node.
     pub(super) ports: Vec<u16>,
-    /// Where each has its metadata log.
+    /// Metadata log directory of each node.
     pub(crate) log_dirs: Vec<PathBuf>,
 }
 
-/// Formats so many voters below a directory that is not there yet.
-pub(crate) fn format(dir: &Path, voters: u16) -> anyhow::Result<Formatted> {
+/// Creates `dir` and formats `voters` nodes in it.
+pub(crate) fn format(dir: &Path, voters: u16) -> anyhow::Result<FormattedQuorum> {
     fs::create_dir(dir)?;
     let ports = (0..voters)
         .map(|_| free_port())
@@ -56,7 +56,7 @@ pub(crate) fn format(dir: &Path, voters: u16) -> anyhow::Result<Formatted> {
         configs.push(config);
         log_dirs.push(log_dir.join(file_names::METADATA_PARTITION));
     }
-    Ok(Formatted {
+    Ok(FormattedQuorum {
         configs,
         ports,
         log_dirs,
@@ -68,36 +68,36 @@ fn free_port() -> anyhow::Result<u16> {
 }
 
 /// Nodes that run in this process.
-pub(super) struct Quorum {
-    nodes: Vec<Running>,
+pub(super) struct LocalQuorum {
+    nodes: Vec<ControllerServer>,
 }
 
-impl Quorum {
-    /// Starts nodes that were formatted.
-    pub(super) async fn of(formatted: &Formatted) -> anyhow::Result<Quorum> {
+impl LocalQuorum {
+    /// Starts the formatted nodes.
+    pub(super) async fn start(formatted: &FormattedQuorum) -> anyhow::Result<LocalQuorum> {
         let mut nodes = Vec::new();
         for config in &formatted.configs {
-            nodes.push(Running::start(&KafkaConfig::load(config)?, true, None).await?);
+            nodes.push(ControllerServer::start(&KafkaConfig::load(config)?, true, None).await?);
         }
-        Ok(Quorum { nodes })
+        Ok(LocalQuorum { nodes })
     }
 
-    /// Waits for the leader; returns its epoch, and a way to append there.
-    pub(super) async fn leader(&self) -> anyhow::Result<(Epoch, Events)> {
-        let mut leading = tokio::task::JoinSet::new();
+    /// Waits for a leader, and returns its epoch and a handle for appending.
+    pub(super) async fn leader(&self) -> anyhow::Result<(Epoch, RaftHandle)> {
+        let mut watchers = tokio::task::JoinSet::new();
         for node in &self.nodes {
-            let (appender, leads) = (node.appender(), node.leads());
-            leading.spawn(async { Some((leads.await?, appender)) });
+            let (appender, elected) = (node.appender(), node.wait_for_leadership());
+            watchers.spawn(async { Some((elected.await?, appender)) });
         }
-        while let Some(led) = leading.join_next().await {
-            if let Some(leader) = led.context("a node's watcher")? {
+        while let Some(joined) = watchers.join_next().await {
+            if let Some(leader) = joined.context("a task that waits for leadership failed")? {
                 return Ok(leader);
             }
         }
         bail!("no node was elected")
     }
 
-    /// Ends them.
+    /// Stops all nodes.
     pub(super) async fn stop(self) -> anyhow::Result<()> {
         for node in self.nodes {
             node.stop().await?;

@@ -1,4 +1,4 @@
-//! How fast a node that starts reads its log: opened and checked, then replayed into an image.
+//! Startup speed: opening and validating a log, then replaying it into an image.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,19 +12,19 @@ use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, Timestamp, Uuid};
 use kraft_bridge_raft::log::{Directory, Log, LogConfig};
 
-use super::report::{Replay, rate};
-use super::snapshots::checkpoint;
+use super::report::{ReplayStats, rate};
+use super::snapshots::write_snapshot;
 
 const EPOCH: Epoch = Epoch(1);
-const LEVEL: MetadataVersion = MetadataVersion(21);
-/// Records in a batch.
+const BENCH_VERSION: MetadataVersion = MetadataVersion(21);
+/// Records per batch.
 const BATCH_RECORDS: usize = 1000;
-/// Partitions of a topic.
+/// Partitions per topic.
 const PARTITIONS: u32 = 99;
-const PIECE_BYTES: usize = 1024 * 1024;
+const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// Writes the log, reads it as a node that starts does, and writes a checkpoint of it.
-pub(crate) fn measure(dir: &Path, records: u32) -> anyhow::Result<(Replay, OffsetAndEpoch)> {
+/// Writes a log, reads it as a starting node does, and writes a snapshot of it.
+pub(crate) fn measure(dir: &Path, records: u32) -> anyhow::Result<(ReplayStats, OffsetAndEpoch)> {
     let bytes = write(dir, records)?;
     let clock = Clock::start();
     let mut log = open(dir)?;
@@ -41,29 +41,29 @@ pub(crate) fn measure(dir: &Path, records: u32) -> anyhow::Result<(Replay, Offse
     let image = replay(&log)?;
     let replayed = clock.elapsed();
     ensure!(image.records() == u64::from(records), "records were lost");
-    let checkpoint = checkpoint(&mut log, &image, LEVEL)?;
+    let snapshot = write_snapshot(&mut log, &image, BENCH_VERSION)?;
     log.close()?;
-    let measured = Replay {
+    let measured = ReplayStats {
         records,
         bytes,
         opened: rate(f64::from(records), opened),
         read: rate(f64::from(records), reading),
         replayed: rate(f64::from(records), replayed),
     };
-    Ok((measured, checkpoint))
+    Ok((measured, snapshot))
 }
 
 fn open(dir: &Path) -> anyhow::Result<Log> {
     Ok(Log::open(Arc::new(Directory::open(dir)?), LogConfig::default())?)
 }
 
-/// What the records mean, and then topics of a hundred records each; returns the bytes written.
+/// Writes `metadata.version` and then topics of 100 records each. Returns the bytes written.
 fn write(dir: &Path, records: u32) -> anyhow::Result<u64> {
     let mut log = open(dir)?;
     let mut batch = BatchBuilder::default();
     let mut bytes = 0;
     for number in 0..records {
-        batch.push(None, &LEVEL.encode(&record(number))?);
+        batch.push(None, &BENCH_VERSION.encode(&record(number))?);
         if batch.count() == BATCH_RECORDS || number + 1 == records {
             bytes += log.append(&mut batch, EPOCH, Timestamp(0), false)?.bytes as u64;
         }
@@ -77,7 +77,7 @@ fn record(number: u32) -> MetadataRecord {
     let Some(number) = number.checked_sub(1) else {
         return FeatureLevelRecord {
             name: METADATA_VERSION.to_owned(),
-            feature_level: LEVEL.0,
+            feature_level: BENCH_VERSION.0,
             ..Default::default()
         }
         .into();
@@ -94,7 +94,9 @@ fn record(number: u32) -> MetadataRecord {
         }
         .into(),
         partition => PartitionRecord {
-            partition_id: PartitionId(i32::try_from(partition - 1).expect("below a hundred")),
+            partition_id: PartitionId(
+                i32::try_from(partition - 1).expect("a topic has fewer than 100 partitions"),
+            ),
             topic_id,
             replicas: [1, 2, 3].map(NodeId).into(),
             isr: [1, 2, 3].map(NodeId).into(),
@@ -114,21 +116,21 @@ fn replay(log: &Log) -> anyhow::Result<Image> {
     Ok(image)
 }
 
-/// Hands out each record of the log, as bytes.
+/// Calls `visit` with the offset and value of each record in the log.
 fn for_each_record(
     log: &Log,
-    mut take: impl FnMut(Offset, &[u8]) -> anyhow::Result<()>,
+    mut visit: impl FnMut(Offset, &[u8]) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let end = log.end().offset;
     let mut next = Offset(0);
     while next < end {
-        let bytes = log.read(next, end, PIECE_BYTES)?;
+        let bytes = log.read(next, end, CHUNK_BYTES)?;
         let mut rest = &bytes[..];
         while !rest.is_empty() {
             let (batch, length) = Batch::decode(rest)?;
             for record in batch.records() {
                 let record = record?;
-                take(record.offset, record.value)?;
+                visit(record.offset, record.value)?;
             }
             next = batch.end_offset();
             rest = &rest[length..];

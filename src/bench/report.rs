@@ -1,89 +1,89 @@
-//! What a benchmark prints.
+//! Benchmark results and their text format.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
 
-/// All that was measured.
+/// Results of all benchmarks.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Report {
-    /// One node.
-    pub(super) one: Commits,
-    /// Three nodes on loopback.
-    pub(super) three: Commits,
+pub(crate) struct BenchReport {
+    /// Commits on one node.
+    pub(super) one: CommitStats,
+    /// Commits on three nodes on loopback.
+    pub(super) three: CommitStats,
     /// From SIGKILL of the leader to the next commit; `None` if none was killed.
-    pub(super) failover: Option<Times>,
-    /// A log of many records.
-    pub(super) replay: Replay,
-    /// A checkpoint for many observers.
-    pub(super) snapshots: Snapshots,
+    pub(super) failover: Option<Percentiles>,
+    /// Replay of a large log.
+    pub(super) replay: ReplayStats,
+    /// Snapshot transfer to concurrent observers.
+    pub(super) snapshots: SnapshotStats,
 }
 
-/// Many times of one thing, in microseconds.
+/// Latency percentiles, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Times {
-    /// Half of them are no longer.
+pub(super) struct Percentiles {
+    /// Median.
     pub(super) p50: u64,
-    /// 99 of 100 are no longer.
+    /// 99th percentile.
     pub(super) p99: u64,
-    /// The longest.
+    /// Maximum.
     pub(super) max: u64,
 }
 
-/// How a quorum commits.
+/// Commit latency and throughput of a quorum.
 #[derive(Clone, Copy, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Commits {
-    /// fdatasync of 4 KiB, in turn with the commits.
-    pub(super) disk: Times,
-    /// One record after the other.
-    pub(super) latency: Times,
-    /// Records a second, when many hand over one each at once.
+pub(super) struct CommitStats {
+    /// Latency of a 4 KiB fdatasync, interleaved with the commits.
+    pub(super) disk: Percentiles,
+    /// Latency of sequential single-record commits.
+    pub(super) latency: Percentiles,
+    /// Records per second with many concurrent single-record writers.
     pub(super) singly: f64,
-    /// Records a second, when a few hand over batches of a thousand.
+    /// Records per second with a few writers of 1,000-record batches.
     pub(super) batched: f64,
 }
 
-/// How fast a log is read at a cold start.
+/// Log read throughput at a cold start.
 #[derive(Clone, Copy, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Replay {
+pub(super) struct ReplayStats {
     /// Records in the log.
     pub(super) records: u32,
-    /// Its bytes.
+    /// Size of the log in bytes.
     pub(super) bytes: u64,
-    /// Records a second that are checked when the log is opened.
+    /// Records validated per second when the log is opened.
     pub(super) opened: f64,
-    /// Records a second that are handed out as bytes, each batch checked.
+    /// Raw records read per second, including batch validation.
     pub(super) read: f64,
-    /// Records a second that are replayed into an image.
+    /// Records replayed into an image per second.
     pub(super) replayed: f64,
 }
 
-/// How fast checkpoints are served.
+/// Snapshot transfer throughput.
 #[derive(Clone, Copy, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Snapshots {
-    /// Observers at once.
+pub(super) struct SnapshotStats {
+    /// Number of concurrent observers.
     pub(super) observers: u32,
-    /// Bytes of the checkpoint.
+    /// Size of the snapshot in bytes.
     pub(super) bytes: u64,
-    /// Bytes a second, to all of them together.
+    /// Total bytes served per second.
     pub(super) served: f64,
 }
 
-impl Times {
-    /// Of at least one time.
-    pub(super) fn of(mut times: Vec<Duration>) -> Times {
+impl Percentiles {
+    /// Computes the percentiles of a non-empty sample.
+    pub(super) fn from_samples(mut times: Vec<Duration>) -> Percentiles {
         times.sort();
         let at = |percent: usize| {
             let index = (times.len() * percent / 100).min(times.len() - 1);
             u64::try_from(times[index].as_micros()).unwrap_or(u64::MAX)
         };
-        Times {
+        Percentiles {
             p50: at(50),
             p99: at(99),
             max: at(100),
@@ -91,41 +91,38 @@ impl Times {
     }
 }
 
-/// `events` a second.
+/// Returns events per second.
 pub(super) fn rate(events: f64, time: Duration) -> f64 {
     events / time.as_secs_f64().max(f64::EPSILON)
 }
 
-impl fmt::Display for Times {
+impl fmt::Display for Percentiles {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = |micros: u64| f64::from(u32::try_from(micros).unwrap_or(u32::MAX)) / 1000.0;
         let (p50, p99, max) = (millis(self.p50), millis(self.p99), millis(self.max));
-        write!(f, "p50 {p50:.2} ms, p99 {p99:.2} ms, longest {max:.2} ms")
+        write!(f, "p50 {p50:.2} ms, p99 {p99:.2} ms, max {max:.2} ms")
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for BenchReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (name, commits) in [("one node", &self.one), ("three nodes", &self.three)] {
-            let times = |times: u64, disk: u64| number(times) / number(disk).max(1.0);
+            let times = |times: u64, disk: u64| to_f64(times) / to_f64(disk).max(1.0);
             let p50 = times(commits.latency.p50, commits.disk.p50);
             let p99 = times(commits.latency.p99, commits.disk.p99);
-            writeln!(f, "{name:11}: a commit         {}", commits.latency)?;
+            writeln!(f, "{name:11}: commit latency    {}", commits.latency)?;
             writeln!(f, "             fdatasync, 4 KiB  {}", commits.disk)?;
-            writeln!(
-                f,
-                "             of one fdatasync  p50 {p50:.2} times, p99 {p99:.2} times"
-            )?;
+            writeln!(f, "             commit/fdatasync  p50 {p50:.2}x, p99 {p99:.2}x")?;
             let (singly, batched) = (commits.singly, commits.batched);
             writeln!(
                 f,
-                "             records a second  {singly:.0} one by one, {batched:.0} in batches"
+                "             records/s         {singly:.0} single, {batched:.0} batched"
             )?;
         }
         if let Some(failover) = &self.failover {
             writeln!(f, "failover: SIGKILL to commit  {failover}")?;
         }
-        let Replay {
+        let ReplayStats {
             records,
             bytes,
             opened,
@@ -135,9 +132,9 @@ impl fmt::Display for Report {
         writeln!(f, "replay: {records} records, {} MiB", bytes >> 20)?;
         writeln!(
             f,
-            "             records a second  {opened:.0} opened, {read:.0} read back, {replayed:.0} into an image"
+            "             records/s         {opened:.0} opened, {read:.0} read, {replayed:.0} replayed"
         )?;
-        let Snapshots {
+        let SnapshotStats {
             observers,
             bytes,
             served,
@@ -151,7 +148,7 @@ impl fmt::Display for Report {
     }
 }
 
-fn number(micros: u64) -> f64 {
+fn to_f64(micros: u64) -> f64 {
     f64::from(u32::try_from(micros).unwrap_or(u32::MAX))
 }
 
@@ -160,17 +157,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_of_the_sorted_times() {
+    fn percentiles_use_sorted_samples() {
         let times = (1..=200).rev().map(Duration::from_micros).collect();
         assert_eq!(
-            Times::of(times),
-            Times {
+            Percentiles::from_samples(times),
+            Percentiles {
                 p50: 101,
                 p99: 199,
                 max: 200
             }
         );
-        let one = Times::of(vec![Duration::from_millis(3)]);
-        assert_eq!(one.to_string(), "p50 3.00 ms, p99 3.00 ms, longest 3.00 ms");
+        let one = Percentiles::from_samples(vec![Duration::from_millis(3)]);
+        assert_eq!(one.to_string(), "p50 3.00 ms, p99 3.00 ms, max 3.00 ms");
     }
 }

@@ -1,4 +1,4 @@
-//! Making a plan come true, step by step, with the journal first.
+//! Executes a plan: writes the journal, then performs the steps.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,13 +9,13 @@ use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::{atomic_file, private};
 
 use super::journal::FILE_NAME as JOURNAL;
-use super::plan::Plan;
+use super::plan::PreparePlan;
 use super::scan::LogDir;
-use super::step::{Change, Content, Step};
+use super::step::{FileChange, FileContent, FileStep};
 
-/// The file operations that change a directory: durable when they return, and whole for each file if they fail.
-pub(crate) trait Files {
-    /// Writes files, whether they exist or not.
+/// File operations on a log directory. They are durable on return, and atomic per file.
+pub(crate) trait FileOps {
+    /// Creates or replaces files.
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError>;
     /// Renames a file within a log directory.
     fn rename(&mut self, from: &Path, to: &Path) -> Result<(), FileError>;
@@ -25,17 +25,17 @@ pub(crate) trait Files {
     }
     /// Removes files.
     fn remove(&mut self, paths: &[PathBuf]) -> Result<(), FileError>;
-    /// Makes a directory.
+    /// Creates a directory.
     fn create_directory(&mut self, path: &Path) -> Result<(), FileError>;
     /// Removes an empty directory.
     fn remove_directory(&mut self, path: &Path) -> Result<(), FileError>;
 }
 
-/// The real disk.
+/// [`FileOps`] on the real file system.
 #[derive(Debug)]
 pub(crate) struct Disk;
 
-impl Files for Disk {
+impl FileOps for Disk {
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
         atomic_file::replace_all(files)
     }
@@ -45,7 +45,8 @@ impl Files for Disk {
         atomic_file::sync_parent(from)
     }
 
-    /// Syncs after the last rename, so that thousands of renames share one commit of the file system's journal.
+    /// Syncs after the last rename, so that thousands of renames share one commit of the file system's
+    /// journal.
     fn rename_all(&mut self, renames: &[(PathBuf, PathBuf)]) -> Result<(), FileError> {
         for (from, to) in renames {
             fs::rename(from, to).map_err(FileError::at(from, "rename"))?;
@@ -71,20 +72,25 @@ impl Files for Disk {
     }
 }
 
-/// Makes the plan come true in the directories that it was made for.
+/// Applies `plan` to the directories that it was computed for.
 ///
 /// # Errors
 ///
-/// [`FileError`]: what was done so far is in the journals, so it can be completed by a new plan, or undone.
-pub(crate) fn apply(plan: &Plan, directories: &[LogDir], files: &mut dyn Files) -> Result<(), FileError> {
+/// [`FileError`] if a file operation fails. The journals cover the completed steps, so a new plan can finish
+/// or undo them.
+pub(crate) fn apply(
+    plan: &PreparePlan,
+    directories: &[LogDir],
+    files: &mut dyn FileOps,
+) -> Result<(), FileError> {
     if plan.is_empty() {
         return Ok(());
     }
-    // Every directory gets one, so that one without is known to be as ZooKeeper mode left it.
+    // Every directory gets a journal, so one without a journal is known to be unmodified.
     for (directory, planned) in directories.iter().zip(&plan.directories) {
         let before = directory.journal.as_ref().map(|journaled| &journaled.journal);
         let mut journal = before.cloned().unwrap_or_default();
-        journal.note(&planned.steps);
+        journal.record(&planned.steps);
         journal.ran_in_kraft_mode |= plan.ran_in_kraft_mode;
         if plan.restores_strays {
             journal.restored_after_epoch = Some(directory.broker_epoch());
@@ -97,35 +103,37 @@ pub(crate) fn apply(plan: &Plan, directories: &[LogDir], files: &mut dyn Files) 
     for restoring in [false, true] {
         for planned in &plan.directories {
             let steps = planned.steps.iter();
-            let steps: Vec<&Step> = steps
-                .filter(|step| matches!(step.change, Change::Restore { .. }) == restoring)
+            let steps: Vec<&FileStep> = steps
+                .filter(|step| matches!(step.change, FileChange::Restore { .. }) == restoring)
                 .collect();
             for steps in steps.chunk_by(|a, b| discriminant(&a.change) == discriminant(&b.change)) {
-                make(&planned.path, steps, files)?;
+                execute(&planned.path, steps, files)?;
             }
         }
     }
     Ok(())
 }
 
-/// Makes steps of one kind.
-fn make(log_dir: &Path, steps: &[&Step], files: &mut dyn Files) -> Result<(), FileError> {
+/// Executes steps that are all of the same kind.
+fn execute(log_dir: &Path, steps: &[&FileStep], files: &mut dyn FileOps) -> Result<(), FileError> {
     let (mut contents, mut renames) = (Vec::new(), Vec::new());
     for step in steps {
         let path = log_dir.join(&step.file);
         match &step.change {
-            Change::Write { after, .. } => contents.push((path, bytes(after))),
-            Change::SetAside { to } | Change::Discard { to } | Change::Restore { to, .. } => {
+            FileChange::Write { after, .. } => contents.push((path, bytes(after))),
+            FileChange::SetAside { to } | FileChange::Discard { to } | FileChange::Restore { to, .. } => {
                 renames.push((path, log_dir.join(to)));
             }
-            Change::RemoveDirectory => files.remove_directory(&path)?,
+            FileChange::RemoveDirectory => files.remove_directory(&path)?,
         }
     }
     files.replace(&contents)?;
     files.rename_all(&renames)
 }
 
-/// Content that a plan made, or that was checked when its journal was read.
-pub(super) fn bytes(content: &Content) -> Vec<u8> {
-    content.bytes().expect("made by us or checked")
+/// Decodes content that was produced by a plan or validated when its journal was read.
+pub(super) fn bytes(content: &FileContent) -> Vec<u8> {
+    content
+        .bytes()
+        .expect("content comes from a plan or a validated journal")
 }

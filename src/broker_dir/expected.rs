@@ -1,4 +1,4 @@
-//! What the source says about one broker: which topics there are, and what this broker holds of them.
+//! The topics and replicas that the source metadata assigns to one broker.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,61 +6,61 @@ use kraft_bridge_migration::legacy::{LegacyCluster, Partition, Topic};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionId, Uuid};
 
-/// The cluster as one broker's directories should mirror it.
+/// Expected contents of one broker's log directories.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Expected {
+pub(crate) struct ExpectedState {
     pub(crate) cluster_id: String,
     /// Topics that are migrated.
     pub(crate) topics: BTreeMap<String, ExpectedTopic>,
-    /// Topics that are not, because somebody deleted them.
+    /// Topics that are pending deletion and are not migrated.
     pub(crate) pending_deletions: BTreeSet<String>,
 }
 
-/// One topic, as far as the broker is concerned.
+/// A topic and its replicas on this broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExpectedTopic {
-    /// The id that the migrated topic has.
+    /// Topic id after the migration.
     pub(crate) id: Uuid,
-    /// Whether the source has no id for the topic, so that `id` is a derived one.
-    pub(crate) derived: bool,
-    /// Partitions that the broker is a replica of.
+    /// True if the source has no id for the topic and `id` was derived.
+    pub(crate) is_id_derived: bool,
+    /// Partitions assigned to this broker.
     pub(crate) replicas: BTreeMap<PartitionId, ExpectedReplica>,
 }
 
-/// One partition that the broker is a replica of.
+/// A replica assigned to this broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ExpectedReplica {
-    pub(crate) sync: Sync,
-    /// Epoch of the partition's last leader; the next one leads in a higher epoch.
+    pub(crate) sync: ReplicaSync,
+    /// Last leader epoch of the partition. The next leader gets a higher one.
     pub(crate) leader_epoch: LeaderEpoch,
 }
 
-/// Whether a replica was in sync when the cluster was stopped.
+/// Replication state of a replica when the cluster was stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sync {
-    /// It may lead, so the cluster trusts that it has every committed message.
-    Whole,
-    /// The same, and nobody else has them.
-    Only,
-    /// It fetches what it lacks from a leader.
-    Behind,
+pub(crate) enum ReplicaSync {
+    /// In the ISR: it can become leader, so it must have every committed message.
+    InSync,
+    /// The sole replica: no other broker has its messages.
+    Sole,
+    /// Not in the ISR: it catches up from the leader.
+    OutOfSync,
 }
 
-impl Expected {
-    /// What the source says about broker `node`.
-    pub(crate) fn of(node: NodeId, cluster_id: &str, cluster: &LegacyCluster) -> Expected {
+impl ExpectedState {
+    /// Computes the expected state of broker `node`.
+    pub(crate) fn for_broker(node: NodeId, cluster_id: &str, cluster: &LegacyCluster) -> ExpectedState {
         let topics = cluster
             .live_topics()
             .map(|(name, topic)| {
                 let expected = ExpectedTopic {
                     id: ids::topic_id(cluster_id, name, topic),
-                    derived: topic.id.is_none(),
+                    is_id_derived: topic.id.is_none(),
                     replicas: replicas(node, topic),
                 };
                 (name.to_owned(), expected)
             })
             .collect();
-        Expected {
+        ExpectedState {
             cluster_id: cluster_id.to_owned(),
             topics,
             pending_deletions: cluster.pending_deletions.clone(),
@@ -69,27 +69,28 @@ impl Expected {
 }
 
 fn replicas(node: NodeId, topic: &Topic) -> BTreeMap<PartitionId, ExpectedReplica> {
-    let held = topic
+    let assigned = topic
         .partitions
         .iter()
         .filter(|(_, partition)| partition.replicas.contains(&node));
-    held.map(|(id, partition)| (*id, replica(node, partition)))
+    assigned
+        .map(|(id, partition)| (*id, replica(node, partition)))
         .collect()
 }
 
 fn replica(node: NodeId, partition: &Partition) -> ExpectedReplica {
     ExpectedReplica {
-        sync: sync(node, partition),
+        sync: sync_state(node, partition),
         leader_epoch: partition.leader_epoch(),
     }
 }
 
-/// A partition without state has never had a leader, so there is nothing that a replica could lack.
-fn sync(node: NodeId, partition: &Partition) -> Sync {
+/// A partition without state has never had a leader, so its replicas cannot be missing data.
+fn sync_state(node: NodeId, partition: &Partition) -> ReplicaSync {
     match partition.state {
-        Some(_) if *partition.replicas == [node] => Sync::Only,
-        Some(_) if partition.in_sync().any(|id| id == node) => Sync::Whole,
-        _ => Sync::Behind,
+        Some(_) if *partition.replicas == [node] => ReplicaSync::Sole,
+        Some(_) if partition.in_sync().any(|id| id == node) => ReplicaSync::InSync,
+        _ => ReplicaSync::OutOfSync,
     }
 }
 
@@ -138,7 +139,7 @@ mod tests {
         }
     }
 
-    fn replica(sync: Sync, leader_epoch: i32) -> ExpectedReplica {
+    fn replica(sync: ReplicaSync, leader_epoch: i32) -> ExpectedReplica {
         ExpectedReplica {
             sync,
             leader_epoch: LeaderEpoch(leader_epoch),
@@ -146,37 +147,40 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_holds_the_partitions_that_list_it_as_a_replica() {
-        let expected = Expected::of(NodeId(1), "cluster", &cluster());
+    fn broker_expects_its_assigned_replicas() {
+        let expected = ExpectedState::for_broker(NodeId(1), "cluster", &cluster());
 
         assert_eq!(
             expected.topics["orders"].replicas,
             BTreeMap::from([
-                (PartitionId(0), replica(Sync::Behind, 4)),
-                (PartitionId(1), replica(Sync::Whole, 4)),
-                (PartitionId(3), replica(Sync::Behind, 0)),
+                (PartitionId(0), replica(ReplicaSync::OutOfSync, 4)),
+                (PartitionId(1), replica(ReplicaSync::InSync, 4)),
+                (PartitionId(3), replica(ReplicaSync::OutOfSync, 0)),
             ])
         );
     }
 
     #[test]
-    fn the_only_replica_has_everything_even_if_its_broker_left_the_isr_when_it_stopped() {
+    fn sole_replica_is_in_sync_even_with_empty_isr() {
         let only = partition(&[1], Some(&[]));
-        assert_eq!(sync(NodeId(1), &only), Sync::Only);
+        assert_eq!(sync_state(NodeId(1), &only), ReplicaSync::Sole);
         let one_of_two = partition(&[1, 2], Some(&[]));
-        assert_eq!(sync(NodeId(1), &one_of_two), Sync::Behind);
+        assert_eq!(sync_state(NodeId(1), &one_of_two), ReplicaSync::OutOfSync);
     }
 
     #[test]
-    fn a_topic_without_an_id_gets_the_one_that_migrate_derives() {
+    fn topic_without_id_gets_the_derived_id() {
         let cluster = cluster();
-        let expected = Expected::of(NodeId(1), "cluster", &cluster);
+        let expected = ExpectedState::for_broker(NodeId(1), "cluster", &cluster);
 
         assert_eq!(
-            (expected.topics["orders"].id, expected.topics["orders"].derived),
+            (
+                expected.topics["orders"].id,
+                expected.topics["orders"].is_id_derived
+            ),
             (Uuid::LOST, false)
         );
-        assert!(expected.topics["old"].derived);
+        assert!(expected.topics["old"].is_id_derived);
         assert_eq!(
             expected.topics["old"].id,
             ids::topic_id("cluster", "old", &cluster.topics["old"])
@@ -185,7 +189,7 @@ mod tests {
 
     #[test]
     fn topics_pending_deletion_are_not_expected() {
-        let expected = Expected::of(NodeId(1), "cluster", &cluster());
+        let expected = ExpectedState::for_broker(NodeId(1), "cluster", &cluster());
 
         assert!(!expected.topics.contains_key("doomed"));
         assert!(expected.pending_deletions.contains("doomed"));

@@ -1,4 +1,5 @@
-//! Committed offsets of consumer groups, replayed from a replica of `__consumer_offsets` as a coordinator loads them.
+//! Committed offsets of consumer groups, replayed from a replica of `__consumer_offsets` as a coordinator
+//! loads them.
 //!
 //! ```text
 //!  key     version 0 or 1, group, topic, partition     other versions are not offset commits
@@ -6,7 +7,8 @@
 //!          version 1 continues: metadata, commit time, expiry time
 //! ```
 //!
-//! Source: `OffsetCommitKey.json`, `OffsetCommitValue.json`; KIP-98 for offsets in transactions; KIP-211 for expiry.
+//! Source: `OffsetCommitKey.json`, `OffsetCommitValue.json`; KIP-98 for offsets in transactions; KIP-211 for
+//! expiry.
 
 use std::collections::BTreeMap;
 
@@ -98,7 +100,8 @@ impl GroupReplay {
         groups
     }
 
-    /// Returns the committed offsets by group. Open transactions and negative offsets, which mean none, are omitted.
+    /// Returns the committed offsets by group. Open transactions and negative offsets, which mean none, are
+    /// omitted.
     pub(super) fn finish(self) -> BTreeMap<String, GroupOffsets> {
         let mut groups: BTreeMap<String, GroupOffsets> = BTreeMap::new();
         for ((group, topic, partition), commit) in self.committed {
@@ -175,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn transactional_commit_counts_only_after_its_commit_marker() {
+    fn transactional_commit_applies_only_after_commit_marker() {
         use Event::*;
         assert_eq!(replay(&[Commit(None, 1), Commit(Some(7), 2)]), Some(1));
         assert_eq!(replay(&[Commit(Some(7), 2), Marker(7, 0), Marker(7, 1)]), None);

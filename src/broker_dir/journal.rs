@@ -1,8 +1,9 @@
-//! The journal: what a log directory held before `--apply` changed it, in one file beside what was changed.
+//! The undo journal: the state of a log directory before `--apply` changed it.
 //!
-//! `.kraft-bridge-undo` is JSON. For each file that is touched it says what is done to it, with the whole content
-//! before and after where it is written (`meta.properties` and `partition.metadata` are a few lines each). It is
-//! written before the first step. A second `--apply` adds to it and never forgets what was there at first.
+//! `.kraft-bridge-undo` is a JSON file in the log directory. It records the change to each file and, for
+//! written files, the full content before and after (`meta.properties` and `partition.metadata` are a few
+//! lines each). It is written before the first step. A second `--apply` extends it and keeps the original
+//! contents.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -11,39 +12,39 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::replica_name::NAME_BYTES_MAX;
-use super::step::{Change, Step};
+use super::step::{FileChange, FileStep};
 
-/// The journal's name in a log directory.
+/// File name of the journal in a log directory.
 pub(crate) const FILE_NAME: &str = ".kraft-bridge-undo";
-/// How the files that were set aside begin.
+/// Name prefix of files that were moved aside.
 pub(crate) const ASIDE_PREFIX: &str = ".kraft-bridge-aside.";
 const VERSION: u32 = 1;
 
-/// What was done in one log directory.
+/// The changes made to one log directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct Journal {
     version: u32,
-    /// Whether a KRaft broker has run on what was prepared, so that there is no way back.
+    /// True if a KRaft broker has run on the prepared directory, which makes undo impossible.
     pub(crate) ran_in_kraft_mode: bool,
     /// Broker epoch of the shutdown after which strays were restored (-1 if unknown); `None` if none were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) restored_after_epoch: Option<i64>,
-    /// By path inside the log directory.
-    pub(crate) changes: BTreeMap<String, Change>,
+    /// Changes by path, relative to the log directory.
+    pub(crate) changes: BTreeMap<String, FileChange>,
 }
 
-/// Why a text is no journal.
+/// Failure to decode a journal.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum JournalError {
-    /// Not the JSON that we write.
-    #[error("not a journal of this tool: {0}")]
+    /// The file is not valid JSON or does not match the schema.
+    #[error("not a valid kraft-bridge undo journal: {0}")]
     Syntax(#[from] serde_json::Error),
-    /// Another version wrote it.
-    #[error("journal version {0} is not known: use the kraft-bridge that made it")]
+    /// The journal has an unsupported format version.
+    #[error("unsupported journal version {0}; use the kraft-bridge release that wrote it")]
     Version(u32),
-    /// It names a file outside its log directory, or content that can't be decoded.
-    #[error("the entry {0:?} is damaged")]
+    /// An entry has a path outside the log directory, or content that cannot be decoded.
+    #[error("journal entry {0:?} is corrupt")]
     Entry(String),
 }
 
@@ -59,11 +60,11 @@ impl Default for Journal {
 }
 
 impl Journal {
-    /// Reads a journal; every path in it lies inside the log directory then.
+    /// Decodes a journal and checks that all its paths are inside the log directory.
     ///
     /// # Errors
     ///
-    /// [`JournalError`].
+    /// [`JournalError`] if the journal is malformed or has an unsupported version.
     pub(crate) fn decode(content: &[u8]) -> Result<Journal, JournalError> {
         let journal: Journal = serde_json::from_slice(content)?;
         if journal.version != VERSION {
@@ -72,38 +73,41 @@ impl Journal {
         match journal
             .changes
             .iter()
-            .find(|(file, change)| !is_sound(file, change))
+            .find(|(file, change)| !is_valid_entry(file, change))
         {
             Some((file, _)) => Err(JournalError::Entry(file.clone())),
             None => Ok(journal),
         }
     }
 
-    /// The file's content.
+    /// Encodes the journal as JSON.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let mut text = serde_json::to_vec_pretty(self).expect("strings and maps with string keys");
+        let mut text = serde_json::to_vec_pretty(self)
+            .expect("a journal contains only strings and maps with string keys");
         text.push(b'\n');
         text
     }
 
-    /// Notes steps that are about to be made. What a file was before the first of them stays.
-    pub(crate) fn note(&mut self, steps: &[Step]) {
+    /// Records steps before they are executed. Keeps the original content of each file.
+    pub(crate) fn record(&mut self, steps: &[FileStep]) {
         for step in steps {
-            let noted = self
+            let recorded = self
                 .changes
                 .entry(step.file.clone())
                 .or_insert_with(|| step.change.clone());
-            if let (Change::Write { after: noted, .. }, Change::Write { after, .. }) = (noted, &step.change) {
-                *noted = after.clone();
+            if let (FileChange::Write { after: recorded, .. }, FileChange::Write { after, .. }) =
+                (recorded, &step.change)
+            {
+                *recorded = after.clone();
             }
         }
     }
 }
 
-/// A name for a file that is set aside, which none of the `taken` has.
-pub(crate) fn name_aside(file: &str, taken: impl Fn(&str) -> bool) -> String {
+/// Returns a name for moving `file` aside, for which `taken` is false.
+pub(crate) fn aside_name(file: &str, taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{ASIDE_PREFIX}{}", file.replace('/', "."));
-    // Leaves room for the number of the attempt.
+    // Leave room for a numeric suffix.
     if name.len() > NAME_BYTES_MAX - 10 {
         let digest = Sha256::digest(file);
         name = ASIDE_PREFIX.to_owned();
@@ -118,14 +122,16 @@ pub(crate) fn name_aside(file: &str, taken: impl Fn(&str) -> bool) -> String {
         .expect("a directory has finitely many names")
 }
 
-fn is_sound(file: &str, change: &Change) -> bool {
+fn is_valid_entry(file: &str, change: &FileChange) -> bool {
     is_inside(file)
         && match change {
-            Change::Write { before, after } => {
+            FileChange::Write { before, after } => {
                 after.bytes().is_some() && before.as_ref().is_none_or(|before| before.bytes().is_some())
             }
-            Change::SetAside { to } | Change::Discard { to } | Change::Restore { to, .. } => is_inside(to),
-            Change::RemoveDirectory => true,
+            FileChange::SetAside { to } | FileChange::Discard { to } | FileChange::Restore { to, .. } => {
+                is_inside(to)
+            }
+            FileChange::RemoveDirectory => true,
         }
 }
 
@@ -143,27 +149,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_there_at_first_is_never_forgotten() {
+    fn journal_keeps_original_content_across_applies() {
         let mut journal = Journal::default();
-        journal.note(&[Step::write("meta.properties", Some(b"first"), "second")]);
-        journal.note(&[Step::write("meta.properties", Some(b"second"), "third")]);
+        journal.record(&[FileStep::write("meta.properties", Some(b"first"), "second")]);
+        journal.record(&[FileStep::write("meta.properties", Some(b"second"), "third")]);
 
         assert_eq!(
             journal.changes["meta.properties"],
-            Step::write("meta.properties", Some(b"first"), "third").change
+            FileStep::write("meta.properties", Some(b"first"), "third").change
         );
     }
 
     #[test]
-    fn a_journal_is_read_back() {
+    fn journal_round_trips() {
         let mut journal = Journal::default();
-        journal.note(&[
-            Step::write("orders-0/partition.metadata", None, "version: 0"),
-            Step::write("meta.properties", Some(b"\xff"), "version=1"),
-            Step {
+        journal.record(&[
+            FileStep::write("orders-0/partition.metadata", None, "version: 0"),
+            FileStep::write("meta.properties", Some(b"\xff"), "version=1"),
+            FileStep {
                 file: "bootstrap.checkpoint".to_owned(),
-                change: Change::SetAside {
-                    to: name_aside("bootstrap.checkpoint", |_| false),
+                change: FileChange::SetAside {
+                    to: aside_name("bootstrap.checkpoint", |_| false),
                 },
             },
         ]);
@@ -172,10 +178,10 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_that_points_out_of_its_directory_is_refused() {
+    fn path_outside_the_log_dir_is_rejected() {
         for file in ["../other/meta.properties", "/etc/passwd", ""] {
             let mut journal = Journal::default();
-            journal.note(&[Step::write(file, None, "x")]);
+            journal.record(&[FileStep::write(file, None, "x")]);
             assert!(matches!(
                 Journal::decode(&journal.encode()),
                 Err(JournalError::Entry(_))
@@ -184,17 +190,17 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_taken_is_not_used_again() {
+    fn aside_name_skips_existing_names() {
         let taken = [".kraft-bridge-aside.a.b", ".kraft-bridge-aside.a.b.2"];
         assert_eq!(
-            name_aside("a/b", |name| taken.contains(&name)),
+            aside_name("a/b", |name| taken.contains(&name)),
             ".kraft-bridge-aside.a.b.3"
         );
     }
 
     proptest! {
         #[test]
-        fn any_bytes_are_a_journal_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn decode_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _read = Journal::decode(&bytes);
         }
     }

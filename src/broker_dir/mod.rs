@@ -1,25 +1,25 @@
-//! What one broker's data directories need before the broker can start in KRaft mode; made, and undone.
+//! Prepares a broker's log directories for KRaft mode, and undoes the preparation.
 //!
 //! ```text
-//! LegacyCluster ─▶ Expected ─┐
-//!                            ├─plan─▶ Plan (steps, findings) ─apply─▶ files, and a Journal of what was before
-//! directories ─scan─▶ LogDir ┘                                          │
-//!                       └─────────────────────undo◀─────────────────────┘
+//! LegacyCluster ─▶ ExpectedState ─┐
+//!                                 ├─plan─▶ PreparePlan ─apply─▶ files, and an undo Journal
+//! directories ─scan─▶ LogDir ─────┘                             │
+//!                       └─────────────────undo◀─────────────────┘
 //! ```
 //!
-//! | in a log directory | ZooKeeper mode leaves | KRaft mode needs |
+//! | in a log directory | state in ZooKeeper mode | required in KRaft mode |
 //! |---|---|---|
 //! | `meta.properties` | version 0, `broker.id` | version 1, `node.id`, `directory.id` |
-//! | `<topic>-<n>/partition.metadata` | nothing before an inter-broker protocol of 2.8 | the topic's id; without it the replica is a stray (KAFKA-16814) |
-//! | `.kafka_cleanshutdown` | empty, or broker epoch −1 | the same: another epoch costs the broker its eligibility (KIP-966) |
-//! | `<topic>-<n>/leader-epoch-checkpoint` | with old message formats, epochs that differ between replicas | no such file there |
-//! | `<topic>-<n>.<id>-stray` | nothing | nothing: restored if the broker started without being prepared |
-//! | `__cluster_metadata-0` | nothing | nothing: what is there is left from an earlier attempt |
+//! | `<topic>-<n>/partition.metadata` | absent before inter-broker protocol 2.8 | the topic id; without it the replica is a stray (KAFKA-16814) |
+//! | `.kafka_cleanshutdown` | empty, or broker epoch −1 | unchanged: with another epoch the broker loses its ELR membership (KIP-966) |
+//! | `<topic>-<n>/leader-epoch-checkpoint` | with old message formats, epochs that differ between replicas | absent for those replicas |
+//! | `<topic>-<n>.<id>-stray` | absent | absent: restored if the broker was started unprepared |
+//! | `__cluster_metadata-0` | absent | absent: an existing one is left over from an earlier attempt |
 //!
-//! Only `scan` and `apply` touch files; `plan` and `undo` decide from what was scanned. Each step is atomic, and the
-//! journal is on disk before the first one, so a kill at any moment leaves what a second `--apply` completes and
-//! `--undo` restores. Kafka takes each *directory* in a log directory for a partition and refuses to start when its
-//! name is none, so everything kept is kept as files.
+//! Only `scan` and `apply` access files; `plan` and `undo` work on the scan results. Each step is atomic, and
+//! the journal is on disk before the first one, so after a crash a second `--apply` completes the work and
+//! `--undo` reverts it. Kafka treats every *directory* in a log directory as a partition and fails to start
+//! if it cannot parse the name, so all backups are plain files.
 //!
 //! Source: KIP-631, KIP-516, KIP-858, KIP-966.
 
@@ -43,20 +43,20 @@ mod tests;
 mod undo;
 
 pub(crate) use apply::{Disk, apply};
-pub(crate) use expected::Expected;
+pub(crate) use expected::ExpectedState;
 pub(crate) use journal::ASIDE_PREFIX;
 use kraft_bridge_protocol::NodeId;
 pub(crate) use offsets::{epoch_end_offset, replica_offsets};
-pub(crate) use plan::{DirectoryPlan, Plan};
+pub(crate) use plan::{DirectoryPlan, PreparePlan};
 pub(crate) use scan::{HIGH_WATERMARKS, LogDir, log_dirs};
-pub(crate) use step::{Change, Step};
-pub(crate) use undo::Undo;
+pub(crate) use step::{FileChange, FileStep};
+pub(crate) use undo::UndoPlan;
 
-/// The broker whose directories these are.
+/// The broker that owns the log directories.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Node {
-    /// `node.id`, which was its `broker.id`.
+pub(crate) struct BrokerNode {
+    /// `node.id`, formerly `broker.id`.
     pub(crate) id: NodeId,
-    /// Whether it is a controller too, so that `__cluster_metadata-0` may be what `migrate` wrote.
-    pub(crate) controller: bool,
+    /// True for a combined node, whose `__cluster_metadata-0` may have been written by `migrate`.
+    pub(crate) is_controller: bool,
 }

@@ -19,8 +19,8 @@ use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::groups::GroupReplay;
 use super::records::{self, RecordError};
-use super::replica_name::Form;
-use super::scan::{HIGH_WATERMARKS, LogDir, Replica, checkpoint_entry, file_names, leader_epochs, read};
+use super::replica_name::ReplicaKind;
+use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, file_names, leader_epochs, read};
 use super::segments::{Header, PREFIX_BYTES, SegmentFile};
 use crate::data_check::{GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
@@ -65,7 +65,7 @@ pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>,
     let high_watermarks = checkpoint(&directory.path.join(HIGH_WATERMARKS))?;
     let replicas = directory.replicas.iter();
     replicas
-        .filter(|replica| replica.name.form == Form::Current)
+        .filter(|replica| replica.name.kind == ReplicaKind::Current)
         .map(|replica| {
             let key = (replica.name.topic.clone(), replica.name.partition);
             let checkpointed = [&log_starts, &high_watermarks].map(|offsets| offsets.get(&key).copied());
@@ -74,7 +74,8 @@ pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>,
         .collect()
 }
 
-/// Returns the exclusive end of the records up to `epoch` in the replica directory `name`; 0 if it does not exist.
+/// Returns the exclusive end of the records up to `epoch` in the replica directory `name`; 0 if it does not
+/// exist.
 ///
 /// # Errors
 ///
@@ -94,7 +95,7 @@ pub(crate) fn epoch_end_offset(
 
 fn offsets(
     path: &Path,
-    replica: &Replica,
+    replica: &ReplicaDir,
     [log_start, high_watermark]: [Option<Offset>; 2],
 ) -> Result<ReplicaOffsets, OffsetsError> {
     let files = SegmentFile::list(path, &file_names(path)?);
@@ -132,7 +133,8 @@ fn checkpoint(path: &Path) -> Result<Checkpoint, OffsetsError> {
     entries.collect()
 }
 
-/// Returns the timestamp of a segment's first batch. Without one, retention uses the modification time of the file.
+/// Returns the timestamp of a segment's first batch. Without one, retention uses the modification time of the
+/// file.
 fn oldest_timestamp(segment: &Path) -> io::Result<Option<Timestamp>> {
     let file = File::open(segment)?;
     let mut prefix = Vec::new();

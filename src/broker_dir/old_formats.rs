@@ -1,4 +1,5 @@
-//! Warnings about records in old formats that a newer Kafka handles differently. One finding per topic and problem.
+//! Warnings about records in old formats that a newer Kafka handles differently. One finding per topic and
+//! problem.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,8 +7,8 @@ use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::{ConfigMap, LegacyCluster};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
-use super::replica_name::Form;
-use super::scan::{LogDir, Replica};
+use super::replica_name::ReplicaKind;
+use super::scan::{LogDir, ReplicaDir};
 use crate::data_check::OFFSETS_TOPIC;
 
 /// The broker config that is the default for `cleanup.policy`.
@@ -17,7 +18,7 @@ pub(crate) const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
 struct Rule {
     code: &'static str,
     /// Tests a replica, given its topic's `cleanup.policy`.
-    applies: fn(&Replica, &str) -> bool,
+    applies: fn(&ReplicaDir, &str) -> bool,
     problem: &'static str,
     action: &'static str,
 }
@@ -26,28 +27,32 @@ const RULES: [Rule; 3] = [
     Rule {
         code: "old-format-compacted",
         applies: |replica, policy| policy.contains("compact") && replica.segments.has_old_format,
-        problem: "the topic is compacted and contains batches in message format v0 or v1. Kafka 4 cannot replicate them once \
-                  its log cleaner has rewritten them: a new or replaced replica stays empty. Kafka 3.9 is not affected",
-        action: "before Kafka 4 starts, set message.format.version to 0.11.0 or later (or migrate to 3.9 first), write the \
-                 current value of every key again (for __consumer_offsets, commit or delete every group), and wait until \
-                 compaction has removed the old batches and this warning is gone. Until then, \
-                 min.compaction.lag.ms=9223372036854775807 on the topic keeps it replicable under Kafka 4, but the topic grows",
+        problem: "the topic is compacted and contains batches in message format v0 or v1. Kafka 4 cannot \
+             replicate them once its log cleaner has rewritten them: a new or replaced replica stays empty. \
+             Kafka 3.9 is not affected",
+        action: "before Kafka 4 starts, set message.format.version to 0.11.0 or later (or migrate to 3.9 \
+             first), write the current value of every key again (for __consumer_offsets, commit or delete \
+             every group), and wait until compaction has removed the old batches and this warning is gone. \
+             Until then, min.compaction.lag.ms=9223372036854775807 on the topic keeps it replicable under \
+             Kafka 4, but the topic grows",
     },
     Rule {
         code: "old-format-retention",
         applies: |replica, policy| policy.contains("delete") && replica.segments.is_active_untimed,
-        problem: "the active segment has no indexed timestamps (message format v0, or Kafka 0.10.0). The first new record sets \
-                  the age of the whole segment, so one record with an old timestamp lets retention delete recent messages",
-        action: "if producers set their own timestamps, set message.timestamp.type=LogAppendTime or retention.ms=-1 on the \
-                 topic until the new cluster has rolled that segment",
+        problem: "the active segment has no indexed timestamps (message format v0, or Kafka 0.10.0). The first \
+             new record sets the age of the whole segment, so one record with an old timestamp lets \
+             retention delete recent messages",
+        action: "if producers set their own timestamps, set message.timestamp.type=LogAppendTime or \
+             retention.ms=-1 on the topic until the new cluster has rolled that segment",
     },
     Rule {
         code: "old-format-time-search",
         applies: |replica, _| replica.segments.has_untimed,
-        problem: "segments have no indexed timestamps (message format v0, or Kafka 0.10.0). A search by time that reaches such \
-                  a segment finds no offset even if later records match, and retention uses the file's modification time",
-        action: "until these segments are gone, reset consumer groups by offset, not with --to-datetime or --by-duration, and \
-                 preserve modification times when copying log directories",
+        problem: "segments have no indexed timestamps (message format v0, or Kafka 0.10.0). A search by time \
+             that reaches such a segment finds no offset even if later records match, and retention uses \
+             the file's modification time",
+        action: "until these segments are gone, reset consumer groups by offset, not with --to-datetime or \
+             --by-duration, and preserve modification times when copying log directories",
     },
 ];
 
@@ -60,9 +65,9 @@ pub(crate) fn findings(
     static_policy: Option<&str>,
     directories: &[LogDir],
 ) -> Vec<Finding> {
-    let mut topics: BTreeMap<&str, Vec<&Replica>> = BTreeMap::new();
+    let mut topics: BTreeMap<&str, Vec<&ReplicaDir>> = BTreeMap::new();
     for replica in directories.iter().flat_map(|directory| &directory.replicas) {
-        if replica.name.form == Form::Current && cluster.live_topic(&replica.name.topic).is_some() {
+        if replica.name.kind == ReplicaKind::Current && cluster.live_topic(&replica.name.topic).is_some() {
             topics.entry(&replica.name.topic).or_default().push(replica);
         }
     }
@@ -89,7 +94,7 @@ fn cleanup_policy<'a>(cluster: &'a LegacyCluster, node: NodeId, topic: &str) -> 
         .or_else(|| get(cluster.broker_configs.get(&None), LOG_CLEANUP_POLICY))
 }
 
-fn expiring_offsets(topic: &str, replicas: &[&Replica]) -> Option<Finding> {
+fn expiring_offsets(topic: &str, replicas: &[&ReplicaDir]) -> Option<Finding> {
     const GROUPS_SHOWN: usize = 20;
     let expiries = || replicas.iter().flat_map(|replica| &replica.expiring_groups);
     let Timestamp(earliest) = expiries().map(|(_, time)| *time).min()?;
@@ -110,19 +115,20 @@ fn expiring_offsets(topic: &str, replicas: &[&Replica]) -> Option<Finding> {
             .filter(|replica| !replica.expiring_groups.is_empty()),
         "offsets-with-own-expiry",
         &format!(
-            "offsets committed in the format of Kafka 2.0 or older expire at a fixed time, the earliest at {earliest}, \
-             regardless of the new offsets.retention.minutes (groups: {})",
+            "offsets committed in the format of Kafka 2.0 or older expire at a fixed time, the earliest at \
+             {earliest}, regardless of the new offsets.retention.minutes (groups: {})",
             shown.join(", ")
         ),
-        "for each group that will not commit in the new cluster before then, commit its offsets again as soon as the brokers \
-         are up: kafka-consumer-groups.sh --reset-offsets --to-current --all-topics --group GROUP --execute",
+        "for each group that will not commit in the new cluster before then, commit its offsets again as \
+         soon as the brokers are up: kafka-consumer-groups.sh --reset-offsets --to-current --all-topics \
+         --group GROUP --execute",
     )
 }
 
 /// Returns a warning that names the `affected` partitions; `None` if there are none.
 fn warning<'a>(
     topic: &str,
-    affected: impl Iterator<Item = &'a &'a Replica>,
+    affected: impl Iterator<Item = &'a &'a ReplicaDir>,
     code: &'static str,
     problem: &str,
     action: &str,
@@ -146,7 +152,8 @@ mod tests {
     use super::*;
     use crate::broker_dir::testing::{BROKER, log_dir, with_replica};
 
-    /// Returns the codes for a v0 replica, with these policies of the topic, the cluster and the configuration file.
+    /// Returns the codes for a v0 replica, with these policies of the topic, the cluster and the
+    /// configuration file.
     fn codes(topic: &str, policies: [Option<&str>; 3]) -> Vec<&'static str> {
         let configs = |key: &str, policy: Option<&str>| -> ConfigMap {
             policy

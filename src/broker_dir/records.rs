@@ -160,7 +160,8 @@ fn decompress(codec: u8, bytes: &[u8]) -> Result<Vec<u8>, RecordError> {
     Ok(plain)
 }
 
-/// Decompresses snappy-java's stream format, in which brokers write: a header, then blocks with their lengths.
+/// Decompresses snappy-java's stream format, in which brokers write: a header, then blocks with their
+/// lengths.
 fn decompress_snappy(bytes: &[u8]) -> Result<Vec<u8>, RecordError> {
     let stream = &mut Reader::new(bytes);
     if !stream.take(16)?.starts_with(SNAPPY_MAGIC) {

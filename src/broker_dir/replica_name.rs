@@ -1,57 +1,57 @@
-//! Names of the directories that hold replicas.
+//! Names of replica directories.
 //!
 //! ```text
-//! orders-3                                           the replica
-//! orders-3.0123456789abcdef0123456789abcdef-future   its copy on the way to another log directory
-//! orders-3.0123456789abcdef0123456789abcdef-delete   deleted, removed a minute after the next start
-//! orders-3.0123456789abcdef0123456789abcdef-stray    of no topic that the cluster knew
+//! orders-3                                           current replica
+//! orders-3.0123456789abcdef0123456789abcdef-future   copy being moved to another log directory
+//! orders-3.0123456789abcdef0123456789abcdef-delete   deleted; removed a minute after the next start
+//! orders-3.0123456789abcdef0123456789abcdef-stray    topic unknown to the cluster
 //! ```
 //!
-//! The topic may contain dashes and dots, so a name is read from its end. In deleted and stray names a long topic is
-//! cut off.
+//! Topic names can contain dashes and dots, so a name is parsed from the end. Long topic names are truncated
+//! in deleted and stray names.
 
 use kraft_bridge_protocol::PartitionId;
 
 /// Longest file name. Kafka shortens the topic in a deleted or stray name to fit.
 pub(crate) const NAME_BYTES_MAX: usize = 255;
 
-/// What a replica directory is.
+/// Kind of a replica directory, given by its suffix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Form {
-    /// The replica itself.
+pub(crate) enum ReplicaKind {
+    /// The current replica.
     Current,
-    /// A copy that will take the replica's place.
+    /// A copy that will replace the current replica.
     Future,
     /// Left over from a deletion.
     Deleted,
-    /// Left over from a start that did not find its topic.
+    /// Renamed at startup because the broker did not find its topic.
     Stray,
 }
 
-/// A replica directory's name, read.
+/// Parsed name of a replica directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaName {
     pub(crate) topic: String,
     pub(crate) partition: PartitionId,
-    pub(crate) form: Form,
+    pub(crate) kind: ReplicaKind,
 }
 
 impl ReplicaName {
-    /// Reads a name as Kafka does; `None` for one that Kafka does not take for a replica.
+    /// Parses a name as Kafka does. Returns `None` if it is not the name of a replica directory.
     pub(crate) fn parse(name: &str) -> Option<ReplicaName> {
         let suffixed = [
-            ("-future", Form::Future),
-            ("-delete", Form::Deleted),
-            ("-stray", Form::Stray),
+            ("-future", ReplicaKind::Future),
+            ("-delete", ReplicaKind::Deleted),
+            ("-stray", ReplicaKind::Stray),
         ]
         .into_iter()
-        .find_map(|(suffix, form)| Some((name.strip_suffix(suffix)?, form)));
-        let (stem, form) = match suffixed {
-            Some((unique, form)) => {
+        .find_map(|(suffix, kind)| Some((name.strip_suffix(suffix)?, kind)));
+        let (stem, kind) = match suffixed {
+            Some((unique, kind)) => {
                 let (stem, id) = unique.rsplit_once('.')?;
-                (!id.is_empty()).then_some((stem, form))?
+                (!id.is_empty()).then_some((stem, kind))?
             }
-            None => (name, Form::Current),
+            None => (name, ReplicaKind::Current),
         };
         let (topic, partition) = stem.rsplit_once('-')?;
         if topic.is_empty() || !partition.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -60,7 +60,7 @@ impl ReplicaName {
         Some(ReplicaName {
             topic: topic.to_owned(),
             partition: partition.parse().ok()?,
-            form,
+            kind,
         })
     }
 }
@@ -71,38 +71,41 @@ mod tests {
 
     use super::*;
 
-    fn parsed(name: &str) -> Option<(String, i32, Form)> {
-        ReplicaName::parse(name).map(|name| (name.topic, name.partition.0, name.form))
+    fn parsed(name: &str) -> Option<(String, i32, ReplicaKind)> {
+        ReplicaName::parse(name).map(|name| (name.topic, name.partition.0, name.kind))
     }
 
     #[test]
-    fn the_partition_is_what_follows_the_last_dash() {
-        assert_eq!(parsed("orders-3"), Some(("orders".to_owned(), 3, Form::Current)));
+    fn partition_follows_the_last_dash() {
+        assert_eq!(
+            parsed("orders-3"),
+            Some(("orders".to_owned(), 3, ReplicaKind::Current))
+        );
         assert_eq!(
             parsed("my-topic-7.eu-12"),
-            Some(("my-topic-7.eu".to_owned(), 12, Form::Current))
+            Some(("my-topic-7.eu".to_owned(), 12, ReplicaKind::Current))
         );
         assert_eq!(
             parsed("x-1.ab-delete-0"),
-            Some(("x-1.ab-delete".to_owned(), 0, Form::Current))
+            Some(("x-1.ab-delete".to_owned(), 0, ReplicaKind::Current))
         );
     }
 
     #[test]
-    fn deleted_future_and_stray_replicas_carry_a_unique_id() {
-        for (suffix, form) in [
-            ("future", Form::Future),
-            ("delete", Form::Deleted),
-            ("stray", Form::Stray),
+    fn suffixed_names_require_a_unique_id() {
+        for (suffix, kind) in [
+            ("future", ReplicaKind::Future),
+            ("delete", ReplicaKind::Deleted),
+            ("stray", ReplicaKind::Stray),
         ] {
             let name = format!("my.topic-a-3.0123456789abcdef0123456789abcdef-{suffix}");
-            assert_eq!(parsed(&name), Some(("my.topic-a".to_owned(), 3, form)));
+            assert_eq!(parsed(&name), Some(("my.topic-a".to_owned(), 3, kind)));
             assert_eq!(parsed(&format!("orders-3-{suffix}")), None);
         }
     }
 
     #[test]
-    fn other_directories_are_no_replicas() {
+    fn non_replica_names_are_rejected() {
         for name in [
             "lost+found",
             "orders",
@@ -118,15 +121,15 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_name_is_a_replica_or_none(name in ".{0,60}") {
+        fn parse_never_panics(name in ".{0,60}") {
             let _parsed = ReplicaName::parse(&name);
         }
 
         #[test]
-        fn every_legal_topic_is_read_back(topic in "[a-zA-Z0-9._-]{1,80}", partition in 0..i32::MAX) {
+        fn legal_topic_names_round_trip(topic in "[a-zA-Z0-9._-]{1,80}", partition in 0..i32::MAX) {
             prop_assert_eq!(
                 parsed(&format!("{topic}-{partition}")),
-                Some((topic, partition, Form::Current))
+                Some((topic, partition, ReplicaKind::Current))
             );
         }
     }

@@ -1,4 +1,4 @@
-//! What lies in a broker's log directories: everything that the plan depends on, and nothing else.
+//! Scans a broker's log directories for everything that the plan depends on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -14,63 +14,66 @@ use serde::Deserialize;
 
 use super::commits::expiring_groups;
 use super::journal::{FILE_NAME as JOURNAL, Journal, JournalError};
-use super::replica_name::{Form, ReplicaName};
+use super::replica_name::{ReplicaKind, ReplicaName};
 use super::segments::{SegmentFile, Segments};
-use super::step::Change;
+use super::step::FileChange;
 use crate::data_check::OFFSETS_TOPIC;
 use crate::offline::{ListedVoters, log_dir_paths};
 
-/// The mark of an orderly stop.
+/// The clean shutdown marker file.
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
-/// The high watermarks of a log directory's replicas.
+/// Checkpoint file with the high watermarks of a log directory's replicas.
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-/// Where releases with tiered storage cache indexes; the one directory that is no replica and that Kafka accepts.
+/// Index cache of tiered storage: the only non-replica directory that Kafka accepts.
 const REMOTE_INDEX_CACHE: &str = "remote-log-index-cache";
 
-/// One log directory.
+/// Scan result for one log directory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LogDir {
     pub(crate) path: PathBuf,
-    /// Whether it is the one that may hold `__cluster_metadata-0`.
+    /// True for the metadata log directory, which may contain `__cluster_metadata-0`.
     pub(crate) is_metadata: bool,
-    /// Whether a running Kafka has locked it.
+    /// True if a running Kafka process holds its lock.
     pub(crate) in_use: bool,
     /// Content of `meta.properties`.
-    pub(crate) identity: Option<Vec<u8>>,
+    pub(crate) meta_properties: Option<Vec<u8>>,
     /// Content of `.kafka_cleanshutdown`.
     pub(crate) clean_shutdown: Option<Vec<u8>>,
     /// Content of `replication-offset-checkpoint`.
     pub(crate) high_watermarks: Option<Vec<u8>>,
-    /// Replica directories, by name.
-    pub(crate) replicas: Vec<Replica>,
-    /// `__cluster_metadata-0`
+    /// Replica directories, sorted by name.
+    pub(crate) replicas: Vec<ReplicaDir>,
+    /// `__cluster_metadata-0`, if it exists.
     pub(crate) metadata_partition: Option<MetadataPartition>,
-    /// Voters in the metadata log; `None` unless this is the metadata log directory of a controller with dynamic voters.
+    /// Voters in the metadata log; `None` unless this is the metadata log directory of a controller with
+    /// dynamic voters.
     pub(crate) voters: Option<ListedVoters>,
-    /// Directories that Kafka does not take for replicas.
+    /// Subdirectories whose names Kafka cannot parse as replicas.
     pub(crate) other_directories: Vec<String>,
-    /// Names of the files in the directory itself.
+    /// Names of the top-level files.
     pub(crate) files: BTreeSet<String>,
-    /// What an earlier `--apply` noted.
-    pub(crate) journal: Option<Journaled>,
+    /// The journal of an earlier `--apply`.
+    pub(crate) journal: Option<JournalState>,
 }
 
-/// A replica's directory.
+/// A replica directory.
 #[derive(Clone, Debug)]
-pub(crate) struct Replica {
+pub(crate) struct ReplicaDir {
     /// Name of the directory.
     pub(crate) directory: String,
-    /// The same, read.
+    /// The parsed directory name.
     pub(crate) name: ReplicaName,
     /// Content of its `partition.metadata`.
     pub(crate) metadata: Option<Vec<u8>>,
     /// True if it has a `leader-epoch-checkpoint`.
     pub(crate) has_leader_epochs: bool,
-    /// Last leader epoch in that file, or in the one that an earlier `--apply` set aside; `None` if there is no entry.
+    /// Last leader epoch in that file, or in the one that an earlier `--apply` set aside; `None` if there is
+    /// no entry.
     pub(crate) last_leader_epoch: Option<LeaderEpoch>,
     /// Summary of its segments; the default for a deleted replica.
     pub(crate) segments: Segments,
-    /// Groups whose committed offsets expire at a fixed time, with the earliest one. Empty except in `__consumer_offsets`.
+    /// Groups whose committed offsets expire at a fixed time, with the earliest one. Empty except in
+    /// `__consumer_offsets`.
     pub(crate) expiring_groups: BTreeMap<String, Timestamp>,
 }
 
@@ -81,58 +84,59 @@ struct CleanShutdown {
     broker_epoch: i64,
 }
 
-/// A metadata log.
+/// Contents of a `__cluster_metadata-0` directory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MetadataPartition {
-    /// Names in it.
+    /// Names of its entries.
     pub(crate) files: Vec<String>,
-    /// Whether one of them is a directory, which Kafka never makes.
-    pub(crate) nested: bool,
-    /// Whether its segments hold records: a node has run on it. `migrate` leaves a snapshot and an empty segment.
+    /// True if it has a subdirectory, which Kafka never creates.
+    pub(crate) has_subdirectory: bool,
+    /// True if a segment contains records, so a node has run on it. `migrate` writes only a snapshot and an
+    /// empty segment.
     pub(crate) has_records: bool,
 }
 
-/// A journal, and what the files that it names are now.
+/// A journal and the current state of the files that it lists.
 #[derive(Clone, Debug)]
-pub(crate) struct Journaled {
+pub(crate) struct JournalState {
     pub(crate) journal: Journal,
-    /// Content of each file that was written; absent if the file is.
-    pub(crate) now: BTreeMap<String, Vec<u8>>,
-    /// Files that were to be set aside and exist under their own name.
+    /// Current content of each written file that still exists.
+    pub(crate) current: BTreeMap<String, Vec<u8>>,
+    /// Files that were to be moved aside but still exist under their original name.
     pub(crate) in_place: BTreeSet<String>,
-    /// Half-written files that a kill left beside them.
+    /// Temporary files left by an interrupted write.
     pub(crate) temporaries: Vec<String>,
 }
 
-/// Why the directories cannot be looked at.
+/// Failure to scan the log directories.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ScanError {
-    /// A configured directory is not there.
-    #[error("{key}: {} is no directory: create it, or mount the disk that it is on", path.display())]
+    /// A configured directory does not exist.
+    #[error("{key}: {} is not a directory; create it or mount its disk", path.display())]
     Missing {
         /// The configuration key.
         key: &'static str,
         /// The directory.
         path: PathBuf,
     },
-    /// A journal cannot be read.
+    /// A journal cannot be decoded.
     #[error("{}: {error}", path.display())]
     Journal {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         error: JournalError,
     },
-    /// Something cannot be read.
+    /// A file or directory cannot be read.
     #[error(transparent)]
     File(#[from] FileError),
 }
 
-/// The directories of a configuration, `metadata.log.dir` among them even if it is in none of `log.dirs`.
+/// Returns the configured log directories, unscanned: `log.dirs` and `metadata.log.dir`.
 ///
 /// # Errors
 ///
-/// [`ScanError::Missing`] names the key and the directory.
+/// [`ScanError::Missing`] if one of them does not exist.
 pub(crate) fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
     let directory = |path: PathBuf| {
         if path.is_dir() {
@@ -153,13 +157,13 @@ pub(crate) fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
 }
 
 impl LogDir {
-    /// Reads what lies in the directory.
+    /// Reads the contents of the directory.
     ///
     /// # Errors
     ///
-    /// [`ScanError`] if something that matters cannot be read.
+    /// [`ScanError`] if a relevant file cannot be read.
     pub(crate) fn scan(&mut self) -> Result<(), ScanError> {
-        self.identity = read(&self.path.join(META_PROPERTIES))?;
+        self.meta_properties = read(&self.path.join(META_PROPERTIES))?;
         self.clean_shutdown = read(&self.path.join(CLEAN_SHUTDOWN))?;
         self.high_watermarks = read(&self.path.join(HIGH_WATERMARKS))?;
         self.journal = self.read_journal()?;
@@ -173,16 +177,17 @@ impl LogDir {
         Ok(())
     }
 
-    /// Returns the broker epoch of the last clean shutdown. Like Kafka, returns -1 if there is none or it is unreadable.
+    /// Returns the broker epoch of the last clean shutdown. Like Kafka, returns -1 if there is none or it is
+    /// unreadable.
     pub(crate) fn broker_epoch(&self) -> i64 {
         let content = self.clean_shutdown.as_deref().unwrap_or_default();
-        serde_json::from_slice::<CleanShutdown>(content).map_or(-1, |mark| mark.broker_epoch)
+        serde_json::from_slice::<CleanShutdown>(content).map_or(-1, |marker| marker.broker_epoch)
     }
 
     /// Returns true if an `--apply` has begun to restore strays since the broker last stopped.
     pub(crate) fn is_restoring(&self) -> bool {
-        let journaled = self.journal.as_ref();
-        journaled.is_some_and(|journaled| journaled.journal.restored_after_epoch == Some(self.broker_epoch()))
+        let state = self.journal.as_ref();
+        state.is_some_and(|state| state.journal.restored_after_epoch == Some(self.broker_epoch()))
     }
 
     /// Returns the high watermarks that the broker last checkpointed, by replica directory name.
@@ -197,7 +202,7 @@ impl LogDir {
     }
 
     /// Returns the replica with this directory name.
-    pub(crate) fn replica(&self, directory: &str) -> Option<&Replica> {
+    pub(crate) fn replica(&self, directory: &str) -> Option<&ReplicaDir> {
         let found = self
             .replicas
             .binary_search_by(|replica| replica.directory.as_str().cmp(directory));
@@ -217,10 +222,10 @@ impl LogDir {
         Ok(())
     }
 
-    fn read_replica(&self, directory: String, name: ReplicaName) -> Result<Replica, FileError> {
+    fn read_replica(&self, directory: String, name: ReplicaName) -> Result<ReplicaDir, FileError> {
         let path = self.path.join(&directory);
-        let files = match name.form {
-            Form::Deleted => Vec::new(),
+        let files = match name.kind {
+            ReplicaKind::Deleted => Vec::new(),
             _ => SegmentFile::list(&path, &file_names(&path)?),
         };
         let leader_epochs = read(&path.join(LEADER_EPOCHS))?;
@@ -229,7 +234,7 @@ impl LogDir {
             None => self.read_set_aside(&format!("{directory}/{LEADER_EPOCHS}"))?,
             present => present,
         };
-        Ok(Replica {
+        Ok(ReplicaDir {
             metadata: read(&path.join(PARTITION_METADATA))?,
             has_leader_epochs,
             last_leader_epoch: leader_epochs.as_deref().and_then(last_leader_epoch),
@@ -245,39 +250,39 @@ impl LogDir {
 
     /// Reads a file that an earlier `--apply` set aside; `None` if there is none.
     fn read_set_aside(&self, file: &str) -> Result<Option<Vec<u8>>, FileError> {
-        let journaled = self.journal.as_ref();
-        match journaled.and_then(|journaled| journaled.journal.changes.get(file)) {
-            Some(Change::SetAside { to }) => read(&self.path.join(to)),
+        let state = self.journal.as_ref();
+        match state.and_then(|state| state.journal.changes.get(file)) {
+            Some(FileChange::SetAside { to }) => read(&self.path.join(to)),
             _ => Ok(None),
         }
     }
 
-    fn read_journal(&self) -> Result<Option<Journaled>, ScanError> {
+    fn read_journal(&self) -> Result<Option<JournalState>, ScanError> {
         let path = self.path.join(JOURNAL);
         let Some(content) = read(&path)? else {
             return Ok(None);
         };
         let journal = Journal::decode(&content).map_err(|error| ScanError::Journal { path, error })?;
-        let (mut now, mut temporaries) = (BTreeMap::new(), Vec::new());
+        let (mut current, mut temporaries) = (BTreeMap::new(), Vec::new());
         let mut in_place = BTreeSet::new();
         for (file, change) in &journal.changes {
-            if matches!(change, Change::SetAside { .. }) && self.path.join(file).exists() {
+            if matches!(change, FileChange::SetAside { .. }) && self.path.join(file).exists() {
                 in_place.insert(file.clone());
             }
-            if !matches!(change, Change::Write { .. }) {
+            if !matches!(change, FileChange::Write { .. }) {
                 continue;
             }
             if let Some(content) = read(&self.path.join(file))? {
-                now.insert(file.clone(), content);
+                current.insert(file.clone(), content);
             }
             let temporary = format!("{file}{TEMPORARY_SUFFIX}");
             if self.path.join(&temporary).exists() {
                 temporaries.push(temporary);
             }
         }
-        Ok(Some(Journaled {
+        Ok(Some(JournalState {
             journal,
-            now,
+            current,
             in_place,
             temporaries,
         }))
@@ -289,19 +294,16 @@ impl MetadataPartition {
         let mut partition = MetadataPartition::default();
         for (name, is_directory) in entries(path)? {
             let file = path.join(&name);
-            partition.nested |= is_directory;
+            partition.has_subdirectory |= is_directory;
             partition.has_records |= name.ends_with(".log")
-                && fs::metadata(&file)
-                    .map_err(FileError::at(&file, "look at"))?
-                    .len()
-                    > 0;
+                && fs::metadata(&file).map_err(FileError::at(&file, "stat"))?.len() > 0;
             partition.files.push(name);
         }
         Ok(partition)
     }
 }
 
-/// A file's content; `None` if it, or the directory that it would be in, does not exist.
+/// Reads a file. Returns `None` if the file or its parent directory does not exist.
 pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
     match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -309,7 +311,8 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
     }
 }
 
-/// Returns each epoch in a `leader-epoch-checkpoint` with its first offset. They follow a version and a count.
+/// Returns each epoch in a `leader-epoch-checkpoint` with its first offset. They follow a version and a
+/// count.
 pub(super) fn leader_epochs(content: &[u8]) -> impl Iterator<Item = (LeaderEpoch, Offset)> {
     let entries = std::str::from_utf8(content).unwrap_or_default().lines().skip(2);
     entries.filter_map(|entry| {
@@ -340,14 +343,14 @@ pub(super) fn file_names(path: &Path) -> Result<Vec<String>, FileError> {
     }
 }
 
-/// Names in a directory, sorted, and whether each is a directory. Names that are no UTF-8 are none of Kafka's; they
-/// come out with a replacement character, which no topic's name has.
+/// Returns the sorted names in a directory, each with whether it is a directory. Non-UTF-8 names get a
+/// replacement character, so they cannot match a topic name.
 fn entries(path: &Path) -> Result<Vec<(String, bool)>, FileError> {
     let list = || -> io::Result<Vec<(String, bool)>> {
         fs::read_dir(path)?
             .map(|entry| {
                 let entry = entry?;
-                // Links are followed, as Kafka does.
+                // Follow symlinks, as Kafka does.
                 let is_directory = fs::metadata(entry.path()).is_ok_and(|metadata| metadata.is_dir());
                 Ok((entry.file_name().to_string_lossy().into_owned(), is_directory))
             })

@@ -10,8 +10,10 @@
 //!  35      8                                largest timestamp
 //! ```
 //!
-//! The cost depends on the number of segments, not on their size: the sample is the start of each segment and the last
-//! batch of the log, which the offset index locates. A running broker may append to or delete a segment at any time.
+//! The cost depends on the number of segments, not on their size: the sample is the start of each segment and
+//! the last
+//! batch of the log, which the offset index locates. A running broker may append to or delete a segment at
+//! any time.
 //!
 //! Source: Kafka documentation, "Message Format".
 
@@ -69,7 +71,8 @@ pub(crate) struct Segments {
 pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
     pub(super) base_offset: Offset,
-    /// True if it has an offset index but no time index. Kafka then creates an empty one instead of rebuilding it.
+    /// True if it has an offset index but no time index. Kafka then creates an empty one instead of
+    /// rebuilding it.
     lacks_time_index: bool,
 }
 
@@ -141,7 +144,7 @@ impl Segments {
 impl SegmentFile {
     /// Returns the segments among the sorted `names` of a replica directory, in offset order.
     ///
-    /// A `.log.swap` file counts: Kafka completes the interrupted compaction when it starts.
+    /// `.log.swap` files are included: Kafka completes the interrupted compaction when it starts.
     pub(super) fn list(directory: &Path, names: &[String]) -> Vec<SegmentFile> {
         let segment = |name: &String| {
             let base_offset = parse_segment(name.strip_suffix(".swap").unwrap_or(name))?;
@@ -246,7 +249,8 @@ fn walk(file: &File, mut position: u64, end: u64, mut visit: impl FnMut(Header))
     Ok(())
 }
 
-/// Returns the relative offset and the position in the last entry. The index of an open segment ends in zeros.
+/// Returns the relative offset and the position in the last entry. The index of an open segment ends in
+/// zeros.
 fn last_index_entry(index: &File) -> io::Result<Option<(i64, u64)>> {
     let (mut low, mut high) = (0, index.metadata()?.len() / INDEX_ENTRY_BYTES);
     let mut last = None;
@@ -266,7 +270,7 @@ fn last_index_entry(index: &File) -> io::Result<Option<(i64, u64)>> {
     Ok(last)
 }
 
-/// Opens a file; `None` if it does not exist (any more).
+/// Opens a file. Returns `None` if it does not exist.
 pub(super) fn open(path: &Path) -> io::Result<Option<File>> {
     match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -373,7 +377,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_are_scanned_without_a_panic(log in any::<Vec<u8>>(), index in any::<Vec<u8>>()) {
+        fn scan_never_panics(log in any::<Vec<u8>>(), index in any::<Vec<u8>>()) {
             scan(&[(0, "log", [batch(1, 0), log].concat()), (0, "index", index)]);
         }
     }

@@ -1,4 +1,4 @@
-//! What is done to one file: small enough to happen whole or not at all, and to be undone.
+//! A single atomic, reversible change to one file.
 
 use std::fmt;
 
@@ -6,84 +6,84 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
-/// A file's content, readable in JSON where it is text.
+/// File content, stored in JSON as text if possible.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub(crate) enum Content {
+pub(crate) enum FileContent {
     /// UTF-8.
     Text(String),
-    /// Anything else.
+    /// Binary content.
     Bytes {
         /// Standard alphabet, padded.
         base64: String,
     },
 }
 
-impl Content {
-    /// The content as bytes; `None` if what was read from JSON is no base64.
+impl FileContent {
+    /// Returns the content as bytes, or `None` if it is invalid base64.
     pub(crate) fn bytes(&self) -> Option<Vec<u8>> {
         match self {
-            Content::Text(text) => Some(text.clone().into_bytes()),
-            Content::Bytes { base64 } => STANDARD.decode(base64).ok(),
+            FileContent::Text(text) => Some(text.clone().into_bytes()),
+            FileContent::Bytes { base64 } => STANDARD.decode(base64).ok(),
         }
     }
 }
 
-impl From<&[u8]> for Content {
-    fn from(bytes: &[u8]) -> Content {
+impl From<&[u8]> for FileContent {
+    fn from(bytes: &[u8]) -> FileContent {
         match std::str::from_utf8(bytes) {
-            Ok(text) => Content::Text(text.to_owned()),
-            Err(_) => Content::Bytes {
+            Ok(text) => FileContent::Text(text.to_owned()),
+            Err(_) => FileContent::Bytes {
                 base64: STANDARD.encode(bytes),
             },
         }
     }
 }
 
-impl fmt::Display for Content {
-    /// On one line.
+impl fmt::Display for FileContent {
+    /// Formats the content on one line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Content::Text(text) => f.write_str(&text.trim_end().replace('\n', ", ")),
-            Content::Bytes { base64 } => write!(f, "{} characters of base64", base64.len()),
+            FileContent::Text(text) => f.write_str(&text.trim_end().replace('\n', ", ")),
+            FileContent::Bytes { base64 } => write!(f, "{} characters of base64", base64.len()),
         }
     }
 }
 
-/// One step, on one file of a log directory.
+/// A change to one file in a log directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Step {
+pub(crate) struct FileStep {
     /// Path inside the log directory: `meta.properties`, `orders-3/partition.metadata`.
     pub(crate) file: String,
-    /// What is done to it.
+    /// The change to make.
     #[serde(flatten)]
-    pub(crate) change: Change,
+    pub(crate) change: FileChange,
 }
 
-/// What can be done to a file.
+/// An operation on a file or directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) enum Change {
-    /// It gets this content.
+pub(crate) enum FileChange {
+    /// Writes the file.
     Write {
-        /// What it had; `None` if it did not exist.
-        before: Option<Content>,
-        /// What it gets.
-        after: Content,
+        /// Previous content; `None` if the file did not exist.
+        before: Option<FileContent>,
+        /// New content.
+        after: FileContent,
     },
-    /// It is renamed to a file of the log directory itself, where Kafka does not look.
+    /// Moves the file to the top level of the log directory, under a name that Kafka ignores.
     SetAside {
         /// The new name.
         to: String,
     },
-    /// The directory, whose files have been set aside, is removed.
+    /// Removes a directory whose files have been moved aside.
     RemoveDirectory,
-    /// The directory, an empty replica, is renamed so that Kafka deletes it.
+    /// Renames an empty replica directory so that Kafka deletes it.
     Discard {
         /// The new name, which ends in `-delete`.
         to: String,
     },
-    /// The directory, a stray, becomes the replica again.
+    /// Renames a stray directory back to its replica name.
     Restore {
         /// The replica's name.
         to: String,
@@ -93,14 +93,14 @@ pub(crate) enum Change {
     },
 }
 
-impl Step {
-    /// A step that writes a file.
-    pub(crate) fn write(file: impl Into<String>, before: Option<&[u8]>, after: impl AsRef<[u8]>) -> Step {
-        Step {
+impl FileStep {
+    /// Creates a step that writes a file.
+    pub(crate) fn write(file: impl Into<String>, before: Option<&[u8]>, after: impl AsRef<[u8]>) -> FileStep {
+        FileStep {
             file: file.into(),
-            change: Change::Write {
-                before: before.map(Content::from),
-                after: Content::from(after.as_ref()),
+            change: FileChange::Write {
+                before: before.map(FileContent::from),
+                after: FileContent::from(after.as_ref()),
             },
         }
     }
@@ -114,9 +114,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn content_comes_back_from_json_byte_for_byte(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
-            let json = serde_json::to_string(&Content::from(bytes.as_slice())).unwrap();
-            let read: Content = serde_json::from_str(&json).unwrap();
+        fn content_round_trips_through_json(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+            let json = serde_json::to_string(&FileContent::from(bytes.as_slice())).unwrap();
+            let read: FileContent = serde_json::from_str(&json).unwrap();
 
             prop_assert_eq!(read.bytes(), Some(bytes));
         }

@@ -1,29 +1,29 @@
-//! Directories and expectations for the tests: what a sentence does not mention is filled in.
+//! Test builders for log directories and expected state.
 
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
-use super::expected::{ExpectedReplica, ExpectedTopic, Sync};
-use super::plan::Plan;
+use super::expected::{ExpectedReplica, ExpectedTopic, ReplicaSync};
+use super::plan::PreparePlan;
 use super::replica_name::ReplicaName;
-use super::scan::{LogDir, Replica};
-use super::{Expected, Node};
+use super::scan::{LogDir, ReplicaDir};
+use super::{BrokerNode, ExpectedState};
 
-pub(super) const BROKER: Node = Node {
+pub(super) const BROKER: BrokerNode = BrokerNode {
     id: NodeId(1),
-    controller: false,
+    is_controller: false,
 };
-pub(super) const BROKER_AND_CONTROLLER: Node = Node {
-    controller: true,
+pub(super) const BROKER_AND_CONTROLLER: BrokerNode = BrokerNode {
+    is_controller: true,
     ..BROKER
 };
 /// Id of the topic `audit`.
 pub(super) const AUDIT_ID: &str = "Yk3vWq1xTLa0hM6tPz8sCg";
 
-/// Topic `audit`, of whose partition 0 the broker is a replica that is not in sync, and `doomed` that is being deleted.
-pub(super) fn expected() -> Expected {
-    Expected {
+/// Returns a state with an out-of-sync replica of `audit-0`, and topic `doomed` pending deletion.
+pub(super) fn expected() -> ExpectedState {
+    ExpectedState {
         cluster_id: "cluster".to_owned(),
         topics: [("audit".to_owned(), topic(AUDIT_ID, false))].into(),
         pending_deletions: ["doomed".to_owned()].into(),
@@ -33,20 +33,20 @@ pub(super) fn expected() -> Expected {
 pub(super) fn topic(id: &str, derived: bool) -> ExpectedTopic {
     ExpectedTopic {
         id: id.parse().unwrap(),
-        derived,
-        replicas: [(PartitionId(0), replica(Sync::Behind))].into(),
+        is_id_derived: derived,
+        replicas: [(PartitionId(0), replica(ReplicaSync::OutOfSync))].into(),
     }
 }
 
-/// A replica whose partition was last led in epoch 4.
-pub(super) fn replica(sync: Sync) -> ExpectedReplica {
+/// Returns a replica whose last leader epoch is 4.
+pub(super) fn replica(sync: ReplicaSync) -> ExpectedReplica {
     ExpectedReplica {
         sync,
         leader_epoch: LeaderEpoch(4),
     }
 }
 
-/// An empty directory.
+/// Returns an empty log directory.
 pub(super) fn log_dir(path: &str) -> LogDir {
     LogDir {
         path: path.into(),
@@ -54,18 +54,20 @@ pub(super) fn log_dir(path: &str) -> LogDir {
     }
 }
 
-/// A directory whose identity is right already.
-pub(super) fn identified(path: &str) -> LogDir {
+/// Returns a log directory whose `meta.properties` is already in KRaft format.
+pub(super) fn formatted_dir(path: &str) -> LogDir {
     let id = kraft_bridge_migration::translate::ids::directory_id("cluster", BROKER.id, path);
     LogDir {
-        identity: Some(format!("version=1\nnode.id=1\ncluster.id=cluster\ndirectory.id={id}\n").into()),
+        meta_properties: Some(
+            format!("version=1\nnode.id=1\ncluster.id=cluster\ndirectory.id={id}\n").into(),
+        ),
         ..log_dir(path)
     }
 }
 
-/// The directory with one replica more.
+/// Adds a replica to `directory`.
 pub(super) fn with_replica(mut directory: LogDir, replica: &str, metadata: Option<&str>) -> LogDir {
-    directory.replicas.push(Replica {
+    directory.replicas.push(ReplicaDir {
         directory: replica.to_owned(),
         name: ReplicaName::parse(replica).unwrap(),
         metadata: metadata.map(Into::into),
@@ -100,18 +102,18 @@ pub(super) fn batch_with(magic: u8, offset: i64, key: &[u8], value: &[u8]) -> Ve
     [offset.to_be_bytes().to_vec(), sized(&message)].concat()
 }
 
-/// The plan for a broker of which [`expected`] holds.
-pub(super) fn plan(node: Node, directories: &[LogDir]) -> Plan {
-    Plan::of(&expected(), node, directories)
+/// Returns the plan for a broker in the state of [`expected`].
+pub(super) fn plan(node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
+    PreparePlan::new(&expected(), node, directories)
 }
 
-/// Codes of the findings of one severity, sorted.
-pub(super) fn codes(plan: &Plan, severity: Severity) -> Vec<&'static str> {
-    let of_severity = plan
+/// Returns the sorted codes of the findings with this severity.
+pub(super) fn codes(plan: &PreparePlan, severity: Severity) -> Vec<&'static str> {
+    let matching = plan
         .findings
         .iter()
         .filter(|finding| finding.severity == severity);
-    let mut codes: Vec<&str> = of_severity.map(|finding| finding.code).collect();
+    let mut codes: Vec<&str> = matching.map(|finding| finding.code).collect();
     codes.sort_unstable();
     codes
 }

@@ -1,4 +1,4 @@
-//! Laws of preparing: twice is once, undoing restores every byte, a kill at any step hurts neither.
+//! Apply is idempotent, undo restores every byte, and both survive a crash at any step.
 
 mod epochs;
 mod strays;
@@ -13,70 +13,70 @@ use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, sibli
 use proptest::prelude::*;
 use tempfile::TempDir;
 
-use super::apply::Files;
-use super::expected::Sync;
+use super::apply::FileOps;
+use super::expected::ReplicaSync;
 use super::testing::{AUDIT_ID, BROKER, batch, codes, expected, replica};
 use super::undo::UndoError;
-use super::{Disk, Expected, LogDir, Node, Plan, Undo, apply};
+use super::{BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, apply};
 
-/// Every file below a directory with its content, every directory without.
+/// Snapshot of a directory tree: files map to their content, directories to `None`.
 type Tree = BTreeMap<PathBuf, Option<Vec<u8>>>;
 
-/// A disk that is gone after a number of operations. What it was writing then is half written.
-struct KilledAfter(usize);
+/// A disk that fails after a number of operations and leaves the current file half written.
+struct CrashingDisk(usize);
 
-impl KilledAfter {
-    fn or_die(&mut self, path: &Path) -> Result<Disk, FileError> {
-        let left = self.0.checked_sub(1).ok_or_else(|| io::Error::other("killed"));
-        self.0 = left.map_err(FileError::at(path, "do anything with"))?;
+impl CrashingDisk {
+    fn tick(&mut self, path: &Path) -> Result<Disk, FileError> {
+        let remaining = self.0.checked_sub(1).ok_or_else(|| io::Error::other("killed"));
+        self.0 = remaining.map_err(FileError::at(path, "access"))?;
         Ok(Disk)
     }
 }
 
-impl Files for KilledAfter {
+impl FileOps for CrashingDisk {
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
         for (path, content) in files {
             let temporary = sibling(path, TEMPORARY_SUFFIX);
             fs::write(&temporary, &content[..content.len() / 2]).unwrap();
-            self.or_die(path)?;
+            self.tick(path)?;
             fs::write(&temporary, content).unwrap();
         }
         for (path, _) in files {
-            self.or_die(path)?
-                .rename(&sibling(path, TEMPORARY_SUFFIX), path)?;
+            self.tick(path)?.rename(&sibling(path, TEMPORARY_SUFFIX), path)?;
         }
         Ok(())
     }
 
     fn rename(&mut self, from: &Path, to: &Path) -> Result<(), FileError> {
-        self.or_die(from)?.rename(from, to)
+        self.tick(from)?.rename(from, to)
     }
 
     fn remove(&mut self, paths: &[PathBuf]) -> Result<(), FileError> {
         for path in paths {
-            self.or_die(path)?.remove(std::slice::from_ref(path))?;
+            self.tick(path)?.remove(std::slice::from_ref(path))?;
         }
         Ok(())
     }
 
     fn create_directory(&mut self, path: &Path) -> Result<(), FileError> {
-        self.or_die(path)?.create_directory(path)
+        self.tick(path)?.create_directory(path)
     }
 
     fn remove_directory(&mut self, path: &Path) -> Result<(), FileError> {
-        self.or_die(path)?.remove_directory(path)
+        self.tick(path)?.remove_directory(path)
     }
 }
 
-/// One broker with two log directories, the first of them for metadata.
+/// A broker with two log directories. The first is the metadata log directory.
 struct Broker {
     root: TempDir,
-    expected: Expected,
+    expected: ExpectedState,
 }
 
 impl Broker {
-    /// A broker that needs everything: identities, ids, a reset of its epoch, a metadata log set aside.
-    fn in_need_of_everything() -> Broker {
+    /// Returns a broker that needs every kind of step: `meta.properties`, topic ids, an epoch reset and a
+    /// metadata log to move aside.
+    fn unprepared() -> Broker {
         let broker = Broker::empty();
         for directory in [
             "a/audit-0",
@@ -117,7 +117,7 @@ impl Broker {
         let root = tempfile::tempdir().unwrap();
         let mut expected = expected();
         let replicas = &mut expected.topics.get_mut("audit").unwrap().replicas;
-        replicas.extend((0..4).map(|partition| (PartitionId(partition), replica(Sync::Behind))));
+        replicas.extend((0..4).map(|partition| (PartitionId(partition), replica(ReplicaSync::OutOfSync))));
         for directory in ["a", "b"] {
             fs::create_dir(root.path().join(directory)).unwrap();
         }
@@ -130,7 +130,7 @@ impl Broker {
         fs::write(path, content).unwrap();
     }
 
-    /// Writes a replica with two batches in the message format `magic`, whose last leader had this epoch.
+    /// Writes a replica with two batches in message format `magic` and last leader epoch `epoch`.
     fn write_log(&self, directory: &str, magic: u8, epoch: i32) {
         let log = [batch(magic, 0), batch(magic, 1)].concat();
         self.write(&format!("{directory}/00000000000000000000.log"), log);
@@ -157,16 +157,16 @@ impl Broker {
         ["a", "b"].map(scan).into()
     }
 
-    fn plan(&self) -> Plan {
-        Plan::of(&self.expected, BROKER, &self.scan())
+    fn plan(&self) -> PreparePlan {
+        PreparePlan::new(&self.expected, BROKER, &self.scan())
     }
 
-    fn apply(&self, files: &mut dyn Files) -> Result<(), FileError> {
+    fn apply(&self, files: &mut dyn FileOps) -> Result<(), FileError> {
         apply(&self.plan(), &self.scan(), files)
     }
 
-    fn undo(&self, files: &mut dyn Files) -> Result<(), FileError> {
-        Undo::of(BROKER, &self.scan()).unwrap().apply(files)
+    fn undo(&self, files: &mut dyn FileOps) -> Result<(), FileError> {
+        UndoPlan::new(BROKER, &self.scan()).unwrap().apply(files)
     }
 
     fn tree(&self) -> Tree {
@@ -189,13 +189,13 @@ fn read_tree(root: &Path, inside: &Path, tree: &mut Tree) {
 }
 
 fn prepared() -> Broker {
-    let broker = Broker::in_need_of_everything();
+    let broker = Broker::unprepared();
     broker.apply(&mut Disk).unwrap();
     broker
 }
 
 #[test]
-fn applying_does_what_the_plan_says() {
+fn apply_executes_the_plan() {
     let broker = prepared();
     let tree = broker.tree();
 
@@ -213,19 +213,19 @@ fn applying_does_what_the_plan_says() {
         text("b/.kraft-bridge-aside.__cluster_metadata-0.quorum-state"),
         "{}"
     );
-    for gone in [
+    for removed in [
         "a/doomed-0/partition.metadata",
         "a/__cluster_metadata-0",
         "a/bootstrap.checkpoint",
         "a/audit-2.0123-future/leader-epoch-checkpoint",
         "b/audit-2/leader-epoch-checkpoint",
     ] {
-        assert!(!tree.contains_key(Path::new(gone)), "{gone}");
+        assert!(!tree.contains_key(Path::new(removed)), "{removed}");
     }
 }
 
 #[test]
-fn applying_twice_is_applying_once() {
+fn apply_is_idempotent() {
     let broker = prepared();
     let tree = broker.tree();
 
@@ -236,20 +236,20 @@ fn applying_twice_is_applying_once() {
 }
 
 #[test]
-fn a_kill_at_any_step_leaves_what_applying_completes() {
-    let whole = prepared().tree();
+fn interrupted_apply_is_completed_by_another() {
+    let complete = prepared().tree();
     for operations in 0.. {
-        let broker = Broker::in_need_of_everything();
-        let killed = broker.apply(&mut KilledAfter(operations)).is_err();
+        let broker = Broker::unprepared();
+        let killed = broker.apply(&mut CrashingDisk(operations)).is_err();
 
         broker.apply(&mut Disk).unwrap();
 
-        assert_eq!(broker.tree(), whole, "after {operations} operations");
+        assert_eq!(broker.tree(), complete, "after {operations} operations");
         assert!(!broker.plan().ran_in_kraft_mode, "after {operations} operations");
         broker.undo(&mut Disk).unwrap();
         assert_eq!(
             broker.tree(),
-            Broker::in_need_of_everything().tree(),
+            Broker::unprepared().tree(),
             "after {operations} operations"
         );
         if !killed {
@@ -259,11 +259,11 @@ fn a_kill_at_any_step_leaves_what_applying_completes() {
 }
 
 #[test]
-fn a_kill_at_any_step_leaves_what_undoing_restores() {
-    let original = Broker::in_need_of_everything().tree();
+fn interrupted_apply_can_be_undone() {
+    let original = Broker::unprepared().tree();
     for operations in 0.. {
-        let broker = Broker::in_need_of_everything();
-        let killed = broker.apply(&mut KilledAfter(operations)).is_err();
+        let broker = Broker::unprepared();
+        let killed = broker.apply(&mut CrashingDisk(operations)).is_err();
 
         broker.undo(&mut Disk).unwrap();
 
@@ -275,11 +275,11 @@ fn a_kill_at_any_step_leaves_what_undoing_restores() {
 }
 
 #[test]
-fn a_killed_undo_is_completed_by_another() {
-    let original = Broker::in_need_of_everything().tree();
+fn interrupted_undo_is_completed_by_another() {
+    let original = Broker::unprepared().tree();
     for operations in 0.. {
         let broker = prepared();
-        let killed = broker.undo(&mut KilledAfter(operations)).is_err();
+        let killed = broker.undo(&mut CrashingDisk(operations)).is_err();
         if !killed {
             assert_eq!(broker.tree(), original);
             return;
@@ -290,28 +290,28 @@ fn a_killed_undo_is_completed_by_another() {
 }
 
 #[test]
-fn without_a_journal_there_is_nothing_to_undo() {
-    let broker = Broker::in_need_of_everything();
+fn undo_fails_without_a_journal() {
+    let broker = Broker::unprepared();
 
     assert!(matches!(
-        Undo::of(BROKER, &broker.scan()),
-        Err(UndoError::Nothing)
+        UndoPlan::new(BROKER, &broker.scan()),
+        Err(UndoError::NoJournal)
     ));
 }
 
 #[test]
-fn what_a_kraft_broker_has_run_on_is_not_undone() {
+fn undo_fails_after_a_kraft_start() {
     let broker = prepared();
     broker.write("a/__cluster_metadata-0/quorum-state", "{}");
 
     assert!(matches!(
-        Undo::of(BROKER, &broker.scan()),
+        UndoPlan::new(BROKER, &broker.scan()),
         Err(UndoError::RanInKraftMode { .. })
     ));
 }
 
 #[test]
-fn preparing_again_after_a_kraft_broker_has_run_ends_the_way_back_for_good() {
+fn undo_still_fails_after_a_kraft_start_and_second_apply() {
     let broker = prepared();
     broker.write("a/__cluster_metadata-0/quorum-state", "{}");
     broker.apply(&mut Disk).unwrap();
@@ -321,40 +321,40 @@ fn preparing_again_after_a_kraft_broker_has_run_ends_the_way_back_for_good() {
         "a/.kraft-bridge-aside.__cluster_metadata-0.quorum-state.2"
     )));
     assert!(matches!(
-        Undo::of(BROKER, &broker.scan()),
+        UndoPlan::new(BROKER, &broker.scan()),
         Err(UndoError::RanInKraftMode { .. })
     ));
 }
 
 #[test]
-fn a_controllers_metadata_log_ends_the_way_back_once_it_has_records() {
-    let node = Node {
-        controller: true,
+fn undo_fails_once_the_controller_log_has_records() {
+    let node = BrokerNode {
+        is_controller: true,
         ..BROKER
     };
     let broker = prepared();
     broker.write("a/__cluster_metadata-0/00000000000000000042.log", "");
-    let left = Undo::of(node, &broker.scan()).unwrap().left;
+    let left = UndoPlan::new(node, &broker.scan()).unwrap().left;
     assert_eq!(left, [broker.root.path().join("a/__cluster_metadata-0")]);
 
     broker.write("a/__cluster_metadata-0/00000000000000000042.log", "records");
     assert!(matches!(
-        Undo::of(node, &broker.scan()),
+        UndoPlan::new(node, &broker.scan()),
         Err(UndoError::RanInKraftMode { .. })
     ));
 }
 
 #[test]
-fn a_file_that_somebody_changed_since_is_not_overwritten() {
+fn undo_does_not_overwrite_a_modified_file() {
     let broker = prepared();
     broker.write("b/meta.properties", "version=1\nnode.id=1\n");
 
-    let error = Undo::of(BROKER, &broker.scan()).unwrap_err().to_string();
+    let error = UndoPlan::new(BROKER, &broker.scan()).unwrap_err().to_string();
 
-    assert!(error.contains("b/meta.properties: is neither"), "{error}");
+    assert!(error.contains("b/meta.properties: was modified"), "{error}");
 }
 
-/// Part of a log directory: a file, and what is in it.
+/// Generates a file in a log directory: its path and content.
 fn any_file() -> impl Strategy<Value = (String, Vec<u8>)> {
     let directory = "(audit|doomed|nobody)-[0-5](\\.0a-(future|delete|stray))?";
     let id = format!("version: 0\ntopic_id: {AUDIT_ID}");
@@ -371,8 +371,8 @@ fn any_file() -> impl Strategy<Value = (String, Vec<u8>)> {
         any::<Vec<u8>>().prop_map(|bytes| ("meta.properties".to_owned(), bytes)),
         any::<Vec<u8>>().prop_map(|bytes| (".kafka_cleanshutdown".to_owned(), bytes)),
         any::<i64>().prop_map(|epoch| {
-            let mark = format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}");
-            (".kafka_cleanshutdown".to_owned(), mark.into_bytes())
+            let marker = format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}");
+            (".kafka_cleanshutdown".to_owned(), marker.into_bytes())
         }),
         ("__cluster_metadata-0/[a-c]", any::<Vec<u8>>()),
         Just(("bootstrap.checkpoint".to_owned(), Vec::new())),
@@ -383,7 +383,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn whatever_lies_there_undoing_restores_every_byte(
+    fn undo_restores_every_byte(
         a in proptest::collection::vec(any_file(), 0..12),
         b in proptest::collection::vec(any_file(), 0..12),
         operations in 0..40usize,
@@ -395,8 +395,8 @@ proptest! {
             }
         }
         let original = broker.tree();
-        // Blockers or not: what the plan would do is undone.
-        drop(broker.apply(&mut KilledAfter(operations)));
+        // Undo must work even if the plan has blockers.
+        drop(broker.apply(&mut CrashingDisk(operations)));
         broker.apply(&mut Disk).unwrap();
         prop_assert!(broker.plan().is_empty());
 

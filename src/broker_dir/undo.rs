@@ -1,4 +1,4 @@
-//! The way back: what the journals say is restored byte for byte, and the journals go.
+//! Undoes `--apply`: restores the journaled files byte for byte, then removes the journals.
 
 use std::path::{Path, PathBuf};
 
@@ -6,82 +6,82 @@ use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::Serialize;
 
-use super::Node;
-use super::apply::{Files, bytes};
+use super::BrokerNode;
+use super::apply::{FileOps, bytes};
 use super::journal::FILE_NAME as JOURNAL;
 use super::plan::ran_in_kraft_mode;
-use super::scan::{Journaled, LogDir};
-use super::step::{Change, Content};
+use super::scan::{JournalState, LogDir};
+use super::step::{FileChange, FileContent};
 
-/// What restores one broker's directories.
+/// The steps that restore one broker's log directories.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Undo {
+pub(crate) struct UndoPlan {
     /// The log directories that have something to restore.
     pub(crate) directories: Vec<UndoDirectory>,
-    /// Metadata logs that `migrate` wrote, which stay: not ours to undo.
+    /// Metadata logs written by `migrate`. Undo leaves them in place.
     pub(crate) left: Vec<PathBuf>,
 }
 
-/// What restores one log directory.
+/// The steps that restore one log directory.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct UndoDirectory {
     pub(crate) path: PathBuf,
-    /// In the order in which they are made; the journal goes last.
-    pub(crate) steps: Vec<Restore>,
+    /// Steps in execution order. The journal is removed last.
+    pub(crate) steps: Vec<UndoStep>,
 }
 
-/// One step of the way back.
+/// One undo step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "action", rename_all = "kebab-case")]
-pub(crate) enum Restore {
-    /// A directory that had been removed is made again.
+pub(crate) enum UndoStep {
+    /// Recreates a removed directory.
     CreateDirectory { directory: String },
-    /// A file that had been set aside gets its name back.
+    /// Moves a file back to its original name.
     Rename { from: String, file: String },
-    /// A file gets the content it had.
-    Write { file: String, content: Content },
-    /// A file that did not exist is removed.
+    /// Restores the original content of a file.
+    Write { file: String, content: FileContent },
+    /// Removes a file that `--apply` created.
     Remove { file: String },
-    /// The journal is removed.
+    /// Removes the journal.
     Forget { file: String },
 }
 
-/// Why there is no way back, or none is needed.
+/// Reason why undo is impossible or unnecessary.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UndoError {
-    /// No journal.
-    #[error("nothing to undo: none of the log directories holds a {JOURNAL}")]
-    Nothing,
-    /// The broker was started on what was prepared.
+    /// No log directory has a journal.
+    #[error("nothing to undo: no log directory contains {JOURNAL}")]
+    NoJournal,
+    /// The broker was started in KRaft mode after it was prepared.
     #[error(
-        "{}: the broker has run in KRaft mode since it was prepared: what was written since would be truncated by \
-         the old cluster. Nothing was changed; the way is forward",
+        "{}: cannot undo, because the broker has run in KRaft mode since it was prepared and the old \
+         cluster would truncate the messages written since. Nothing was changed; continue with the migration",
         path.display()
     )]
     RanInKraftMode {
         /// The log directory.
         path: PathBuf,
     },
-    /// Somebody changed what was prepared.
+    /// A file was modified after it was prepared.
     #[error(
-        "{}: is neither what was there at first nor what was made of it: somebody changed it since, a broker that \
-         was started for example. Nothing was changed; {JOURNAL} in the log directory holds what it was at first",
+        "{}: was modified after --apply, for example by starting the broker, so it cannot be restored. \
+         Nothing was changed; its original state is recorded in {JOURNAL} in the log directory",
         path.display()
     )]
-    Changed {
+    Modified {
         /// The file.
         path: PathBuf,
     },
 }
 
-impl Undo {
-    /// Decides what restores the directories.
+impl UndoPlan {
+    /// Computes the steps that restore the directories.
     ///
     /// # Errors
     ///
-    /// [`UndoError`].
-    pub(crate) fn of(node: Node, directories: &[LogDir]) -> Result<Undo, UndoError> {
-        let mut undo = Undo {
+    /// [`UndoError`] if there is nothing to undo, or undo is unsafe.
+    pub(crate) fn new(node: BrokerNode, directories: &[LogDir]) -> Result<UndoPlan, UndoError> {
+        let mut undo = UndoPlan {
             directories: Vec::new(),
             left: Vec::new(),
         };
@@ -91,7 +91,7 @@ impl Undo {
                     path: directory.path.clone(),
                 });
             }
-            if node.controller && directory.is_metadata && directory.metadata_partition.is_some() {
+            if node.is_controller && directory.is_metadata && directory.metadata_partition.is_some() {
                 undo.left.push(directory.path.join(METADATA_PARTITION));
             }
             let steps = steps(directory)?;
@@ -103,7 +103,7 @@ impl Undo {
             }
         }
         if undo.directories.is_empty() {
-            return Err(UndoError::Nothing);
+            return Err(UndoError::NoJournal);
         }
         Ok(undo)
     }
@@ -112,105 +112,108 @@ impl Undo {
     ///
     /// # Errors
     ///
-    /// [`FileError`]: the journals are still there, so it can be tried again.
-    pub(crate) fn apply(&self, files: &mut dyn Files) -> Result<(), FileError> {
+    /// [`FileError`] if a file operation fails. The journals remain, so undo can be retried.
+    pub(crate) fn apply(&self, files: &mut dyn FileOps) -> Result<(), FileError> {
         for directory in &self.directories {
-            let together = |a: &Restore, b: &Restore| a.removed().is_some() && b.removed().is_some();
-            for steps in directory.steps.chunk_by(together) {
-                make(&directory.path, steps, files)?;
+            let both_remove = |a: &UndoStep, b: &UndoStep| a.removed().is_some() && b.removed().is_some();
+            for steps in directory.steps.chunk_by(both_remove) {
+                execute(&directory.path, steps, files)?;
             }
         }
         Ok(())
     }
 }
 
-impl Restore {
-    /// The file that is removed, if that is the step.
+impl UndoStep {
+    /// Returns the file if this step is a `Remove`.
     fn removed(&self) -> Option<&str> {
         match self {
-            Restore::Remove { file } => Some(file),
+            UndoStep::Remove { file } => Some(file),
             _ => None,
         }
     }
 }
 
-/// Makes one step, or several that remove files.
-fn make(log_dir: &Path, steps: &[Restore], files: &mut dyn Files) -> Result<(), FileError> {
+/// Executes one step, or a run of `Remove` steps.
+fn execute(log_dir: &Path, steps: &[UndoStep], files: &mut dyn FileOps) -> Result<(), FileError> {
     let Some(first) = steps.first() else {
         return Ok(());
     };
     match first {
-        Restore::CreateDirectory { directory } => files.create_directory(&log_dir.join(directory)),
-        Restore::Rename { from, file } => files.rename(&log_dir.join(from), &log_dir.join(file)),
-        Restore::Write { file, content } => files.replace(&[(log_dir.join(file), bytes(content))]),
-        Restore::Remove { .. } => {
-            let removed = steps.iter().filter_map(Restore::removed);
+        UndoStep::CreateDirectory { directory } => files.create_directory(&log_dir.join(directory)),
+        UndoStep::Rename { from, file } => files.rename(&log_dir.join(from), &log_dir.join(file)),
+        UndoStep::Write { file, content } => files.replace(&[(log_dir.join(file), bytes(content))]),
+        UndoStep::Remove { .. } => {
+            let removed = steps.iter().filter_map(UndoStep::removed);
             files.remove(&removed.map(|file| log_dir.join(file)).collect::<Vec<_>>())
         }
-        Restore::Forget { file } => files.remove(&[log_dir.join(file)]),
+        UndoStep::Forget { file } => files.remove(&[log_dir.join(file)]),
     }
 }
 
-fn steps(directory: &LogDir) -> Result<Vec<Restore>, UndoError> {
+fn steps(directory: &LogDir) -> Result<Vec<UndoStep>, UndoError> {
     let mut steps = Vec::new();
-    if let Some(journaled) = &directory.journal {
-        let temporaries = journaled.temporaries.iter().cloned();
-        steps.extend(temporaries.map(|file| Restore::Remove { file }));
-        // A directory comes before the files in it: the journal is sorted.
-        for (file, change) in &journaled.journal.changes {
-            steps.extend(restore(directory, journaled, file, change)?);
+    if let Some(state) = &directory.journal {
+        let temporaries = state.temporaries.iter().cloned();
+        steps.extend(temporaries.map(|file| UndoStep::Remove { file }));
+        // The journal is sorted, so a directory comes before its files.
+        for (file, change) in &state.journal.changes {
+            steps.extend(restore(directory, state, file, change)?);
         }
     }
     for file in [format!("{JOURNAL}{TEMPORARY_SUFFIX}"), JOURNAL.to_owned()] {
         if directory.files.contains(&file) {
-            steps.push(Restore::Forget { file });
+            steps.push(UndoStep::Forget { file });
         }
     }
     Ok(steps)
 }
 
-/// What undoes one change, if it was made and has not been undone.
+/// Returns the step that reverts `change`, or `None` if it was never made or is already reverted.
 fn restore(
     directory: &LogDir,
-    journaled: &Journaled,
+    state: &JournalState,
     file: &str,
-    change: &Change,
-) -> Result<Option<Restore>, UndoError> {
-    let changed = || UndoError::Changed {
+    change: &FileChange,
+) -> Result<Option<UndoStep>, UndoError> {
+    let modified = || UndoError::Modified {
         path: directory.path.join(file),
     };
     match change {
-        Change::RemoveDirectory => {
+        FileChange::RemoveDirectory => {
             Ok(directory
                 .metadata_partition
                 .is_none()
-                .then(|| Restore::CreateDirectory {
+                .then(|| UndoStep::CreateDirectory {
                     directory: file.to_owned(),
                 }))
         }
-        Change::SetAside { to } => match (journaled.in_place.contains(file), directory.files.contains(to)) {
-            (false, true) => Ok(Some(Restore::Rename {
+        FileChange::SetAside { to } => match (state.in_place.contains(file), directory.files.contains(to)) {
+            (false, true) => Ok(Some(UndoStep::Rename {
                 from: to.clone(),
                 file: file.to_owned(),
             })),
             (true, false) => Ok(None),
-            (true, true) | (false, false) => Err(changed()),
+            (true, true) | (false, false) => Err(modified()),
         },
-        Change::Discard { .. } | Change::Restore { .. } => Err(UndoError::RanInKraftMode {
+        FileChange::Discard { .. } | FileChange::Restore { .. } => Err(UndoError::RanInKraftMode {
             path: directory.path.clone(),
         }),
-        Change::Write { before, after } => {
-            let now = journaled.now.get(file).map(|now| Content::from(now.as_slice()));
-            if now == *before {
+        FileChange::Write { before, after } => {
+            let current = state
+                .current
+                .get(file)
+                .map(|current| FileContent::from(current.as_slice()));
+            if current == *before {
                 return Ok(None);
             }
-            if now.as_ref() != Some(after) {
-                return Err(changed());
+            if current.as_ref() != Some(after) {
+                return Err(modified());
             }
             let file = file.to_owned();
             Ok(Some(match before.clone() {
-                Some(content) => Restore::Write { file, content },
-                None => Restore::Remove { file },
+                Some(content) => UndoStep::Write { file, content },
+                None => UndoStep::Remove { file },
             }))
         }
     }

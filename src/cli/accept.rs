@@ -1,4 +1,4 @@
-//! `--accept`: blockers that an operator goes on in spite of, by kind or znode by znode.
+//! `--accept`: operator overrides for blockers, by code or by znode.
 
 mod codes;
 
@@ -7,11 +7,11 @@ use std::str::FromStr;
 use codes::Policy;
 use kraft_bridge_migration::finding::{Finding, Severity};
 
-/// What is accepted: `CODE`, or `CODE@/znode`.
+/// One `--accept` argument: `CODE` or `CODE@/znode`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Acceptance {
     code: String,
-    /// `None` for every znode.
+    /// The znode; `None` for all znodes.
     path: Option<String>,
 }
 
@@ -32,11 +32,12 @@ impl FromStr for Acceptance {
         match (policy, path) {
             (Policy::Never(reason), _) => return Err(format!("{code} cannot be accepted: {reason}")),
             (Policy::PerZnode, None) => {
-                return Err(format!("name each znode that may be left out: {code}@/path"));
+                return Err(format!("specify each znode to skip: {code}@/path"));
             }
             (Policy::PerZnode, Some(path)) if holds_leader_epochs(path) => {
                 return Err(
-                    "partitions can't be carried without their leader epochs: restore the znode, or let it be read"
+                    "partitions cannot be migrated without their leader epochs; restore the znode or make \
+                     it readable"
                         .to_owned(),
                 );
             }
@@ -49,7 +50,7 @@ impl FromStr for Acceptance {
     }
 }
 
-/// Whether the states of partitions are here or below. Only a topic with all that it has can be left out.
+/// Returns true if partition states are at or below `path`. A topic can only be skipped as a whole.
 fn holds_leader_epochs(path: &str) -> bool {
     let mut segments = path.split('/').filter(|segment| !segment.is_empty());
     match (segments.next(), segments.next(), segments.next()) {
@@ -60,8 +61,8 @@ fn holds_leader_epochs(path: &str) -> bool {
 }
 
 impl Acceptance {
-    /// Whether every blocker of this kind is accepted.
-    pub(crate) fn covers_kind(&self, code: &str) -> bool {
+    /// Returns true if all blockers with this code are accepted.
+    pub(crate) fn covers_code(&self, code: &str) -> bool {
         self.code == code && self.path.is_none()
     }
 
@@ -70,14 +71,14 @@ impl Acceptance {
     }
 }
 
-/// Turns the accepted blockers into warnings, which keep their remedy.
+/// Downgrades the accepted blockers to warnings, keeping their suggested fix.
 pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
     for finding in findings {
         let covered = accepted.iter().any(|acceptance| acceptance.covers(finding));
         if covered && finding.severity == Severity::Blocker {
             finding.severity = Severity::Warning;
             let effect = match codes::policy(finding.code) {
-                Some(Policy::PerZnode) => "what cannot be read there is not migrated",
+                Some(Policy::PerZnode) => "the unreadable data is not migrated",
                 _ => "the problem remains",
             };
             finding.action = format!(
@@ -103,24 +104,27 @@ mod tests {
         }
     }
 
-    fn left(accepted: &str) -> Vec<String> {
+    fn remaining_blockers(accepted: &str) -> Vec<String> {
         let mut findings = [
             blocker("/brokers/ids", "brokers-running"),
             blocker("/config/users/a", "undecodable"),
             blocker("/config/users/b", "undecodable"),
         ];
         accept(&mut findings, &[accepted.parse().unwrap()]);
-        let left = findings
+        let remaining = findings
             .iter()
             .filter(|finding| finding.severity == Severity::Blocker);
-        left.map(|finding| finding.path.clone()).collect()
+        remaining.map(|finding| finding.path.clone()).collect()
     }
 
     #[test]
-    fn a_kind_is_accepted_everywhere_and_a_znode_alone() {
-        assert_eq!(left("brokers-running"), ["/config/users/a", "/config/users/b"]);
+    fn code_accepts_all_znodes_and_path_only_one() {
         assert_eq!(
-            left("undecodable@/config/users/b"),
+            remaining_blockers("brokers-running"),
+            ["/config/users/a", "/config/users/b"]
+        );
+        assert_eq!(
+            remaining_blockers("undecodable@/config/users/b"),
             ["/brokers/ids", "/config/users/a"]
         );
     }
@@ -136,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_lose_data_unseen_is_not_accepted() {
+    fn blockers_that_risk_silent_data_loss_are_rejected() {
         for text in [
             "no-cluster-id",
             "duplicate-topic-id",

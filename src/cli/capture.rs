@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
-use kraft_bridge_migration::capture::Summary;
-use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use serde::Serialize;
 
 use super::Outcome;
@@ -14,63 +14,63 @@ use super::source::{SourceArgs, passphrase};
 use crate::output::Output;
 use crate::output::progress::Progress;
 
-/// Read a ZooKeeper-mode cluster into a file, from which every command works on any machine.
+/// Save a ZooKeeper-mode cluster's metadata to a file that other commands can read on any host.
 #[derive(Debug, Args)]
 pub(crate) struct Capture {
     #[command(flatten)]
     source: SourceArgs,
-    /// The file to make; must not exist.
+    /// File to create; must not exist.
     #[arg(long, value_name = "FILE")]
     output: PathBuf,
-    /// Leave out SCRAM credentials and passwords: the file shows everything else, and can't be migrated.
+    /// Omit SCRAM credentials and passwords. Such a capture can be inspected but not migrated.
     #[arg(long, conflicts_with = "seal_with")]
     without_secrets: bool,
-    /// Encrypt the file with the passphrase in the first line of this file.
+    /// Encrypt the capture with the passphrase on the first line of this file.
     #[arg(long, value_name = "FILE")]
     seal_with: Option<PathBuf>,
 }
 
 #[derive(Serialize)]
-struct Answer {
+struct CaptureOutput {
     file: PathBuf,
     bytes: u64,
     secrets: &'static str,
     #[serde(flatten)]
-    summary: Summary,
+    summary: CaptureSummary,
 }
 
 impl Capture {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let seal_with = self.seal_with.as_deref().map(passphrase).transpose()?;
-        let (secrets, described) = match &seal_with {
+        let (secrets, secrets_label) = match &seal_with {
             Some(passphrase) => {
                 let mut salt = [0; 16];
-                getrandom::fill(&mut salt).context("the system gives no random bytes")?;
-                (Secrets::Sealed { passphrase, salt }, "sealed")
+                getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
+                (SecretsMode::Encrypted { passphrase, salt }, "sealed")
             }
-            None if self.without_secrets => (Secrets::LeftOut, "left out"),
-            None => (Secrets::Included, "included"),
+            None if self.without_secrets => (SecretsMode::Redacted, "redacted"),
+            None => (SecretsMode::Included, "included"),
         };
         let mut capture = self.source.open()?;
         let mut writer = CaptureFileWriter::create(&self.output, secrets)?;
-        let summary = Progress::reading(&mut writer).follow(capture.as_mut())?;
+        let summary = Progress::new(&mut writer).read_all(capture.as_mut())?;
         writer.finish(&summary)?;
         let bytes = std::fs::metadata(&self.output)
             .with_context(|| self.output.display().to_string())?
             .len();
-        out.answer(&Answer {
+        out.print(&CaptureOutput {
             file: self.output,
             bytes,
-            secrets: described,
+            secrets: secrets_label,
             summary,
         })?;
         Ok(Outcome::Done)
     }
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for CaptureOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Answer {
+        let CaptureOutput {
             file,
             bytes,
             secrets,
@@ -85,12 +85,12 @@ impl fmt::Display for Answer {
     }
 }
 
-/// A capture's summary in a sentence or two.
-pub(crate) struct SummaryText<'a>(pub(crate) &'a Summary);
+/// Formats a capture summary as one line.
+pub(crate) struct SummaryText<'a>(pub(crate) &'a CaptureSummary);
 
 impl fmt::Display for SummaryText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Summary {
+        let CaptureSummary {
             source,
             chroot,
             first_zxid,
@@ -102,18 +102,18 @@ impl fmt::Display for SummaryText<'_> {
         } = self.0;
         write!(
             f,
-            "read {znodes} znodes ({data_bytes} bytes) below {chroot} of {source}: "
+            "read {znodes} znodes ({data_bytes} bytes) under {chroot} from {source}: "
         )?;
         if *consistent_cut {
-            write!(f, "one consistent state, as of zxid {last_zxid}")?;
+            write!(f, "consistent as of zxid {last_zxid}")?;
         } else {
             write!(
                 f,
-                "NOT one consistent state: something wrote between zxid {first_zxid} and {last_zxid}"
+                "NOT consistent: znodes were modified between zxid {first_zxid} and {last_zxid}"
             )?;
         }
         if *reread > 0 {
-            write!(f, "; {reread} znodes changed underneath and were read again")?;
+            write!(f, "; {reread} znodes changed during the read and were read again")?;
         }
         Ok(())
     }

@@ -5,49 +5,51 @@ use std::fmt;
 use anyhow::{Context, bail};
 use clap::Args;
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::online::dual_write::Inventory;
-use kraft_bridge_migration::online::status::write_way;
+use kraft_bridge_migration::online::dual_write::ZnodeInventory;
+use kraft_bridge_migration::online::status::write_blockers_and_steps;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::zk::{ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble};
-use kraft_bridge_migration::znode::Unit;
+use kraft_bridge_migration::znode::ZkTransaction;
 use kraft_bridge_protocol::BrokerEpoch;
-use kraft_bridge_protocol::text::Visible;
+use kraft_bridge_protocol::text::Escaped;
 use serde::Serialize;
 
 use super::Outcome;
 use super::quorum::QuorumArgs;
-use super::source::{Place, SourceArgs};
+use super::source::{SourceArgs, SourceLocation};
 use crate::output::Output;
 use crate::output::progress::Progress;
-use crate::verify::{Kraft, Source};
+use crate::verify::{KraftMetadata, LogSource};
 
-const NO_CLUSTER: &str = "--from contains no znode of Kafka; check the chroot, unless an earlier cleanup has already deleted the cluster";
+const NO_CLUSTER: &str =
+    "--from contains no Kafka znodes; check the chroot, unless an earlier cleanup has already deleted them";
 
-/// Show what a migrated cluster has left in ZooKeeper, and delete it for good.
+/// List or permanently delete the znodes that a migrated cluster left in ZooKeeper.
 ///
-/// Only znodes that Kafka makes are deleted: what other programs keep beside them stays, and is listed. So does what was never
-/// migrated, such as the offsets under /consumers. Refused while the quorum has
-/// not got the cluster for good, before any broker has run in KRaft mode, and while one runs in ZooKeeper mode. ACLs that the
-/// authorizer keeps in an ensemble of its own stay.
+/// Only Kafka's znodes are deleted. Znodes of other applications are kept and listed, as are znodes that were
+/// never migrated, such as the offsets under /consumers. ACLs that the authorizer stores in a separate
+/// ensemble are also kept. Deletion is blocked until the migration is finalized and a broker has run in KRaft
+/// mode, and while any broker runs in ZooKeeper mode.
 ///
-/// Exit status 0: they are, or could be, deleted; 1: something stands in the way, which is listed; 2: one of the sides could not be
-/// read or written.
+/// Exit status: 0 if the znodes were or can be deleted, 1 if there are blockers, 2 if ZooKeeper or the quorum
+/// could not be accessed.
 #[derive(Debug, Args)]
 pub(crate) struct Cleanup {
     #[command(flatten)]
     quorum: QuorumArgs,
     #[command(flatten)]
     source: SourceArgs,
-    /// Do it; otherwise nothing is changed.
+    /// Delete the znodes. Without this flag, nothing is changed.
     #[arg(long, requires = "confirm")]
     apply: bool,
-    /// Also delete Kafka's znodes that were never migrated: offsets under /consumers, znodes that the migration skipped, and
+    /// Also delete Kafka's znodes that were never migrated: offsets under /consumers, znodes that the
+    /// migration skipped, and
     /// znodes that a tool wrote afterwards.
     #[arg(long)]
     delete_unmigrated: bool,
-    /// The cluster's id.
+    /// The cluster id, to confirm the deletion.
     #[arg(
         long,
         value_name = "CLUSTER_ID",
@@ -57,127 +59,136 @@ pub(crate) struct Cleanup {
     confirm: Option<String>,
 }
 
-/// The answer.
+/// Output of `cleanup`.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer {
-    /// Absent if ZooKeeper holds no cluster.
+struct CleanupOutput {
+    /// `None` if ZooKeeper has no cluster id.
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_id: Option<String>,
     /// Number of Kafka's znodes that were found.
     znodes: usize,
     deleted: bool,
-    /// Those that stay: of other programs, never migrated, or that could not be read.
+    /// Znodes that are kept: foreign, never migrated or unreadable.
     others: Vec<String>,
     /// The subset of `others` that `--delete-unmigrated` would delete.
     unmigrated: Vec<String>,
-    /// What has to be done first.
+    /// Problems that block the deletion.
     obstacles: Vec<String>,
-    /// What to do then, in this order.
+    /// Next steps, in order.
     next: Vec<String>,
 }
 
 impl Cleanup {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let (
-            Place::Live {
+            SourceLocation::Live {
                 cluster: ensemble, ..
             },
             _,
         ) = self.source.locate()?
         else {
             bail!(
-                "--from is a copy: name the ensemble itself (zk://host:2181/chroot, or a broker's server.properties)"
+                "--from must be the live ensemble, not a copy; use zk://host:2181/chroot or a broker's \
+                 server.properties"
             );
         };
-        let mut inventory = Inventory::default();
-        Progress::reading(&mut inventory).follow(&mut LiveEnsemble::new((*ensemble).clone()))?;
-        let mut answer = Answer {
+        let mut inventory = ZnodeInventory::default();
+        Progress::new(&mut inventory).read_all(&mut LiveEnsemble::new((*ensemble).clone()))?;
+        let mut output = CleanupOutput {
             cluster_id: inventory.cluster().cluster_id.clone(),
-            ..Answer::default()
+            ..CleanupOutput::default()
         };
-        let kraft = answer
+        let kraft = output
             .cluster_id
             .as_deref()
             .map(|id| self.open_quorum(id))
             .transpose()?;
         let image = kraft.as_ref().map(|kraft| kraft.wanted().replay.image());
         if !self.delete_unmigrated {
-            answer.unmigrated = inventory.keep_unmigrated(image.unwrap_or(&MetadataImage::default()));
+            output.unmigrated = inventory.keep_unmigrated(image.unwrap_or(&MetadataImage::default()));
         }
-        let units = inventory.removal();
-        answer.znodes = units.iter().map(Unit::len).sum();
-        answer.others = inventory.others().map(str::to_owned).collect();
-        if !units.is_empty() {
-            answer.obstacles = self.obstacles(inventory.cluster(), image);
-        } else if answer.unmigrated.is_empty() {
-            answer.obstacles.push(NO_CLUSTER.to_owned());
+        let transactions = inventory.removal();
+        output.znodes = transactions.iter().map(ZkTransaction::len).sum();
+        output.others = inventory.others().map(str::to_owned).collect();
+        if !transactions.is_empty() {
+            output.obstacles = self.blockers(inventory.cluster(), image);
+        } else if output.unmigrated.is_empty() {
+            output.obstacles.push(NO_CLUSTER.to_owned());
         }
-        if !units.is_empty() && answer.obstacles.is_empty() {
+        if !transactions.is_empty() && output.obstacles.is_empty() {
             match self.apply {
-                true => remove(*ensemble, &units)?,
-                false => answer.next = next(inventory.cluster(), !answer.unmigrated.is_empty()),
+                true => remove(*ensemble, &transactions)?,
+                false => output.next = next_steps(inventory.cluster(), !output.unmigrated.is_empty()),
             }
-            answer.deleted = self.apply;
+            output.deleted = self.apply;
         }
-        out.answer(&answer)?;
-        Ok(Outcome::of(&answer.obstacles))
+        out.print(&output)?;
+        Ok(Outcome::from_blockers(&output.obstacles))
     }
 
-    fn open_quorum(&self, cluster_id: &str) -> anyhow::Result<Kraft> {
+    fn open_quorum(&self, cluster_id: &str) -> anyhow::Result<KraftMetadata> {
         let config = self.quorum.config()?;
-        let log = Source::quorum(&self.quorum.quorum, &config, Some(cluster_id))?;
-        Ok(Kraft::open(log, Some(cluster_id))?)
+        let log = LogSource::quorum(&self.quorum.quorum, &config, Some(cluster_id))?;
+        Ok(KraftMetadata::open(log, Some(cluster_id))?)
     }
 
     /// Returns the blockers for deleting the cluster's znodes.
-    fn obstacles(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<String> {
+    fn blockers(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<String> {
         let Some((cluster_id, image)) = cluster.cluster_id.as_deref().zip(image) else {
-            let unknown = "/cluster/id is missing, so these znodes may belong to another cluster; check the chroot. If an \
-                 earlier cleanup kept them, delete them with `deleteall` in zookeeper-shell.sh";
+            let unknown = "/cluster/id is missing, so these znodes may belong to another cluster; check the chroot. \
+                 If an earlier cleanup kept them, delete them with `deleteall` in zookeeper-shell.sh";
             return vec![unknown.to_owned()];
         };
-        let unfinished = unfinished(image, cluster);
+        let unfinished = unfinished_reason(image, cluster);
         let brokers: Vec<String> = cluster
             .running_brokers()
             .iter()
             .map(ToString::to_string)
             .collect();
-        // Before the migration has ended, brokers in ZooKeeper mode are expected and must keep running.
-        let running = (unfinished.is_none() && !brokers.is_empty())
-            .then(|| format!("brokers {} run in ZooKeeper mode: stop them", brokers.join(", ")));
-        let wrong = self.confirm.as_deref().filter(|word| *word != cluster_id);
-        let wrong = wrong.map(|word| format!("--confirm {word}: the cluster's id is {cluster_id}"));
-        unfinished.into_iter().chain(running).chain(wrong).collect()
+        // Until the migration is finalized, brokers in ZooKeeper mode are expected and must keep running.
+        let running = (unfinished.is_none() && !brokers.is_empty()).then(|| {
+            format!(
+                "brokers {} are running in ZooKeeper mode; stop them",
+                brokers.join(", ")
+            )
+        });
+        let mismatch = self.confirm.as_deref().filter(|given| *given != cluster_id);
+        let mismatch =
+            mismatch.map(|given| format!("--confirm {given} does not match the cluster id {cluster_id}"));
+        unfinished.into_iter().chain(running).chain(mismatch).collect()
     }
 }
 
-/// Why the quorum has not got the cluster for good.
-fn unfinished(image: &MetadataImage, cluster: &LegacyCluster) -> Option<String> {
-    // What `migrate` writes for Kafka 4 names brokers that have never registered.
+/// Returns the reason why the migration is not known to be final, if any.
+fn unfinished_reason(image: &MetadataImage, cluster: &LegacyCluster) -> Option<String> {
+    // For Kafka 4, `migrate` writes registrations for brokers that have not started yet.
     let has_been_run = image
         .brokers
         .values()
         .any(|broker| broker.broker_epoch >= BrokerEpoch(0));
-    let why = match image.features.migration_state {
-        _ if image.features.goes_back() => "the cluster was given back to ZooKeeper, and lives there",
-        Some(MigrationState::PreMigration | MigrationState::Migration) => {
-            "the migration has not ended: see `kraft-bridge finalize`"
+    let reason = match image.features.migration_state {
+        _ if image.features.is_rolling_back() => {
+            "the migration was rolled back; ZooKeeper is the source of truth"
         }
-        // Kafka 4 forgets that a cluster came from ZooKeeper, and a new quorum of the same id knows nothing of one.
-        Some(MigrationState::None) | None if !shares_topics(image, cluster) => {
-            "the quorum has none of the topics that ZooKeeper tells of: was the cluster ever migrated into it? If so, delete the \
-             znodes by hand"
+        Some(ZkMigrationState::PreMigration | ZkMigrationState::Migration) => {
+            "the migration is not finalized; see `kraft-bridge finalize`"
+        }
+        // Kafka 4 drops the migration state, so a migrated quorum looks like a new one with the same id.
+        Some(ZkMigrationState::None) | None if !shares_topics(image, cluster) => {
+            "the quorum has none of the topics in ZooKeeper; check that the cluster was migrated to it. If \
+             it was, delete the znodes manually"
         }
         _ if !has_been_run => {
-            "no broker has registered with the quorum yet, and these znodes are the way back: start the brokers in KRaft mode first"
+            "no broker has registered with the quorum yet, and a rollback needs these znodes; start the \
+             brokers in KRaft mode first"
         }
-        Some(MigrationState::PostMigration | MigrationState::None) | None => return None,
+        Some(ZkMigrationState::PostMigration | ZkMigrationState::None) | None => return None,
     };
-    Some(why.to_owned())
+    Some(reason.to_owned())
 }
 
-/// Whether the quorum has a topic of the cluster. Those of Kafka before 2.8 had no id.
+/// Returns true if the quorum has one of the cluster's topics. Topics had no id before Kafka 2.8.
 fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
     cluster.topics.iter().any(|(name, legacy)| {
         let topic = image.topics.get(name);
@@ -185,39 +196,39 @@ fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
     })
 }
 
-fn next(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
+fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
     let cluster_id = cluster.cluster_id.as_deref().unwrap_or_default();
-    let mut next = vec![
-        "keep a copy, if you may ever want to look something up: `kraft-bridge capture`".to_owned(),
-        format!("delete them with --apply --confirm {cluster_id}"),
+    let mut next_steps = vec![
+        "optionally, save a copy for reference with `kraft-bridge capture`".to_owned(),
+        format!("delete the znodes with --apply --confirm {cluster_id}"),
     ];
     if has_unmigrated {
-        let unmigrated = "review the znodes that were never migrated. If no program uses them, add --delete-unmigrated now: \
-             after --apply they can only be deleted by hand";
-        next.insert(0, unmigrated.to_owned());
+        let unmigrated = "review the znodes that were never migrated. If no program uses them, add --delete-unmigrated \
+             now: after --apply they can only be deleted by hand";
+        next_steps.insert(0, unmigrated.to_owned());
     }
     if !cluster.acls.is_empty() {
-        let others =
-            "make sure that no other cluster keeps its ACLs here (authorizer.zookeeper.url): they go as well";
-        next.insert(0, others.to_owned());
+        let shared_acls = "check that no other cluster stores its ACLs here (authorizer.zookeeper.url); they would be \
+             deleted too";
+        next_steps.insert(0, shared_acls.to_owned());
     }
-    next
+    next_steps
 }
 
-fn remove(ensemble: ConnectOptions, units: &[Unit]) -> anyhow::Result<()> {
+fn remove(ensemble: ConnectOptions, transactions: &[ZkTransaction]) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .context("no thread can be started")?;
+        .context("cannot start the async runtime")?;
     runtime.block_on(async {
         let mut session = ControllerSession::new(EnsembleClient::open(ensemble, false).await?);
-        let removed = session.remove(units).await;
+        let removed = session.remove(transactions).await;
         session.close().await;
-        removed.context("not everything is deleted: run the command again, and it goes on")
+        removed.context("some znodes were not deleted; run the command again to resume")
     })
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for CleanupOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let deleted = if self.deleted { ", deleted" } else { "" };
         writeln!(
@@ -226,15 +237,15 @@ impl fmt::Display for Answer {
             "cluster",
             self.cluster_id.as_deref().unwrap_or("-")
         )?;
-        writeln!(f, "{:<27}{}{deleted}", "znodes of Kafka", self.znodes)?;
+        writeln!(f, "{:<27}{}{deleted}", "Kafka znodes", self.znodes)?;
         for other in &self.others {
             let label = match self.unmigrated.binary_search(other) {
-                Ok(_) => "stays (never migrated)",
+                Ok(_) => "kept (never migrated)",
                 Err(_) => "stays",
             };
-            writeln!(f, "{label:<27}{}", Visible(other))?;
+            writeln!(f, "{label:<27}{}", Escaped(other))?;
         }
-        write_way(f, &self.obstacles, &self.next)
+        write_blockers_and_steps(f, &self.obstacles, &self.next)
     }
 }
 
@@ -249,8 +260,8 @@ mod tests {
 
     const ORDERS: Uuid = Uuid::from_u128(7);
 
-    /// The quorum, and what ZooKeeper tells of it.
-    fn with_orders(state: Option<MigrationState>, id: Uuid) -> (MetadataImage, LegacyCluster) {
+    /// Returns a KRaft image and a ZooKeeper cluster that both have topic `orders`.
+    fn with_orders(state: Option<ZkMigrationState>, id: Uuid) -> (MetadataImage, LegacyCluster) {
         let mut image = MetadataImage::default();
         let name = "orders".to_owned();
         let record = TopicRecord {
@@ -270,7 +281,7 @@ mod tests {
         (image, cluster)
     }
 
-    /// A broker that has registered in this epoch; in −1 if it never has.
+    /// Registers a broker with this epoch; −1 means that it has never started.
     fn register(image: &mut MetadataImage, epoch: i64) {
         let broker = RegisterBrokerRecord {
             broker_id: NodeId(1),
@@ -280,45 +291,45 @@ mod tests {
         image.replay(broker.into()).unwrap();
     }
 
-    fn may_go((image, cluster): &(MetadataImage, LegacyCluster)) -> bool {
-        unfinished(image, cluster).is_none()
+    fn can_delete((image, cluster): &(MetadataImage, LegacyCluster)) -> bool {
+        unfinished_reason(image, cluster).is_none()
     }
 
     #[test]
-    fn znodes_can_go_once_the_quorum_has_the_cluster_for_good() {
+    fn cleanup_requires_a_finalized_migration() {
         for state in [
             None,
-            Some(MigrationState::None),
-            Some(MigrationState::PostMigration),
+            Some(ZkMigrationState::None),
+            Some(ZkMigrationState::PostMigration),
         ] {
-            assert!(may_go(&with_orders(state, ORDERS)), "{state:?}");
+            assert!(can_delete(&with_orders(state, ORDERS)), "{state:?}");
         }
-        for state in [MigrationState::PreMigration, MigrationState::Migration] {
-            assert!(!may_go(&with_orders(Some(state), ORDERS)), "{state:?}");
+        for state in [ZkMigrationState::PreMigration, ZkMigrationState::Migration] {
+            assert!(!can_delete(&with_orders(Some(state), ORDERS)), "{state:?}");
         }
     }
 
     #[test]
-    fn a_cluster_that_no_broker_has_run_yet_may_go_back_to_its_znodes() {
-        for state in [None, Some(MigrationState::PostMigration)] {
+    fn cleanup_is_blocked_until_a_broker_registers() {
+        for state in [None, Some(ZkMigrationState::PostMigration)] {
             let (mut image, cluster) = with_orders(state, ORDERS);
             register(&mut image, -1);
-            assert!(!may_go(&(image, cluster)), "{state:?}");
+            assert!(!can_delete(&(image, cluster)), "{state:?}");
         }
     }
 
     #[test]
-    fn a_new_quorum_of_the_same_id_has_not_got_the_cluster() {
+    fn cleanup_is_blocked_for_a_new_quorum_with_the_same_id() {
         let another = Uuid::from_u128(8);
-        assert!(!may_go(&with_orders(None, another)));
-        assert!(!may_go(&(MetadataImage::default(), LegacyCluster::default())));
+        assert!(!can_delete(&with_orders(None, another)));
+        assert!(!can_delete(&(MetadataImage::default(), LegacyCluster::default())));
     }
 
     #[test]
-    fn a_cluster_that_has_gone_back_needs_its_znodes() {
-        let (mut image, cluster) = with_orders(Some(MigrationState::None), ORDERS);
-        let mark = Features::going_back();
-        image.features.levels.insert(mark.name, mark.feature_level);
-        assert!(!may_go(&(image, cluster)));
+    fn cleanup_is_blocked_after_rollback() {
+        let (mut image, cluster) = with_orders(Some(ZkMigrationState::None), ORDERS);
+        let marker = Features::rollback_record();
+        image.features.levels.insert(marker.name, marker.feature_level);
+        assert!(!can_delete(&(image, cluster)));
     }
 }

@@ -1,43 +1,44 @@
 //! `kraft-bridge finalize`
 
 use clap::Args;
-use kraft_bridge_migration::online::status::Standing;
-use kraft_bridge_protocol::rpc::{MigrationOrder, MigrationPhase};
+use kraft_bridge_migration::online::status::MigrationStatus;
+use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
 use super::Outcome;
-use super::order::{Order, OrderOutput};
+use super::migration_args::{ActionOutput, MigrationArgs};
 use crate::output::Output;
 
 const SUCCESS: &str =
     "The migration is finalized: KRaft is the only source of truth, and rollback is no longer possible.";
 
-/// Show how the migration of a running cluster stands, and end it for good.
+/// Finalize an online migration. This cannot be undone.
 ///
-/// Without --apply nothing is changed: it says what stands in the way, or what will be final, and the word that --confirm takes.
-/// Ending it is refused while brokers run in ZooKeeper mode or are out of service, while ZooKeeper lacks anything, and unless
-/// the controller that leads has compared both stores as a whole within the last hour and found them equal. If ZooKeeper is
-/// gone, restart the controllers without zookeeper.metadata.migration.enable: then only the brokers count. Afterwards there is
-/// no way back, and the controllers speak to ZooKeeper no more.
+/// Without --apply, nothing is changed: the command prints the status and either the blockers or the
+/// confirmation token for --confirm. Finalizing is blocked while any broker runs in ZooKeeper mode or is
+/// fenced, while ZooKeeper lags behind KRaft, and unless the active controller's full parity check has passed
+/// within the last hour. If ZooKeeper is lost, restart the controllers without
+/// zookeeper.metadata.migration.enable; then only the broker checks apply. After finalizing, rollback is
+/// impossible and the controllers no longer connect to ZooKeeper.
 ///
-/// Exit status 0: the migration is, or could be, ended; 1: something stands in the way, which is listed; 2: the quorum
-/// could not be asked.
+/// Exit status: 0 if the migration is or can be finalized, 1 if there are blockers, 2 if the quorum could not
+/// be queried.
 #[derive(Debug, Args)]
 #[command(mut_arg("apply", |apply| apply.requires("confirm")))]
 pub(crate) struct Finalize {
     #[command(flatten)]
-    order: Order,
-    /// The word that this command says without --apply. It is another one after each election.
+    order: MigrationArgs,
+    /// Confirmation token, printed by this command without --apply. It changes after each election.
     #[arg(long, value_name = "WORD", requires = "apply")]
     confirm: Option<String>,
 }
 
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let standing = Standing::to_end(self.order.give(MigrationOrder::Finalize, self.confirm)?);
-        out.answer(&OrderOutput {
-            result: (standing.phase() == MigrationPhase::PostMigration).then_some(SUCCESS),
-            standing: &standing,
+        let status = MigrationStatus::for_finalize(self.order.send(MigrationAction::Finalize, self.confirm)?);
+        out.print(&ActionOutput {
+            result: (status.phase() == MigrationPhase::PostMigration).then_some(SUCCESS),
+            standing: &status,
         })?;
-        Ok(Outcome::of(&standing.obstacles))
+        Ok(Outcome::from_blockers(&status.obstacles))
     }
 }

@@ -1,35 +1,32 @@
-//! Findings for people: the worst first, and many of a kind as a count with a few examples.
+//! Formats findings as text: most severe first, with a few examples per code and a count of the rest.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use kraft_bridge_migration::finding::{Finding, Severity};
 
-/// Findings of one kind that are written out; the rest of the kind is counted.
-const EXAMPLES: usize = 5;
+/// Maximum number of findings printed per code.
+const EXAMPLES_MAX: usize = 5;
 
-/// Shows findings as text.
+/// Formats findings as text.
 pub(crate) struct FindingsText<'a>(pub(crate) &'a [Finding]);
 
 impl fmt::Display for FindingsText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut kinds: BTreeMap<_, Vec<&Finding>> = BTreeMap::new();
+        let mut by_code: BTreeMap<_, Vec<&Finding>> = BTreeMap::new();
         for finding in self.0 {
-            let worst_first = std::cmp::Reverse(finding.severity);
-            kinds
-                .entry((worst_first, finding.code))
-                .or_default()
-                .push(finding);
+            let severity = std::cmp::Reverse(finding.severity);
+            by_code.entry((severity, finding.code)).or_default().push(finding);
         }
-        for ((_, code), findings) in kinds {
-            for finding in findings.iter().take(EXAMPLES) {
+        for ((_, code), findings) in by_code {
+            for finding in findings.iter().take(EXAMPLES_MAX) {
                 writeln!(f, "{finding}")?;
             }
-            if findings.len() > EXAMPLES {
+            if findings.len() > EXAMPLES_MAX {
                 writeln!(
                     f,
-                    "  … and {} more of [{code}]; --json lists them all",
-                    findings.len() - EXAMPLES
+                    "  … and {} more [{code}]; use --json to list them all",
+                    findings.len() - EXAMPLES_MAX
                 )?;
             }
         }
@@ -37,8 +34,8 @@ impl fmt::Display for FindingsText<'_> {
     }
 }
 
-/// Number of findings that stand in the way.
-pub(crate) fn blockers(findings: &[Finding]) -> usize {
+/// Returns the number of blockers.
+pub(crate) fn count_blockers(findings: &[Finding]) -> usize {
     findings
         .iter()
         .filter(|finding| finding.severity == Severity::Blocker)
@@ -60,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_come_first_and_many_of_a_kind_are_counted() {
+    fn findings_are_sorted_by_severity_and_truncated_per_code() {
         let mut findings: Vec<_> = (0..7)
             .map(|topic| finding(Severity::Info, &format!("/t{topic}"), "topic-without-id"))
             .collect();
@@ -69,7 +66,7 @@ mod tests {
         assert!(text.starts_with("BLOCKER: /cluster/id"), "{text}");
         assert_eq!(text.lines().count(), 7);
         assert!(
-            text.ends_with("and 2 more of [topic-without-id]; --json lists them all\n"),
+            text.ends_with("and 2 more [topic-without-id]; use --json to list them all\n"),
             "{text}"
         );
     }

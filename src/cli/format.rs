@@ -8,9 +8,9 @@ use std::str::FromStr;
 
 use anyhow::{Context, bail};
 use clap::Args;
-use kraft_bridge_config::{HostPort, KafkaConfig, zookeeper_login};
+use kraft_bridge_config::{HostPort, KafkaConfig, zookeeper_credentials};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::config::OnlineMigration;
+use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
@@ -21,37 +21,38 @@ use super::random_uuid::random_uuid;
 use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths};
 use crate::output::Output;
 
-/// Make the directories of a node of a new, empty cluster, as `kafka-storage format` does.
+/// Format a node's log directories for a new cluster, like `kafka-storage format`.
 ///
-/// With zookeeper.metadata.migration.enable=true in the file, the cluster id is read from ZooKeeper and the release from the brokers
-/// that are registered there. Values on the command line must agree with them.
+/// If the configuration sets zookeeper.metadata.migration.enable=true, the cluster id is read from ZooKeeper
+/// and the release from the brokers registered there. Values given on the command line must match them.
 #[derive(Debug, Args)]
 pub(crate) struct Format {
-    /// The configuration file that the node will be started with.
+    /// Configuration file that the node will be started with.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// The cluster's id, the same for all of its nodes; `random-uuid` makes one. Required except for an online migration.
+    /// Cluster id, the same on all nodes; create one with `random-uuid`. Required except for an online
+    /// migration.
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     cluster_id: Option<String>,
-    /// The oldest Kafka that will run in the cluster. Default: the newest release; for an online migration, the brokers'
-    /// inter.broker.protocol.version.
+    /// Oldest Kafka release that will run in the cluster. Default: the newest release; for an online
+    /// migration, the brokers' inter.broker.protocol.version.
     #[arg(long, value_name = "RELEASE")]
     release_version: Option<Release>,
-    /// The JAAS file whose Client section authenticates to ZooKeeper, for an online migration.
+    /// JAAS file whose Client section authenticates to ZooKeeper, for an online migration.
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
-    /// This controller is the only voter that the log lists; others can join.
+    /// Make this controller the only initial voter of a dynamic quorum. Others can join later.
     #[arg(long, group = "voters")]
     standalone: bool,
-    /// The voters that the log lists: id@host:port:directory-id, separated by commas.
+    /// Initial voters of a dynamic quorum, as a comma-separated list of id@host:port:directory-id.
     #[arg(long, value_name = "LIST", value_delimiter = ',', group = "voters")]
     initial_controllers: Vec<InitialController>,
-    /// This controller will be added to a quorum that exists.
+    /// Format a controller that will be added to an existing quorum.
     #[arg(long, group = "voters")]
     no_initial_controllers: bool,
 }
 
-/// A voter as the command line names it.
+/// One entry of `--initial-controllers`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct InitialController {
     id: NodeId,
@@ -66,7 +67,8 @@ impl FromStr for InitialController {
         let directory_id = text.rsplit_once(':').and_then(|(_, id)| id.parse().ok());
         if directory_id.is_some_and(Uuid::is_reserved_directory) {
             return Err(format!(
-                "{text:?} names a directory id that Kafka keeps for itself: make another with `kraft-bridge random-uuid`"
+                "{text:?} has a directory id that is reserved by Kafka; create another with `kraft-bridge \
+                 random-uuid`"
             ));
         }
         let parse = || {
@@ -85,7 +87,7 @@ impl FromStr for InitialController {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer {
+struct FormatOutput {
     node_id: NodeId,
     cluster_id: String,
     metadata_version: &'static str,
@@ -120,13 +122,13 @@ impl Format {
             metadata_log_dir: config.metadata_log_dir.clone(),
             voters: self.voters(&config, &log_dirs)?,
             log_dirs,
-            beside_topics: false,
+            allow_topic_data: false,
             timestamp: crate::clock::now()?,
             bootstrap: bootstrap_records(metadata_version, release.default_features()),
         };
         format_empty(&node)?;
         let directories = node.log_dirs.into_iter();
-        out.answer(&Answer {
+        out.print(&FormatOutput {
             node_id: node.node_id,
             cluster_id: node.cluster_id,
             metadata_version: metadata_version.name(),
@@ -139,32 +141,36 @@ impl Format {
 
     /// Returns the cluster id and the release to format with.
     fn identify(&self, config: &KafkaConfig) -> anyhow::Result<(String, Release)> {
-        let login = self.zookeeper_jaas.as_deref().map(zookeeper_login).transpose()?;
+        let credentials = self
+            .zookeeper_jaas
+            .as_deref()
+            .map(zookeeper_credentials)
+            .transpose()?;
         let given_id = self.cluster_id.as_deref();
-        if let Some(migration) = OnlineMigration::from_config(&config, login)? {
+        if let Some(migration) = OnlineMigrationConfig::from_config(&config, credentials)? {
             return online::identify(config, migration.zookeeper, given_id, self.release_version);
         }
         let id = given_id.context("--cluster-id is missing; create one with `kraft-bridge random-uuid`")?;
         if id.trim().is_empty() {
-            bail!("--cluster-id is empty: make one with `kraft-bridge random-uuid`");
+            bail!("--cluster-id is empty; create one with `kraft-bridge random-uuid`");
         }
         Ok((id.to_owned(), self.release_version.unwrap_or(Release::NEWEST)))
     }
 
-    /// The same combinations as Kafka's own formatter takes.
+    /// Accepts the same flag combinations as `kafka-storage format`.
     fn check_flags(&self, config: &KafkaConfig, release: Release) -> anyhow::Result<()> {
         let file = self.config.display();
         let lists_voters = self.standalone || !self.initial_controllers.is_empty();
         if !config.quorum.is_dynamic() && (lists_voters || self.no_initial_controllers) {
             bail!(
-                "{file}: controller.quorum.voters names the voters already: leave out --standalone, --initial-controllers and \
-                 --no-initial-controllers; but if this node joins a quorum whose kraft.version is 1 by now, have \
-                 controller.quorum.bootstrap.servers name the controllers in its place"
+                "{file}: controller.quorum.voters is set, so omit --standalone, --initial-controllers and \
+                 --no-initial-controllers. If this node joins a quorum that was upgraded to kraft.version \
+                 1, set controller.quorum.bootstrap.servers instead"
             );
         }
         if !config.roles.controller && lists_voters {
             bail!(
-                "{file}: node {} is only a broker: the voters are the controllers' matter",
+                "{file}: node {} is not a controller; omit --standalone and --initial-controllers",
                 config.node_id
             );
         }
@@ -174,7 +180,7 @@ impl Format {
             && !self.no_initial_controllers
         {
             bail!(
-                "{file}: controller.quorum.voters is not set, so say who votes: --standalone, --initial-controllers, \
+                "{file}: controller.quorum.voters is not set; specify --standalone, --initial-controllers, \
                  or --no-initial-controllers for a controller that will be added to a quorum"
             );
         }
@@ -183,20 +189,20 @@ impl Format {
         }
         if !self.initial_controllers.is_empty() && self.given_directory_id(config).is_none() {
             bail!(
-                "--initial-controllers does not name node {}, whose file {file} is",
+                "--initial-controllers does not include node {}, the node.id in {file}",
                 config.node_id
             );
         }
         Ok(())
     }
 
-    /// The directory id that the list of voters binds this node to.
+    /// Returns this node's directory id in `--initial-controllers`.
     fn given_directory_id(&self, config: &KafkaConfig) -> Option<Uuid> {
-        let own = self
+        let local = self
             .initial_controllers
             .iter()
             .find(|voter| voter.id == config.node_id);
-        own.map(|voter| voter.directory_id)
+        local.map(|voter| voter.directory_id)
     }
 
     fn voters(&self, config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> anyhow::Result<VoterSet> {
@@ -204,7 +210,7 @@ impl Format {
             let endpoints = config.controller_endpoints()?;
             let directory = log_dirs.iter().find(|(path, _)| *path == config.metadata_log_dir);
             let (_, directory_id) =
-                directory.context("the metadata log directory is among the log directories")?;
+                directory.context("the metadata log directory is not among the log directories")?;
             let endpoints = endpoints
                 .into_iter()
                 .map(|endpoint| (endpoint.name, endpoint.host, endpoint.port));
@@ -225,7 +231,7 @@ impl Format {
         let endpoints = config.controller_endpoints()?;
         let listener = endpoints
             .first()
-            .context("a controller has a listener")?
+            .context("the controller has no controller listener")?
             .name
             .clone();
         let voters = self.initial_controllers.iter().map(|controller| {
@@ -256,7 +262,7 @@ fn voter(id: NodeId, directory_id: Uuid, endpoints: impl Iterator<Item = (String
     }
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for FormatOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             f,
@@ -275,7 +281,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_voter_is_named_by_id_address_and_directory() {
+    fn initial_controller_parses_id_address_and_directory() {
         let parsed: InitialController = "3@[fd00::4]:9093:AAAAAAAAAAAAAAAAAAAB8g".parse().unwrap();
         assert_eq!((parsed.id, parsed.address.port), (NodeId(3), 9093));
         assert_eq!(parsed.address.host, "fd00::4");
@@ -285,10 +291,10 @@ mod tests {
             "-1@c1:9093:AAAAAAAAAAAAAAAAAAAB8g",
             "3@c1:x:AAAAAAAAAAAAAAAAAAAB8g",
         ] {
-            let refused = text.parse::<InitialController>().unwrap_err();
-            assert!(refused.contains("is not of the form"), "{refused}");
+            let error = text.parse::<InitialController>().unwrap_err();
+            assert!(error.contains("is not of the form"), "{error}");
         }
         let reserved = "3@c1:9093:AAAAAAAAAAAAAAAAAAAAAA".parse::<InitialController>();
-        assert!(reserved.unwrap_err().contains("keeps for itself"));
+        assert!(reserved.unwrap_err().contains("reserved by Kafka"));
     }
 }

@@ -8,10 +8,10 @@ use anyhow::Context;
 use clap::Args;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::capture::Summary;
-use kraft_bridge_migration::config::{LegacyBroker, OnlineMigration};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
 use kraft_bridge_migration::finding::Finding;
-use kraft_bridge_migration::parity::{Observed, Terms, Wanted};
+use kraft_bridge_migration::parity::{CompareOptions, KraftInput, ZookeeperInput};
 use kraft_bridge_migration::translate::Translation;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_protocol::NodeId;
@@ -23,19 +23,21 @@ use serde::Serialize;
 use super::Outcome;
 use super::accept::{Acceptance, accept};
 use super::capture::SummaryText;
-use super::findings::{FindingsText, blockers};
+use super::findings::{FindingsText, count_blockers};
 use super::preflight::report;
 use super::source::SourceArgs;
-use super::verify::terms;
-use crate::offline::{Generated, Tally, controllers, read_back, unsuited, verified};
+use super::verify::default_compare_options;
+use crate::offline::{OutputDir, RecordTally, check_configs, controllers, read_back, verify_written};
 use crate::output::{Output, progress};
 
-/// Write the cluster's metadata into the directories of its controllers, from which stock Kafka starts in KRaft mode.
+/// Migrate a stopped cluster: write its metadata to the log directories of new KRaft controllers.
+///
+/// Apache Kafka starts in KRaft mode from these directories.
 #[derive(Debug, Args)]
 pub(crate) struct Migrate {
     #[command(flatten)]
     source: SourceArgs,
-    /// The configuration file that a controller will be started with; once for each controller.
+    /// Configuration file that a controller will be started with; repeat for each controller.
     #[arg(
         long,
         value_name = "FILE",
@@ -43,52 +45,54 @@ pub(crate) struct Migrate {
         conflicts_with = "output"
     )]
     config: Vec<PathBuf>,
-    /// Make this directory instead, with a single controller's data and the controller.properties to start it with.
+    /// Instead of using --config, create this directory with a single controller's data and
+    /// controller.properties.
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
-    /// The oldest Kafka that will run in the new cluster; cannot be lowered afterwards.
+    /// Oldest Kafka release that will run in the new cluster; cannot be lowered later.
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
-    /// Go on in spite of blockers of this kind (the word in brackets), everywhere or at one znode; can be given again.
+    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
+    /// repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
-    /// Do everything except writing.
+    /// Run all checks but write nothing.
     #[arg(long)]
     dry_run: bool,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer {
-    source: Summary,
+struct MigrateOutput {
+    source: CaptureSummary,
     findings: Vec<Finding>,
     blockers: usize,
     release: &'static str,
     metadata_version: &'static str,
-    /// Absent when blockers stand in the way.
+    /// `None` if there are blockers.
     #[serde(flatten)]
-    records: Option<Records>,
+    records: Option<RecordSummary>,
     dry_run: bool,
-    controllers: Vec<Controller>,
+    controllers: Vec<WrittenController>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Records {
+struct RecordSummary {
     cluster_id: String,
     records: BTreeMap<&'static str, u64>,
     digest: String,
-    /// Who votes.
+    /// Ids of the voters.
     voters: Vec<NodeId>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Controller {
+struct WrittenController {
     node_id: NodeId,
     config: PathBuf,
     checkpoint: PathBuf,
-    /// Entities of the cluster that were found equal when it was read back.
+    /// Number of entities that matched the source when the snapshot was read back.
     verified: u64,
 }
 
@@ -96,7 +100,9 @@ impl Migrate {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let configs = self.config.iter().map(|path| KafkaConfig::load(path));
         let configs: Vec<KafkaConfig> = configs.collect::<Result<_, _>>()?;
-        configs.iter().try_for_each(OnlineMigration::require_disabled)?;
+        configs
+            .iter()
+            .try_for_each(OnlineMigrationConfig::require_disabled)?;
         let captured = self.source.read()?;
         let broker = captured.legacy_broker.as_ref();
         let target = Target {
@@ -104,10 +110,10 @@ impl Migrate {
             min_insync_replicas: min_insync_replicas(&configs, broker)?,
         };
         let mut findings = report(&captured, &target).findings;
-        findings.extend(unsuited(&configs, &captured.cluster, broker));
+        findings.extend(check_configs(&configs, &captured.cluster, broker));
         accept(&mut findings, &self.accept);
-        let blockers = blockers(&findings);
-        let mut answer = Answer {
+        let blockers = count_blockers(&findings);
+        let mut output = MigrateOutput {
             source: captured.summary.clone(),
             findings,
             blockers,
@@ -118,56 +124,57 @@ impl Migrate {
             controllers: Vec::new(),
         };
         if blockers == 0 {
-            let observed = Observed {
-                findings: &answer.findings,
+            let observed = ZookeeperInput {
+                findings: &output.findings,
                 ..captured.observed()
             };
             let (records, controllers) = self.migrate(observed, broker, &target, configs)?;
-            answer.records = Some(records);
-            answer.controllers = controllers;
+            output.records = Some(records);
+            output.controllers = controllers;
         }
-        out.answer(&answer)?;
+        out.print(&output)?;
         Ok(if blockers == 0 {
             Outcome::Done
         } else {
-            Outcome::Found
+            Outcome::ProblemsFound
         })
     }
 
     fn migrate(
         &self,
-        observed: Observed<'_>,
-        broker: Option<&LegacyBroker>,
+        observed: ZookeeperInput<'_>,
+        broker: Option<&ZkBrokerConfig>,
         target: &Target,
         mut configs: Vec<KafkaConfig>,
-    ) -> anyhow::Result<(Records, Vec<Controller>)> {
+    ) -> anyhow::Result<(RecordSummary, Vec<WrittenController>)> {
         let cluster = observed.cluster;
         let cluster_id = cluster.cluster_id.clone().context("/cluster/id is missing")?;
-        let translation = Translation::new(cluster, &cluster_id, target).without_expired(observed.youngest);
-        let tally = Tally::of(translation.records(), target.metadata_version());
+        let translation =
+            Translation::new(cluster, &cluster_id, target).without_expired(observed.last_modified);
+        let tally = RecordTally::from_records(translation.records(), target.metadata_version());
         let generated = match &self.output {
-            Some(directory) if !self.dry_run => Some(Generated::begin(directory, cluster, broker)?),
+            Some(directory) if !self.dry_run => Some(OutputDir::create(directory, cluster, broker)?),
             _ => None,
         };
         if let Some(generated) = &generated {
             configs.push(generated.config()?);
         }
-        let mut nodes = controllers(&configs, &cluster_id, observed.youngest, target)?;
+        let mut nodes = controllers(&configs, &cluster_id, observed.last_modified, target)?;
         if let Some(generated) = &generated {
             nodes.iter_mut().for_each(|node| generated.stage(node));
         }
         nodes.iter().try_for_each(format::check)?;
         let mut written = Vec::new();
         if !self.dry_run {
-            let terms = terms()?;
+            let options = default_compare_options()?;
             for (node, config) in nodes.iter().zip(&configs) {
-                written.push(write(node, config, &translation, &tally, observed, &terms)?);
+                written.push(write(node, config, &translation, &tally, observed, &options)?);
             }
         }
         if let Some(generated) = generated {
             generated.finish()?;
         }
-        let records = Records {
+        let records = RecordSummary {
             cluster_id,
             digest: tally.digest(),
             records: tally.kinds,
@@ -177,35 +184,36 @@ impl Migrate {
     }
 }
 
-/// The brokers' static setting: what the controllers' files say, else what a broker's old one does.
+/// Returns the static `min.insync.replicas`: the highest in the controllers' configurations, else the old
+/// broker's.
 fn min_insync_replicas(
     configs: &[KafkaConfig],
-    broker: Option<&LegacyBroker>,
+    broker: Option<&ZkBrokerConfig>,
 ) -> anyhow::Result<Option<u32>> {
     let given = configs.iter().map(KafkaConfig::min_insync_replicas);
     let given: Vec<Option<u32>> = given.collect::<Result<_, _>>()?;
-    let of_broker = broker.map(|broker| broker.min_insync_replicas);
-    Ok(given.into_iter().flatten().max().or(of_broker))
+    let from_broker = broker.map(|broker| broker.min_insync_replicas);
+    Ok(given.into_iter().flatten().max().or(from_broker))
 }
 
-/// Formats a node, reads its checkpoint back, and compares it with the cluster.
+/// Formats a node, reads its snapshot back and compares it with the source.
 fn write(
     node: &NodeFormat,
     config: &KafkaConfig,
     translation: &Translation<'_>,
-    expected: &Tally,
-    observed: Observed<'_>,
-    terms: &Terms,
-) -> anyhow::Result<Controller> {
-    let bar = progress::writing(expected.records());
+    expected: &RecordTally,
+    observed: ZookeeperInput<'_>,
+    options: &CompareOptions,
+) -> anyhow::Result<WrittenController> {
+    let bar = progress::write_bar(expected.records());
     let mut records = bar.wrap_iter(translation.encoded_records());
     let snapshot = format_with_snapshot(node, &mut records)?;
     bar.finish_and_clear();
-    let checkpoint = Path::new(file_names::METADATA_PARTITION).join(file_names::checkpoint(snapshot.id));
+    let checkpoint = Path::new(file_names::METADATA_PARTITION).join(file_names::snapshot(snapshot.id));
     let path = node.metadata_log_dir.join(&checkpoint);
     let replay = read_back(&path, expected)?;
     let identity = LogDir::open(&node.metadata_log_dir)?.identity;
-    let written = Wanted {
+    let written = KraftInput {
         replay: &replay,
         target: &path.to_string_lossy(),
         cluster_id: identity
@@ -214,19 +222,19 @@ fn write(
         end: snapshot.id,
         is_live: false,
     };
-    Ok(Controller {
+    Ok(WrittenController {
         node_id: node.node_id,
         config: config.properties.path().to_owned(),
         checkpoint: config.metadata_log_dir.join(checkpoint),
-        verified: verified(observed, written, terms)?,
+        verified: verify_written(observed, written, options)?,
     })
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for MigrateOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", SummaryText(&self.source))?;
         write!(f, "{}", FindingsText(&self.findings))?;
-        let Some(Records {
+        let Some(RecordSummary {
             cluster_id,
             records,
             digest,
@@ -235,7 +243,7 @@ impl fmt::Display for Answer {
         else {
             return writeln!(
                 f,
-                "{} blockers: nothing was written. Mend them, or accept a kind with --accept CODE",
+                "{} blockers; nothing was written. Fix them, or override them with --accept CODE",
                 self.blockers
             );
         };
@@ -253,7 +261,7 @@ impl fmt::Display for Answer {
         if self.dry_run {
             return writeln!(f, "dry run: nothing was written");
         }
-        for Controller {
+        for WrittenController {
             node_id,
             config,
             checkpoint,
@@ -262,14 +270,16 @@ impl fmt::Display for Answer {
         {
             writeln!(
                 f,
-                "controller {node_id}: wrote {}, read it back and verified it ({verified} entities compared); start it with {}",
+                "controller {node_id}: wrote {}, read it back and verified it ({verified} entities \
+                 compared); start it with {}",
                 checkpoint.display(),
                 config.display()
             )?;
         }
         writeln!(
             f,
-            "next: record-offsets and prepare-broker on each broker; then start all controllers, and only then the brokers"
+            "next: run record-offsets and prepare-broker on each broker; then start all controllers, and \
+             only then the brokers"
         )
     }
 }

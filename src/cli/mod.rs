@@ -1,7 +1,7 @@
-//! The command line: one file per command, named as an operator would say it.
+//! The command line, with one module per command.
 //!
-//! Answers go to stdout (`--json` for machines), everything else to stderr. Exit status 0: done; 1: blockers or
-//! differences were found; 2: the command failed.
+//! Results go to stdout (as JSON with `--json`); logs, progress and errors go to stderr. Exit status: 0 on
+//! success, 1 if blockers or differences were found, 2 if the command failed.
 
 mod accept;
 mod bench;
@@ -12,8 +12,8 @@ mod finalize;
 mod findings;
 mod format;
 mod migrate;
+mod migration_args;
 mod offsets;
-mod order;
 mod preflight;
 mod prepare_broker;
 mod quorum;
@@ -34,11 +34,11 @@ use clap::{Parser, Subcommand};
 
 use crate::output::Output;
 
-/// Moves an Apache Kafka cluster off ZooKeeper and onto KRaft without losing one bit of its metadata.
+/// Migrate an Apache Kafka cluster from ZooKeeper to KRaft without losing metadata.
 #[derive(Debug, Parser)]
 #[command(name = "kraft-bridge", version, max_term_width = 110)]
 struct Cli {
-    /// Answer in JSON, for machines, and log so too: an object a line.
+    /// Print results as JSON, and logs as one JSON object per line.
     #[arg(long, global = true)]
     json: bool,
     #[command(subcommand)]
@@ -67,29 +67,29 @@ enum Command {
     VerifyReport(verify_report::VerifyReport),
 }
 
-/// How a command that did not fail ended.
+/// Result of a command that ran without an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// Everything asked for is done, or equal.
+    /// The command succeeded and found no blockers or differences.
     Done,
-    /// Blockers or differences were found; nothing was changed because of them.
-    Found,
+    /// Blockers or differences were found, so nothing was changed.
+    ProblemsFound,
 }
 
 impl Outcome {
-    /// Of a command that lists what stands in the way.
-    fn of(obstacles: &[String]) -> Outcome {
-        match obstacles.is_empty() {
+    /// Returns `Done` if there are no blockers.
+    fn from_blockers(blockers: &[String]) -> Outcome {
+        match blockers.is_empty() {
             true => Outcome::Done,
-            false => Outcome::Found,
+            false => Outcome::ProblemsFound,
         }
     }
 }
 
-/// Parses the arguments, runs the command and says how it ended.
+/// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
-    log_to_stderr(cli.json);
+    init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = match cli.command {
         Command::Bench(command) => command.run(&mut out),
@@ -113,7 +113,7 @@ pub fn main() -> ExitCode {
     };
     match outcome {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
-        Ok(Outcome::Found) => ExitCode::from(1),
+        Ok(Outcome::ProblemsFound) => ExitCode::from(1),
         Err(error) => {
             out.error(&error);
             ExitCode::from(2)
@@ -121,12 +121,12 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Logs what `RUST_LOG` asks for, warnings by default; in colors only to whoever looks at a terminal.
-fn log_to_stderr(json: bool) {
-    let asked = std::env::var("RUST_LOG").unwrap_or_else(|_| "warn".to_owned());
-    // Its client tells of every attempt while ZooKeeper is away, several a second; we say once what that means. Whoever names it
-    // in `RUST_LOG` hears it.
-    let filter = format!("zookeeper_client=error,{asked}");
+/// Logs to stderr as configured by `RUST_LOG` (default: `warn`), in color only on a terminal.
+fn init_logging(json: bool) {
+    let directives = std::env::var("RUST_LOG").unwrap_or_else(|_| "warn".to_owned());
+    // The ZooKeeper client logs several reconnect attempts per second during an outage, which we report once.
+    // `RUST_LOG` can override this.
+    let filter = format!("zookeeper_client=error,{directives}");
     let log = tracing_subscriber::fmt()
         .with_env_filter(tracing_subscriber::EnvFilter::new(filter))
         .with_writer(io::stderr);

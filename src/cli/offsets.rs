@@ -10,22 +10,22 @@ use super::Outcome;
 use super::source::SourceArgs;
 use crate::output::Output;
 
-/// Print the offsets of the old high-level consumer (/consumers), which KRaft has no place for.
+/// Print the ZooKeeper-based consumer offsets (/consumers), which are not migrated.
 ///
-/// Left out are those of topics that are deleted, and so not in the migrated cluster: Kafka's tool would take none.
-/// One group at a time they are the CSV that `kafka-consumer-groups --reset-offsets --from-file` takes; of several
-/// groups each line begins with the group, which that tool takes with several --group options.
+/// The output is CSV for `kafka-consumer-groups --reset-offsets --from-file`. With several groups, each line
+/// starts with the group; pass one --group option per group to that tool. Offsets of deleted topics are
+/// omitted, because the tool would otherwise reject the whole file.
 #[derive(Debug, Args)]
 pub(crate) struct Offsets {
     #[command(flatten)]
     source: SourceArgs,
-    /// Only this consumer group; can be given again.
+    /// Print only this consumer group; can be repeated.
     #[arg(long, value_name = "GROUP")]
     group: Vec<String>,
 }
 
 #[derive(Serialize)]
-struct Answer {
+struct OffsetsOutput {
     offsets: Vec<ConsumerOffset>,
     #[serde(skip)]
     several_groups: bool,
@@ -35,16 +35,17 @@ impl Offsets {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let captured = self.source.read()?;
         let cluster = &captured.cluster;
-        let wanted = |offset: &&ConsumerOffset| self.group.is_empty() || self.group.contains(&offset.group);
-        let offsets = cluster.consumer_offsets.iter().filter(wanted).cloned();
+        let is_selected =
+            |offset: &&ConsumerOffset| self.group.is_empty() || self.group.contains(&offset.group);
+        let offsets = cluster.consumer_offsets.iter().filter(is_selected).cloned();
         // `cleanup` deletes the cluster id and the topics, and keeps the offsets.
         let is_cleaned_up = cluster.cluster_id.is_none() && cluster.topics.is_empty();
-        let (offsets, left_out): (Vec<_>, Vec<_>) =
+        let (offsets, omitted): (Vec<_>, Vec<_>) =
             offsets.partition(|offset| is_cleaned_up || is_migrated(cluster, offset));
-        if let Some(first) = left_out.first() {
+        if let Some(first) = omitted.first() {
             tracing::warn!(
-                "{} offsets are left out: their partitions are not in the migrated cluster, such as {}-{}",
-                left_out.len(),
+                "Omitted {} offsets whose partitions are not in the migrated cluster, such as {}-{}",
+                omitted.len(),
                 first.topic,
                 first.partition
             );
@@ -57,7 +58,7 @@ impl Offsets {
             tracing::warn!("{finding}");
         }
         let several_groups = offsets.iter().any(|offset| offset.group != offsets[0].group);
-        out.answer(&Answer {
+        out.print(&OffsetsOutput {
             offsets,
             several_groups,
         })?;
@@ -70,7 +71,7 @@ fn is_migrated(cluster: &LegacyCluster, offset: &ConsumerOffset) -> bool {
     topic.is_some_and(|topic| topic.partitions.contains_key(&offset.partition))
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for OffsetsOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for ConsumerOffset {
             group,
@@ -80,18 +81,18 @@ impl fmt::Display for Answer {
         } in &self.offsets
         {
             if self.several_groups {
-                write!(f, "{},", Field(group))?;
+                write!(f, "{},", CsvField(group))?;
             }
-            writeln!(f, "{},{partition},{offset}", Field(topic))?;
+            writeln!(f, "{},{partition},{offset}", CsvField(topic))?;
         }
         Ok(())
     }
 }
 
-/// A field of CSV, quoted where it must be (RFC 4180).
-struct Field<'a>(&'a str);
+/// A CSV field, quoted if necessary (RFC 4180).
+struct CsvField<'a>(&'a str);
 
-impl fmt::Display for Field<'_> {
+impl fmt::Display for CsvField<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.contains(['"', ',', '\n', '\r']) {
             write!(f, "\"{}\"", self.0.replace('"', "\"\""))
@@ -117,10 +118,10 @@ mod tests {
         }
     }
 
-    fn answer(groups: &[&str]) -> String {
+    fn render(groups: &[&str]) -> String {
         let offsets: Vec<_> = groups.iter().map(|group| offset(group)).collect();
         let several_groups = groups.len() > 1;
-        Answer {
+        OffsetsOutput {
             offsets,
             several_groups,
         }
@@ -128,20 +129,20 @@ mod tests {
     }
 
     #[test]
-    fn one_group_gives_topic_partition_and_offset() {
-        assert_eq!(answer(&["g"]), "orders,0,918273\n");
+    fn single_group_omits_the_group_column() {
+        assert_eq!(render(&["g"]), "orders,0,918273\n");
     }
 
     #[test]
-    fn several_groups_are_named_and_quoted_where_needed() {
+    fn several_groups_add_a_quoted_group_column() {
         assert_eq!(
-            answer(&["g", "a,b"]),
+            render(&["g", "a,b"]),
             "g,orders,0,918273\n\"a,b\",orders,0,918273\n"
         );
     }
 
     #[test]
-    fn offsets_of_deleted_topics_and_partitions_are_left_out() {
+    fn offsets_of_deleted_partitions_are_omitted() {
         let partition = Partition {
             replicas: [NodeId(1)].into_iter().collect(),
             ..Partition::default()
@@ -153,13 +154,13 @@ mod tests {
                 .collect(),
             ..Topic::default()
         };
-        let migrates = |topics: &[(&str, Topic)], doomed: &[&str]| {
+        let migrates = |topics: &[(&str, Topic)], deleted: &[&str]| {
             let topics = topics
                 .iter()
                 .map(|(name, topic)| ((*name).to_owned(), topic.clone()));
             let cluster = LegacyCluster {
                 topics: topics.collect(),
-                pending_deletions: doomed.iter().map(|name| (*name).to_owned()).collect(),
+                pending_deletions: deleted.iter().map(|name| (*name).to_owned()).collect(),
                 ..LegacyCluster::default()
             };
             is_migrated(&cluster, &offset("g"))

@@ -10,57 +10,63 @@ use std::path::PathBuf;
 use clap::Args;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::capture::Summary;
-use kraft_bridge_migration::preflight::{MustReturn, NotCarried, Preflight as Look, Report, Totals};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::preflight::{
+    ClusterTotals, NotMigratedCounts, Preflight as PreflightCheck, PreflightReport, RequiredBroker,
+};
 use kraft_bridge_migration::translate::target::Target;
 use serde::Serialize;
 
-use self::shadow::Shadow;
+use self::shadow::ShadowStatus;
 use super::Outcome;
 use super::accept::{Acceptance, accept};
 use super::capture::SummaryText;
-use super::findings::{FindingsText, blockers};
-use super::source::{Captured, SourceArgs};
+use super::findings::{FindingsText, count_blockers};
+use super::source::{CapturedCluster, SourceArgs};
 use crate::admin::QuorumUri;
 use crate::output::Output;
 
-/// Look at a cluster and say what stands in the way of migrating it, what is not carried, and which brokers must return.
+/// Check a cluster for migration blockers.
 ///
-/// Exit status 0: no blockers; 1: blockers. Running brokers are not a blocker here, but they are for `migrate`.
+/// Also lists the data that will not be migrated, and the brokers that are the sole in-sync replica of a
+/// partition. Running brokers are not a blocker here, but they are for `migrate`.
 ///
-/// With --with the cluster is one that is to be migrated while it runs: its brokers are not in the way, the release is that of the
-/// controllers' log, and they say what they wait for.
+/// With --target, checks for an online migration: running brokers are expected, the release is taken from the
+/// controllers' metadata log, and the controllers report what they are waiting for.
+///
+/// Exit status: 0 if there are no blockers, 1 if there are.
 #[derive(Debug, Args)]
 pub(crate) struct Preflight {
     #[command(flatten)]
     source: SourceArgs,
-    /// The oldest Kafka that will run in the new cluster; cannot be lowered afterwards.
+    /// Oldest Kafka release that will run in the new cluster; cannot be lowered later.
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
-    /// Controllers that keep a copy of the cluster in step, to take it over while it runs: kafka://host:9093,host2:9093.
+    /// Controllers of an online migration: kafka://host:9093,host2:9093.
     #[arg(long, value_name = "QUORUM", conflicts_with = "release_version")]
     with: Option<QuorumUri>,
-    /// Kafka's client properties, for a quorum that wants TLS or a login.
+    /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE", requires = "with")]
     command_config: Option<PathBuf>,
-    /// Treat blockers with this code (the word in brackets) as warnings, everywhere or at one znode; can be repeated.
+    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
+    /// repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer {
-    source: Summary,
+struct PreflightOutput {
+    source: CaptureSummary,
     release: &'static str,
     metadata_version: &'static str,
     blockers: usize,
     /// Blockers that `--accept` turned into warnings.
     accepted: usize,
     #[serde(flatten)]
-    report: Report,
+    report: PreflightReport,
     #[serde(skip_serializing_if = "Option::is_none")]
-    shadow: Option<Shadow>,
+    shadow: Option<ShadowStatus>,
 }
 
 impl Preflight {
@@ -77,15 +83,15 @@ impl Preflight {
                 .map(|broker| broker.min_insync_replicas),
         };
         let mut report = match shadow {
-            Some(_) => report(&captured, &target).without_stopping(),
+            Some(_) => report(&captured, &target).for_online_migration(),
             None => report(&captured, &target).before_stopping(),
         };
-        let found = blockers(&report.findings);
+        let found = count_blockers(&report.findings);
         accept(&mut report.findings, &self.accept);
         report.findings.sort_by_key(|finding| Reverse(finding.severity));
-        let blockers = blockers(&report.findings);
+        let blockers = count_blockers(&report.findings);
         let is_clear = blockers == 0 && shadow.as_ref().is_none_or(|shadow| shadow.is_ready);
-        out.answer(&Answer {
+        out.print(&PreflightOutput {
             source: captured.summary,
             release: target.release.name(),
             metadata_version: target.metadata_version().name(),
@@ -94,46 +100,50 @@ impl Preflight {
             report,
             shadow,
         })?;
-        Ok(if is_clear { Outcome::Done } else { Outcome::Found })
+        Ok(if is_clear {
+            Outcome::Done
+        } else {
+            Outcome::ProblemsFound
+        })
     }
 
-    fn shadow(&self, captured: &Captured) -> anyhow::Result<Option<Shadow>> {
+    fn shadow(&self, captured: &CapturedCluster) -> anyhow::Result<Option<ShadowStatus>> {
         let Some(quorum) = &self.with else { return Ok(None) };
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
-        Shadow::ask(quorum, &config, &captured.cluster).map(Some)
+        ShadowStatus::query(quorum, &config, &captured.cluster).map(Some)
     }
 }
 
-/// What an operator must know of a cluster before it is migrated to this target.
-pub(crate) fn report(captured: &Captured, target: &Target) -> Report {
+/// Runs the preflight checks of a captured cluster for `target`.
+pub(crate) fn report(captured: &CapturedCluster, target: &Target) -> PreflightReport {
     let broker = captured.legacy_broker.as_ref();
     let broker = broker.map(|broker| broker.facts(&captured.summary));
-    let look = Look {
+    let check = PreflightCheck {
         cluster: &captured.cluster,
         summary: &captured.summary,
         findings: &captured.findings,
         target,
         broker: broker.as_ref(),
-        youngest: captured.youngest,
+        last_modified: captured.last_modified,
     };
-    look.report()
+    check.report()
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for PreflightOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Report {
+        let PreflightReport {
             findings,
-            must_return,
+            must_return: required_brokers,
             totals,
-            not_carried,
+            not_carried: not_migrated,
         } = &self.report;
         writeln!(f, "{}", SummaryText(&self.source))?;
         write!(f, "{}", FindingsText(findings))?;
-        write!(f, "{}", MustReturnText(must_return))?;
+        write!(f, "{}", RequiredBrokersText(required_brokers))?;
         writeln!(f, "in the cluster: {}", TotalsText(totals))?;
-        writeln!(f, "not carried: {}", NotCarriedText(not_carried))?;
+        writeln!(f, "not migrated: {}", NotMigratedText(not_migrated))?;
         if let Some(shadow) = &self.shadow {
-            return shadow.conclude(f, self.blockers);
+            return shadow.write_conclusion(f, self.blockers);
         }
         let (release, level) = (self.release, self.metadata_version);
         if self.blockers > 0 {
@@ -146,7 +156,7 @@ impl fmt::Display for Answer {
         let target = format!("Kafka {release} (metadata.version {level})");
         let is_running = findings.iter().any(|finding| finding.code == "brokers-running");
         let (verdict, flags) = match (self.accepted, is_running) {
-            (0, false) => ("nothing stands in the way of", ""),
+            (0, false) => ("no blockers for", ""),
             (0, true) => ("no blockers for", ""),
             _ => ("only accepted blockers for", " with the same --accept"),
         };
@@ -161,20 +171,20 @@ impl fmt::Display for Answer {
     }
 }
 
-/// The brokers that must return, as a table; nothing if there are none.
-struct MustReturnText<'a>(&'a [MustReturn]);
+/// Formats the required brokers (sole in-sync replicas) as a table; empty if there are none.
+struct RequiredBrokersText<'a>(&'a [RequiredBroker]);
 
-impl fmt::Display for MustReturnText<'_> {
+impl fmt::Display for RequiredBrokersText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
             return Ok(());
         }
         writeln!(
             f,
-            "start first, since each of these alone holds partitions in sync:"
+            "start these brokers first; each is the sole in-sync replica of some partitions:"
         )?;
         writeln!(f, "{:>8} {:>10} {:>15}", "broker", "partitions", "with followers")?;
-        for MustReturn {
+        for RequiredBroker {
             broker,
             partitions,
             replicated,
@@ -187,7 +197,7 @@ impl fmt::Display for MustReturnText<'_> {
                 ""
             };
             let examples = examples.join(", ");
-            // Ids print as numbers of no width of their own.
+            // The id's `Display` ignores the width, so pad it as a string.
             let broker = broker.to_string();
             writeln!(
                 f,
@@ -198,12 +208,12 @@ impl fmt::Display for MustReturnText<'_> {
     }
 }
 
-struct TotalsText<'a>(&'a Totals);
+struct TotalsText<'a>(&'a ClusterTotals);
 
 impl fmt::Display for TotalsText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let totals = self.0;
-        counts(
+        write_counts(
             f,
             &[
                 (totals.running_brokers, "running brokers"),
@@ -220,30 +230,30 @@ impl fmt::Display for TotalsText<'_> {
     }
 }
 
-struct NotCarriedText<'a>(&'a NotCarried);
+struct NotMigratedText<'a>(&'a NotMigratedCounts);
 
-impl fmt::Display for NotCarriedText<'_> {
+impl fmt::Display for NotMigratedText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let not_carried = self.0;
-        counts(
+        let not_migrated = self.0;
+        write_counts(
             f,
             &[
-                (not_carried.topics, "topics"),
-                (not_carried.partitions, "partitions"),
-                (not_carried.topic_configs, "topic configs"),
-                (not_carried.broker_configs, "broker configs"),
-                (not_carried.delegation_tokens, "delegation tokens"),
-                (not_carried.consumer_offsets, "offsets of old consumers"),
-                (not_carried.requests, "requests"),
-                (not_carried.features, "features"),
-                (not_carried.other, "other items"),
+                (not_migrated.topics, "topics"),
+                (not_migrated.partitions, "partitions"),
+                (not_migrated.topic_configs, "topic configs"),
+                (not_migrated.broker_configs, "broker configs"),
+                (not_migrated.delegation_tokens, "delegation tokens"),
+                (not_migrated.consumer_offsets, "ZooKeeper-based consumer offsets"),
+                (not_migrated.requests, "requests"),
+                (not_migrated.features, "features"),
+                (not_migrated.other, "other items"),
             ],
         )
     }
 }
 
-/// What there is any of, with its count.
-fn counts(f: &mut fmt::Formatter<'_>, counts: &[(usize, &str)]) -> fmt::Result {
+/// Writes the non-zero counts with their labels.
+fn write_counts(f: &mut fmt::Formatter<'_>, counts: &[(usize, &str)]) -> fmt::Result {
     let counts = counts.iter().filter(|(count, _)| *count > 0);
     let counts: Vec<String> = counts.map(|(count, noun)| format!("{noun} {count}")).collect();
     if counts.is_empty() {

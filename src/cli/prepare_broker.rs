@@ -14,28 +14,29 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::config::OnlineMigration;
+use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::persistent_znodes;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::Lock;
+use kraft_bridge_raft::storage::DirLock;
 use serde::Serialize;
 
 use self::phase::{MIGRATION_UNDER_WAY, Phase};
 use super::Outcome;
 use super::accept::{Acceptance, accept};
-use super::source::{Captured, SourceArgs};
+use super::source::{CapturedCluster, SourceArgs};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
-use crate::broker_dir::{self, Disk, Expected, LogDir, Node, Plan, Undo};
+use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan};
 use crate::offline::weakened_security;
 use crate::output::Output;
 
-/// Show, and with --apply make, what a broker's log directories need before it starts in KRaft mode.
+/// Prepare a broker's log directories for KRaft mode.
 ///
-/// Run it where the directories are. Without --apply it only reads, also while the old cluster runs, and reports old
-/// message formats. --apply needs the broker stopped. Everything that is changed is kept in `.kraft-bridge-undo` in each
-/// log directory, from which --undo restores it as long as the broker has not been started in KRaft mode.
+/// Run it on the broker's host. Without --apply it only prints the planned changes and reports old message
+/// formats, which is safe while the old cluster runs. --apply requires the broker to be stopped. It records
+/// every change in `.kraft-bridge-undo` in each log directory, so --undo can revert them until the broker
+/// starts in KRaft mode.
 ///
 /// If the broker was started in KRaft mode without this step, --apply restores its -stray directories.
 #[derive(Debug, Args)]
@@ -45,27 +46,28 @@ pub(crate) struct PrepareBroker {
     /// The server.properties that the broker will be started with in KRaft mode.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Make the changes; without it they are only shown.
+    /// Apply the changes. Without this flag, they are only printed.
     #[arg(long, conflicts_with = "undo")]
     apply: bool,
-    /// Restore what an earlier --apply changed.
+    /// Revert the changes of an earlier --apply.
     #[arg(long, conflicts_with = "from")]
     undo: bool,
-    /// Check a broker's file during an online migration: it is then a blocker if dual write has not started.
+    /// Check the configuration for an online migration; reports a blocker if dual write has not started.
     #[arg(long, conflicts_with_all = ["apply", "undo", "check_offsets"])]
     online: bool,
-    /// After -stray directories were restored: only check that every replica has all committed records, according to these
-    /// files of `record-offsets`, or a directory of them.
+    /// After restoring -stray directories, only check that every replica has all committed records. Takes the
+    /// files written by `record-offsets`, or a directory of them.
     #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with_all = ["apply", "undo"])]
     check_offsets: Vec<PathBuf>,
-    /// Continue despite blockers with this code (the word in brackets), including those that `migrate` accepted. Repeatable.
+    /// Continue despite blockers with this code (shown in brackets), including those accepted for `migrate`;
+    /// can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]", conflicts_with = "undo")]
     accept: Vec<Acceptance>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct PlanAnswer {
+struct PrepareOutput {
     node_id: NodeId,
     cluster_id: String,
     applied: bool,
@@ -74,38 +76,38 @@ struct PlanAnswer {
     /// True once an online migration has reached dual write, so that no `--apply` follows.
     dual_write: bool,
     #[serde(flatten)]
-    plan: Plan,
+    plan: PreparePlan,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct UndoAnswer {
+struct UndoOutput {
     node_id: NodeId,
     #[serde(flatten)]
-    undone: Undo,
+    undone: UndoPlan,
 }
 
 impl PrepareBroker {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let config = KafkaConfig::load(&self.config)?;
-        OnlineMigration::require_disabled(&config)?;
+        OnlineMigrationConfig::require_disabled(&config)?;
         ensure!(
             config.roles.broker,
-            "{}: process.roles has no broker: a controller's directory is made by `migrate`",
+            "{}: process.roles does not include broker; use `migrate` to create a controller's directory",
             self.config.display()
         );
         config.require_log_dirs()?;
         let mut directories = broker_dir::log_dirs(&config)?;
         if self.undo {
-            return undo(node_of(&config), directories, out);
+            return undo(broker_node(&config), directories, out);
         }
         let source = self
             .source
             .as_ref()
-            .context("--from is missing: the cluster that the broker belongs to")?;
+            .context("--from is required; specify the cluster that the broker belongs to")?;
         let captured = source.read()?;
         if !self.check_offsets.is_empty() {
-            look_at_locks(&mut directories)?;
+            probe_locks(&mut directories)?;
             scan(&mut directories)?;
             return restored::check(
                 config.node_id,
@@ -122,24 +124,24 @@ impl PrepareBroker {
         &self,
         config: &KafkaConfig,
         mut directories: Vec<LogDir>,
-        captured: Captured,
+        captured: CapturedCluster,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
-        let node = node_of(config);
+        let node = broker_node(config);
         let cluster_id = captured
             .cluster
             .cluster_id
             .clone()
-            .context("the source has no /cluster/id: it is no cluster of Kafka 0.10.1 or newer")?;
-        let expected = Expected::of(node.id, &cluster_id, &captured.cluster);
+            .context("the source has no /cluster/id; a cluster of Kafka 0.10.1 or later is required")?;
+        let expected = ExpectedState::for_broker(node.id, &cluster_id, &captured.cluster);
         let _locks = if self.apply {
             lock(&mut directories)?
         } else {
-            look_at_locks(&mut directories)?;
+            probe_locks(&mut directories)?;
             Vec::new()
         };
         scan(&mut directories)?;
-        let accepts = |code: &str| self.accept.iter().any(|acceptance| acceptance.covers_kind(code));
+        let accepts = |code: &str| self.accept.iter().any(|acceptance| acceptance.covers_code(code));
         let phase = Phase::new(
             node.id,
             &captured.cluster,
@@ -148,10 +150,10 @@ impl PrepareBroker {
         );
         let mut findings = Vec::from_iter(voter::read(config, &mut directories)?);
         findings.extend(config_findings(config, &captured, &directories));
-        findings.extend(findings_of(captured));
+        findings.extend(source_findings(captured));
         accept(&mut findings, &self.accept);
-        let plan = Plan::of(&expected, node, &directories)
-            .accepting(accepts)
+        let plan = PreparePlan::new(&expected, node, &directories)
+            .with_accepted(accepts)
             .with_findings(findings);
         let plan = match self.apply {
             true => phase.guard_apply(plan),
@@ -161,10 +163,11 @@ impl PrepareBroker {
         let blocked = plan.is_blocked();
         let applied = self.apply && !blocked;
         if applied {
-            broker_dir::apply(&plan, &directories, &mut Disk)
-                .context("not finished: run it again to complete it, or --undo")?;
+            broker_dir::apply(&plan, &directories, &mut Disk).context(
+                "the broker is only partly prepared; run the command again to finish, or use --undo",
+            )?;
         }
-        out.answer(&PlanAnswer {
+        out.print(&PrepareOutput {
             node_id: node.id,
             cluster_id,
             applied,
@@ -172,12 +175,16 @@ impl PrepareBroker {
             dual_write,
             plan,
         })?;
-        Ok(if blocked { Outcome::Found } else { Outcome::Done })
+        Ok(if blocked {
+            Outcome::ProblemsFound
+        } else {
+            Outcome::Done
+        })
     }
 }
 
-/// Checks the new file against the old one, the dynamic configs and the message formats on disk.
-fn config_findings(config: &KafkaConfig, captured: &Captured, directories: &[LogDir]) -> Vec<Finding> {
+/// Checks the new configuration against the old one, the dynamic configs and the message formats on disk.
+fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories: &[LogDir]) -> Vec<Finding> {
     let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
     let policy = config.properties.get(LOG_CLEANUP_POLICY);
     let mut findings = old_formats::findings(cluster, config.node_id, policy, directories);
@@ -191,46 +198,46 @@ fn config_findings(config: &KafkaConfig, captured: &Captured, directories: &[Log
             severity: Severity::Warning,
             path: config.properties.path().display().to_string(),
             code: "old-config-missing",
-            problem:
-                "its listeners, authentication and retention were not compared with the broker's old file"
-                    .to_owned(),
+            problem: "listeners, authentication and retention were not compared with the broker's old \
+                 configuration"
+                .to_owned(),
             action: "pass the old file with --old-config".to_owned(),
         }),
     });
     findings
 }
 
-fn node_of(config: &KafkaConfig) -> Node {
-    Node {
+fn broker_node(config: &KafkaConfig) -> BrokerNode {
+    BrokerNode {
         id: config.node_id,
-        controller: config.roles.controller,
+        is_controller: config.roles.controller,
     }
 }
 
-fn undo(node: Node, mut directories: Vec<LogDir>, out: &mut Output) -> anyhow::Result<Outcome> {
+fn undo(node: BrokerNode, mut directories: Vec<LogDir>, out: &mut Output) -> anyhow::Result<Outcome> {
     let _locks = lock(&mut directories)?;
     if let Some(running) = directories.iter().find(|directory| directory.in_use) {
         anyhow::bail!(
-            "{}: a running Kafka has locked the directory: stop the broker first",
+            "{}: the directory is locked by a running Kafka process; stop the broker first",
             running.path.display()
         );
     }
     scan(&mut directories)?;
-    let undo = Undo::of(node, &directories)?;
+    let undo = UndoPlan::new(node, &directories)?;
     undo.apply(&mut Disk)
-        .context("not finished: run --undo again to complete it")?;
-    out.answer(&UndoAnswer {
+        .context("the undo is incomplete; run --undo again to finish")?;
+    out.print(&UndoOutput {
         node_id: node.id,
         undone: undo,
     })?;
     Ok(Outcome::Done)
 }
 
-/// Keeps Kafka out of the directories as long as the locks exist; one that runs already is noted.
-fn lock(directories: &mut [LogDir]) -> anyhow::Result<Vec<Lock>> {
+/// Locks the directories against Kafka, and marks those that are already locked as in use.
+fn lock(directories: &mut [LogDir]) -> anyhow::Result<Vec<DirLock>> {
     let mut locks = Vec::new();
     for directory in directories {
-        match Lock::take(&directory.path)? {
+        match DirLock::try_acquire(&directory.path)? {
             Some(lock) => locks.push(lock),
             None => directory.in_use = true,
         }
@@ -238,9 +245,9 @@ fn lock(directories: &mut [LogDir]) -> anyhow::Result<Vec<Lock>> {
     Ok(locks)
 }
 
-fn look_at_locks(directories: &mut [LogDir]) -> anyhow::Result<()> {
+fn probe_locks(directories: &mut [LogDir]) -> anyhow::Result<()> {
     for directory in directories {
-        directory.in_use = Lock::is_held(&directory.path)?;
+        directory.in_use = DirLock::is_held(&directory.path)?;
     }
     Ok(())
 }
@@ -252,27 +259,27 @@ fn scan(directories: &mut [LogDir]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// What is odd about the znodes that decide what a broker should hold, and about the moment they were read.
-fn findings_of(captured: Captured) -> Vec<Finding> {
-    let matters = |finding: &Finding| {
+/// Returns the source's findings that affect this broker's replicas, and those about running brokers.
+fn source_findings(captured: CapturedCluster) -> Vec<Finding> {
+    let is_relevant = |finding: &Finding| {
         let path = Path::new(&finding.path);
         let is_below = |parent: &str| path.starts_with(parent);
-        let tells_of_replicas = ["/brokers/topics", "/admin/delete_topics", "/cluster"]
+        let affects_replicas = ["/brokers/topics", "/admin/delete_topics", "/cluster"]
             .into_iter()
             .any(is_below);
-        // What can be read of them says whether the broker would refuse them, passwords or not.
+        // The readable configs show whether the broker would reject them, even without the passwords.
         let hides_configs =
             is_below("/config/brokers") && ["unreadable", "undecodable"].contains(&finding.code);
-        finding.severity == Severity::Blocker && (tells_of_replicas || hides_configs)
+        finding.severity == Severity::Blocker && (affects_replicas || hides_configs)
     };
-    let mut findings: Vec<Finding> = captured.findings.into_iter().filter(matters).collect();
-    findings.extend(of_running(&captured.cluster));
+    let mut findings: Vec<Finding> = captured.findings.into_iter().filter(is_relevant).collect();
+    findings.extend(running_brokers_finding(&captured.cluster));
     findings.extend(persistent_znodes(&captured.cluster));
     findings
 }
 
-/// That brokers run while ZooKeeper alone has the cluster.
-fn of_running(cluster: &LegacyCluster) -> Option<Finding> {
+/// Returns a blocker if brokers are running and the metadata has not been copied to KRaft.
+fn running_brokers_finding(cluster: &LegacyCluster) -> Option<Finding> {
     let brokers: Vec<String> = cluster.running_brokers().iter().map(NodeId::to_string).collect();
     let is_copied = cluster
         .migration
@@ -285,8 +292,10 @@ fn of_running(cluster: &LegacyCluster) -> Option<Finding> {
             "brokers {} were running when the source was read",
             brokers.join(", ")
         ),
-        action: "a broker that starts in KRaft mode now would set aside all that it hosts. Stop all of them, and read the source again; or, if \
-                 the cluster is migrated while it runs, wait until `kraft-bridge finalize` tells the state Migration"
-            .to_owned(),
+        action:
+            "a broker started in KRaft mode now would treat all its replicas as strays. Stop all brokers \
+             and read the source again; for an online migration, wait until `kraft-bridge finalize` reports \
+             the state Migration"
+                .to_owned(),
     })
 }

@@ -1,4 +1,4 @@
-//! Which quorum that runs a command asks.
+//! Arguments for connecting to a live quorum.
 
 use std::path::PathBuf;
 
@@ -7,23 +7,23 @@ use kraft_bridge_config::ClientConfig;
 
 use crate::admin::QuorumUri;
 
-/// Where the quorum is, and how its controllers let us in.
+/// Address of a quorum and the client configuration for it.
 #[derive(Debug, Args)]
 pub(super) struct QuorumArgs {
-    /// Listeners of the controllers: kafka://host:9093,host2:9093.
+    /// Controller listeners: kafka://host:9093,host2:9093.
     #[arg(value_name = "QUORUM")]
     pub(super) quorum: QuorumUri,
-    /// Kafka's client properties, for a quorum that wants TLS or a login.
+    /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
 }
 
 impl QuorumArgs {
-    /// The client properties.
+    /// Loads the client configuration.
     ///
     /// # Errors
     ///
-    /// When the file can't be used.
+    /// Fails if the file is unreadable or invalid.
     pub(super) fn config(&self) -> anyhow::Result<ClientConfig> {
         Ok(ClientConfig::load_or_default(self.command_config.as_deref())?)
     }

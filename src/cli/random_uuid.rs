@@ -10,16 +10,16 @@ use serde::Serialize;
 use super::Outcome;
 use crate::output::Output;
 
-/// Print a new random uuid, as `format --cluster-id` takes it.
+/// Print a random UUID for `format --cluster-id`.
 #[derive(Debug, Args)]
 pub(crate) struct RandomUuid {}
 
 #[derive(Serialize)]
-struct Answer {
+struct RandomUuidOutput {
     uuid: Uuid,
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for RandomUuidOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.uuid)
     }
@@ -27,20 +27,20 @@ impl fmt::Display for Answer {
 
 impl RandomUuid {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        out.answer(&Answer { uuid: random_uuid()? })?;
+        out.print(&RandomUuidOutput { uuid: random_uuid()? })?;
         Ok(Outcome::Done)
     }
 }
 
-/// A new random uuid, as Kafka makes them.
+/// Generates a random UUID as Kafka does.
 ///
 /// # Errors
 ///
-/// When the system gives no random bytes.
+/// Fails if the operating system provides no random bytes.
 pub(crate) fn random_uuid() -> anyhow::Result<Uuid> {
     loop {
         let mut bytes = [0; 16];
-        getrandom::fill(&mut bytes).context("the system gives no random bytes")?;
+        getrandom::fill(&mut bytes).context("cannot get random bytes from the operating system")?;
         // A leading dash would look like an option to Kafka's tools.
         if let Some(uuid) = Uuid::version_4(bytes).without_leading_dash() {
             return Ok(uuid);

@@ -9,7 +9,7 @@ use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
-use kraft_bridge_raft::storage::Lock;
+use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::file_names::{META_PROPERTIES, METADATA_PARTITION};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use serde::Serialize;
@@ -22,7 +22,8 @@ use crate::output::Output;
 
 /// Record a stopped broker's partition and consumer group offsets, for the data check of `verify`.
 ///
-/// Run it on every broker's host after all brokers have stopped, and before any starts in KRaft mode. It does not
+/// Run it on every broker's host after all brokers have stopped, and before any starts in KRaft mode. It does
+/// not
 /// modify the log directories. Collect the files in one directory and pass that to `verify --offsets`.
 #[derive(Debug, Args)]
 pub(crate) struct RecordOffsets {
@@ -61,7 +62,7 @@ impl RecordOffsets {
         for directory in &directories {
             offsets.replicas.extend(replica_offsets(directory)?);
         }
-        out.answer(&RecordOffsetsOutput {
+        out.print(&RecordOffsetsOutput {
             broker_id,
             file: offsets.write_into(&self.output)?,
             replicas: offsets.replicas.len(),
@@ -71,11 +72,11 @@ impl RecordOffsets {
     }
 }
 
-/// Scans a log directory that is still as the ZooKeeper-mode broker left it.
+/// Scans a log directory, which must be unchanged since the ZooKeeper-mode broker stopped.
 fn scan(path: &Path) -> anyhow::Result<LogDir> {
     let name = path.display();
     ensure!(
-        !Lock::is_held(path)?,
+        !DirLock::is_held(path)?,
         "{name} is locked by a running broker; stop all brokers first"
     );
     let mut directory = LogDir {
@@ -86,8 +87,8 @@ fn scan(path: &Path) -> anyhow::Result<LogDir> {
     let metadata_log = directory.metadata_partition.as_ref();
     ensure!(
         !metadata_log.is_some_and(|log| log.has_records),
-        "{name} contains a used {METADATA_PARTITION}: this broker has run in KRaft mode, so its offsets at the shutdown \
-         can no longer be recorded. If that was an earlier attempt that was rolled back, run \
+        "{name} contains a used {METADATA_PARTITION}: this broker has run in KRaft mode, so its offsets at \
+         the shutdown can no longer be recorded. If that was an earlier attempt that was rolled back, run \
          `kraft-bridge prepare-broker --apply` first"
     );
     Ok(directory)
@@ -97,7 +98,7 @@ fn scan(path: &Path) -> anyhow::Result<LogDir> {
 fn identity(directories: &[LogDir]) -> anyhow::Result<(NodeId, Option<String>)> {
     let (mut broker_id, mut cluster_id) = (None, None);
     for directory in directories {
-        let Some(content) = &directory.identity else {
+        let Some(content) = &directory.meta_properties else {
             continue;
         };
         let file = directory.path.join(META_PROPERTIES).display().to_string();
@@ -113,7 +114,10 @@ fn identity(directories: &[LogDir]) -> anyhow::Result<(NodeId, Option<String>)> 
         cluster_id = cluster_id.or(identity.cluster_id);
     }
     let broker_id = broker_id.with_context(|| {
-        format!("no directory in log.dirs contains {META_PROPERTIES}; check log.dirs and that the disks are mounted")
+        format!(
+            "no directory in log.dirs contains {META_PROPERTIES}; check log.dirs and that the disks are \
+             mounted"
+        )
     })?;
     Ok((broker_id, cluster_id))
 }

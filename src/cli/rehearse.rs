@@ -1,32 +1,33 @@
 //! `kraft-bridge rehearse`
 
-mod answer;
+mod output;
 
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::online::rehearsal::{Rehearsal, ZooKeeper};
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 
-use self::answer::{Answer, Found};
+use self::output::{RehearseOutput, SimulatedRollback};
 use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
 use super::{Outcome, verify};
-use crate::admin::ask_migration;
+use crate::admin::send_migration_request;
 use crate::output::Output;
 use crate::output::progress::Progress;
-use crate::verify::{Kraft, Source};
+use crate::verify::{KraftMetadata, LogSource};
 
-/// Go back to ZooKeeper on a copy in memory, and say what `rollback` would do to the cluster.
+/// Simulate `rollback` on an in-memory copy of ZooKeeper.
 ///
-/// ZooKeeper and the log are read as `verify` reads them, and nothing is written to either. The copy is given back by the same code
-/// that `rollback --apply` has the controllers run, read again, and compared with the log. Shows which znodes that makes, changes
-/// and deletes, which partitions would have no leader, which brokers are restarted in which order, and what stands in the way.
+/// Reads ZooKeeper and the metadata log like `verify`, and writes to neither. The copy is rolled back by the
+/// same code that the controllers run for `rollback --apply`, then read again and compared with the log.
+/// Prints the znodes that would be created, changed and deleted, the partitions that would have no leader,
+/// the order in which to restart brokers, and any blockers.
 ///
-/// Exit status 0: nothing stands in the way; 1: something does, which is listed; 2: one of the sides could not be read.
+/// Exit status: 0 if there are no blockers, 1 if there are, 2 if ZooKeeper or the quorum could not be read.
 #[derive(Debug, Args)]
 pub(crate) struct Rehearse {
     #[command(flatten)]
@@ -38,26 +39,27 @@ pub(crate) struct Rehearse {
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let config = self.quorum.config()?;
-        let told = ask_migration(&self.quorum.quorum, &config, &OnlineMigrationRequest::default())?;
-        let found = match told.phase {
-            MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::GoingBack => {
-                Some(self.go_back(&config)?)
+        let response =
+            send_migration_request(&self.quorum.quorum, &config, &OnlineMigrationRequest::default())?;
+        let result = match response.phase {
+            MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack => {
+                Some(self.simulate_rollback(&config)?)
             }
-            MigrationPhase::None | MigrationPhase::PostMigration | MigrationPhase::GoneBack => None,
+            MigrationPhase::None | MigrationPhase::PostMigration | MigrationPhase::RolledBack => None,
         };
-        let answer = Answer::new(told, found);
-        out.answer(&answer)?;
-        Ok(Outcome::of(&answer.obstacles))
+        let output = RehearseOutput::new(response, result);
+        out.print(&output)?;
+        Ok(Outcome::from_blockers(&output.obstacles))
     }
 
-    /// Reads both sides, ZooKeeper first, so that the log lacks nothing of what ZooKeeper has; and goes back on the copy.
-    fn go_back(&self, config: &ClientConfig) -> anyhow::Result<Found> {
+    /// Rolls back a copy of ZooKeeper. ZooKeeper is read first, so that the log is at least as recent.
+    fn simulate_rollback(&self, config: &ClientConfig) -> anyhow::Result<SimulatedRollback> {
         let mut zookeeper = ZooKeeper::default();
-        let summary = Progress::reading(&mut zookeeper).follow(self.source.open()?.as_mut())?;
+        let summary = Progress::new(&mut zookeeper).read_all(self.source.open()?.as_mut())?;
         let cluster_id = zookeeper.cluster(None).cluster_id;
-        let log = Source::quorum(&self.quorum.quorum, config, cluster_id.as_deref())?;
-        let kraft = Kraft::open(log, cluster_id.as_deref())?;
-        let (wanted, terms) = (kraft.wanted(), verify::terms()?);
+        let log = LogSource::quorum(&self.quorum.quorum, config, cluster_id.as_deref())?;
+        let kraft = KraftMetadata::open(log, cluster_id.as_deref())?;
+        let (wanted, options) = (kraft.wanted(), verify::default_compare_options()?);
         let image = wanted.replay.image();
         let rehearsal = Rehearsal {
             cluster_id: cluster_id.as_deref().unwrap_or_default(),
@@ -65,20 +67,20 @@ impl Rehearse {
             image,
             end: wanted.end,
             password_encoder: self.source.password_encoder()?,
-            entropy: terms.salt,
-            now: terms.now,
+            entropy: options.salt,
+            now: options.now,
         };
         let runtime = tokio::runtime::Builder::new_current_thread().build();
-        let done = runtime
-            .context("no thread can be started")?
-            .block_on(rehearsal.go_back());
-        let is_copied = image.features.migration_state == Some(MigrationState::Migration);
-        let compare = || parity::compare(done.observed(&summary), wanted, &terms, None);
-        Ok(Found {
+        let rolled_back = runtime
+            .context("cannot start the async runtime")?
+            .block_on(rehearsal.run());
+        let is_copied = image.features.migration_state == Some(ZkMigrationState::Migration);
+        let compare = || parity::compare(rolled_back.observed(&summary), wanted, &options, None);
+        Ok(SimulatedRollback {
             parity: is_copied.then(compare),
-            znodes: done.znodes,
-            without_leader: done.without_leader,
-            obstacles: done.obstacles,
+            znodes: rolled_back.znodes,
+            without_leader: rolled_back.without_leader,
+            blockers: rolled_back.blockers,
         })
     }
 }

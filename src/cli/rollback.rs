@@ -1,37 +1,38 @@
 //! `kraft-bridge rollback`
 
 use clap::Args;
-use kraft_bridge_migration::online::status::Standing;
-use kraft_bridge_protocol::rpc::{MigrationOrder, MigrationPhase};
+use kraft_bridge_migration::online::status::MigrationStatus;
+use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
 use super::Outcome;
-use super::order::{Order, OrderOutput};
+use super::migration_args::{ActionOutput, MigrationArgs};
 use crate::output::Output;
 
 const SUCCESS: &str = "The migration is rolled back: ZooKeeper is the source of truth.";
 
-/// Take a cluster that is being migrated while it runs back to ZooKeeper.
+/// Roll an online migration back to ZooKeeper.
 ///
-/// Without --apply nothing is changed: it says whether the cluster can go back now, and what to do first if it cannot.
-/// With it the controllers take no more changes, write into ZooKeeper what it lacks, and give the controller role back to
-/// the brokers, within seconds; then it says what to restart. A controller that crashes meanwhile does no harm: the next
-/// one goes on. The quorum's log is of no use afterwards, and says so.
+/// Without --apply, nothing is changed: the command reports whether rollback is possible, and what to do
+/// first if it is not. With --apply, the controllers stop accepting changes, write any pending ones to
+/// ZooKeeper and release ZooKeeper controller leadership to the brokers. This takes seconds; the command then
+/// lists what to restart. If the active controller crashes, the next one resumes the rollback. Afterwards the
+/// metadata log is marked as rolled back and cannot be reused.
 ///
-/// Exit status 0: the cluster has gone back, or could; 1: something stands in the way, which is listed; 2: the quorum
-/// could not be asked.
+/// Exit status: 0 if the migration is or can be rolled back, 1 if there are blockers, 2 if the quorum could
+/// not be queried.
 #[derive(Debug, Args)]
 pub(crate) struct Rollback {
     #[command(flatten)]
-    order: Order,
+    order: MigrationArgs,
 }
 
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let standing = Standing::to_go_back(self.order.give(MigrationOrder::GoBack, None)?);
-        out.answer(&OrderOutput {
-            result: (standing.phase() == MigrationPhase::GoneBack).then_some(SUCCESS),
-            standing: &standing,
+        let status = MigrationStatus::for_rollback(self.order.send(MigrationAction::Rollback, None)?);
+        out.print(&ActionOutput {
+            result: (status.phase() == MigrationPhase::RolledBack).then_some(SUCCESS),
+            standing: &status,
         })?;
-        Ok(Outcome::of(&standing.obstacles))
+        Ok(Outcome::from_blockers(&status.obstacles))
     }
 }

@@ -4,42 +4,43 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
-use kraft_bridge_config::{KafkaConfig, zookeeper_login};
-use kraft_bridge_migration::config::OnlineMigration;
-use kraft_bridge_migration::online::driver::Consent;
+use kraft_bridge_config::{KafkaConfig, zookeeper_credentials};
+use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_migration::online::driver::Overrides;
 use kraft_bridge_protocol::NodeId;
 
 use super::Outcome;
 use crate::output::Output;
 
-/// Run a controller node: a voter of the quorum, which decides for brokers while it leads, or an observer that
-/// replicates its metadata.
+/// Run a KRaft controller, as a voter or an observer.
 ///
-/// With zookeeper.metadata.migration.enable=true it takes over a cluster in ZooKeeper mode while its brokers run, and
-/// writes every change to both stores until the migration is ended.
+/// With zookeeper.metadata.migration.enable=true it performs an online migration: it takes over a
+/// ZooKeeper-mode cluster while the brokers keep running, and writes every change to both KRaft and ZooKeeper
+/// until the migration is finalized.
 ///
-/// Runs until SIGTERM or SIGINT, after which a leader hands over first. Logs to stderr what RUST_LOG asks for.
+/// Runs until SIGTERM or SIGINT; a leader resigns before it exits. Logs to stderr, at the level set by
+/// RUST_LOG.
 #[derive(Debug, Args)]
 pub(crate) struct Serve {
-    /// The configuration file, as stock Kafka reads it.
+    /// Controller configuration file, in Apache Kafka's format.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Hand leadership over to another voter whenever elected: the quorum needs a stock controller then, or a node
-    /// without this option.
+    /// Resign whenever elected leader. The quorum then needs an Apache Kafka controller, or a node without
+    /// this option.
     #[arg(long)]
     hand_over: bool,
-    /// Serve there a page that shows how a migration stands, at /, and metrics for Prometheus, at /metrics.
+    /// Serve a migration status page at / and Prometheus metrics at /metrics on this address.
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
-    /// The brokers' JAAS file, for the login of its Client section, if ZooKeeper wants one.
+    /// The brokers' JAAS file, whose Client section authenticates to ZooKeeper.
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
-    /// Do not wait for this broker before a running cluster is taken over: it is gone for good, although partitions have
-    /// replicas there. May be given several times.
+    /// Start the online migration without waiting for this broker, which is permanently removed but still has
+    /// replicas assigned; can be repeated.
     #[arg(long, value_name = "ID")]
     decommissioned: Vec<i32>,
-    /// Let a controller that takes over delete more than a tenth of the topics, ACLs or configs from ZooKeeper, because the
-    /// log is right and they are to go.
+    /// Allow a newly active controller to delete more than 10% of the topics, ACLs or configs from ZooKeeper.
+    /// Use it only if the metadata log is correct and the deletions are intended.
     #[arg(long)]
     allow_deleting: bool,
 }
@@ -48,13 +49,20 @@ impl Serve {
     pub(super) fn run(&self, _out: &mut Output) -> anyhow::Result<Outcome> {
         let config = KafkaConfig::load(&self.config)?;
         config.require_metadata_log_dir()?;
-        let login = self.zookeeper_jaas.as_deref().map(zookeeper_login).transpose()?;
-        let consent = Consent {
+        let credentials = self
+            .zookeeper_jaas
+            .as_deref()
+            .map(zookeeper_credentials)
+            .transpose()?;
+        let overrides = Overrides {
             decommissioned: self.decommissioned.iter().copied().map(NodeId).collect(),
-            deleting: self.allow_deleting,
+            allow_mass_delete: self.allow_deleting,
         };
-        let migration = OnlineMigration::from_config(&config, login)?;
-        let migration = migration.map(|migration| OnlineMigration { consent, ..migration });
+        let migration = OnlineMigrationConfig::from_config(&config, credentials)?;
+        let migration = migration.map(|migration| OnlineMigrationConfig {
+            overrides,
+            ..migration
+        });
         kraft_bridge_server::serve(&config, !self.hand_over, migration, self.metrics)?;
         Ok(Outcome::Done)
     }

@@ -1,131 +1,134 @@
-//! `--from`: the five forms of a source, and the reading of one into the legacy model.
+//! `--from`: the five kinds of source, and how they are read into the legacy model.
 //!
 //! ```text
 //! zk://host:2181/chroot          a live ensemble
-//! server.properties              the same, as a ZooKeeper-mode broker is configured
+//! server.properties              the live ensemble that a ZooKeeper-mode broker uses
 //! a directory                    ZooKeeper's data directory
 //! a ZooKeeper snapshot file      that snapshot, without transaction logs
-//! a file made by `capture`       a capture
+//! a file created by `capture`    a capture
 //! ```
 //!
-//! From here on nothing can tell them apart.
+//! The rest of the program treats them all alike.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use clap::Args;
-use kraft_bridge_config::zookeeper_login;
-use kraft_bridge_migration::capture::{Capture, CaptureFile, DataDir, SnapshotFile, Summary, WithAclStore};
-use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_config::zookeeper_credentials;
+use kraft_bridge_migration::capture::{
+    Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
+};
+use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::diff::acl_matrix::DecisionOptions;
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
-use kraft_bridge_migration::parity::Observed;
+use kraft_bridge_migration::parity::ZookeeperInput;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};
 use kraft_bridge_protocol::Timestamp;
 
 use crate::clock;
 use crate::output::progress::Progress;
 
-/// Where a ZooKeeper-mode cluster is read from.
+/// Arguments that specify the ZooKeeper-mode cluster to read.
 #[derive(Debug, Args)]
 pub(crate) struct SourceArgs {
-    /// The ZooKeeper-mode cluster: zk://host1:2181,host2:2181/chroot, a broker's server.properties, a ZooKeeper
-    /// data directory, a ZooKeeper snapshot file, or a file made by `capture`.
+    /// The ZooKeeper-mode cluster: zk://host1:2181,host2:2181/chroot, a broker's server.properties, a
+    /// ZooKeeper
+    /// data directory, a ZooKeeper snapshot file, or a file created by `capture`.
     #[arg(long, value_name = "SOURCE")]
     from: String,
-    /// A ZooKeeper-mode broker's server.properties, for what the source itself can't know: the password encoder's
-    /// secret, TLS settings, the chroot inside a data directory, static settings.
+    /// A ZooKeeper-mode broker's server.properties, for settings that are not in the source: the password
+    /// encoder secret, TLS, the chroot in a data directory, and static configs.
     #[arg(long, value_name = "FILE")]
     old_config: Option<PathBuf>,
-    /// The JAAS file whose Client section the brokers log in to ZooKeeper with (DIGEST-MD5).
+    /// JAAS file whose Client section the brokers use to authenticate to ZooKeeper (DIGEST-MD5).
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
-    /// Read no more than so many znodes in a second from a live ensemble.
+    /// Maximum number of znodes to read per second from a live ensemble.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     znodes_per_second: Option<u32>,
-    /// Ask a live ensemble for no more than so many bytes at once: its jute.maxbuffer.
+    /// Maximum number of bytes to request at once from a live ensemble: its jute.maxbuffer.
     #[arg(long, value_name = "BYTES", default_value_t = JUTE_MAXBUFFER)]
     jute_maxbuffer: usize,
-    /// A file with the passphrase of a sealed capture in its first line.
+    /// File whose first line is the passphrase of an encrypted capture.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     /// Kafka's chroot inside a data directory that holds several clusters.
     #[arg(long, value_name = "PATH")]
     chroot: Option<String>,
-    /// The dataLogDir of the ZooKeeper server, if a data directory has one.
+    /// The ZooKeeper server's dataLogDir, if it is separate from the data directory.
     #[arg(long, value_name = "DIR")]
     zookeeper_log_dir: Option<PathBuf>,
 }
 
-/// A source that has been read to its end.
-pub(crate) struct Captured {
-    /// The cluster, passwords of broker configs opened.
+/// A source that has been fully read and decoded.
+pub(crate) struct CapturedCluster {
+    /// The cluster, with the passwords in broker configs decrypted.
     pub(crate) cluster: LegacyCluster,
-    /// What is odd about its znodes.
+    /// Problems found in its znodes.
     pub(crate) findings: Vec<Finding>,
-    /// What the reading was.
-    pub(crate) summary: Summary,
-    /// When the youngest of Kafka's znodes was written.
-    pub(crate) youngest: Timestamp,
-    /// What a broker's configuration file knows, if one was given.
-    pub(crate) legacy_broker: Option<LegacyBroker>,
+    /// Summary of the read.
+    pub(crate) summary: CaptureSummary,
+    /// Modification time of Kafka's most recently written znode.
+    pub(crate) last_modified: Timestamp,
+    /// The old broker's configuration, if one was given.
+    pub(crate) legacy_broker: Option<ZkBrokerConfig>,
 }
 
-impl Captured {
-    /// What the comparison looks at.
-    pub(crate) fn observed(&self) -> Observed<'_> {
-        Observed {
+impl CapturedCluster {
+    /// Returns the ZooKeeper side of a parity comparison.
+    pub(crate) fn observed(&self) -> ZookeeperInput<'_> {
+        ZookeeperInput {
             cluster: &self.cluster,
             findings: &self.findings,
             summary: &self.summary,
-            youngest: self.youngest,
+            last_modified: self.last_modified,
         }
     }
 }
 
 impl SourceArgs {
-    /// Reads the whole source.
+    /// Reads and decodes the whole source.
     ///
     /// # Errors
     ///
-    /// When it can't be opened or read to its end.
-    pub(crate) fn read(&self) -> anyhow::Result<Captured> {
+    /// Fails if the source cannot be opened or fully read.
+    pub(crate) fn read(&self) -> anyhow::Result<CapturedCluster> {
         let legacy_broker = self.legacy_broker()?;
         let mut capture = self.open_with(legacy_broker.as_ref())?;
         let encoder = legacy_broker
             .as_ref()
             .and_then(|broker| broker.password_encoder.clone());
-        let mut decoder = Decoder::new().opening_passwords(encoder);
-        let summary = Progress::reading(&mut decoder).follow(capture.as_mut())?;
-        let youngest = Timestamp(decoder.last_modified());
+        let mut decoder = Decoder::new().with_password_encoder(encoder);
+        let summary = Progress::new(&mut decoder).read_all(capture.as_mut())?;
+        let last_modified = Timestamp(decoder.last_modified());
         let (cluster, mut findings) = decoder.finish();
-        findings.extend(summary.staleness(youngest, clock::report_time()?));
-        Ok(Captured {
+        findings.extend(summary.staleness(last_modified, clock::report_time()?));
+        Ok(CapturedCluster {
             cluster,
             findings,
             summary,
-            youngest,
+            last_modified,
             legacy_broker,
         })
     }
 
-    /// Opens the source, whichever form it has.
+    /// Opens the source.
     ///
     /// # Errors
     ///
-    /// When it is none of the five, or cannot be opened.
+    /// Fails if the source is not recognized or cannot be opened.
     pub(crate) fn open(&self) -> anyhow::Result<Box<dyn Capture>> {
         self.open_with(self.legacy_broker()?.as_ref())
     }
 
-    fn open_with(&self, legacy_broker: Option<&LegacyBroker>) -> anyhow::Result<Box<dyn Capture>> {
-        Ok(match self.place(legacy_broker)? {
-            Place::Still(capture) => capture,
-            Place::Live { cluster, acls: None } => Box::new(LiveEnsemble::new(*cluster)),
-            // The authorizer's own ensemble stands beside the cluster's.
-            Place::Live {
+    fn open_with(&self, legacy_broker: Option<&ZkBrokerConfig>) -> anyhow::Result<Box<dyn Capture>> {
+        Ok(match self.location(legacy_broker)? {
+            SourceLocation::Files(capture) => capture,
+            SourceLocation::Live { cluster, acls: None } => Box::new(LiveEnsemble::new(*cluster)),
+            // The authorizer stores its ACLs in a separate ensemble.
+            SourceLocation::Live {
                 cluster,
                 acls: Some(acls),
             } => Box::new(WithAclStore::new(
@@ -135,21 +138,21 @@ impl SourceArgs {
         })
     }
 
-    /// Where the source is, and what only a broker's configuration knows.
+    /// Returns the source's location and the old broker's configuration, if any.
     ///
     /// # Errors
     ///
-    /// As [`SourceArgs::open`].
-    pub(crate) fn locate(&self) -> anyhow::Result<(Place, Option<LegacyBroker>)> {
+    /// See [`SourceArgs::open`].
+    pub(crate) fn locate(&self) -> anyhow::Result<(SourceLocation, Option<ZkBrokerConfig>)> {
         let legacy_broker = self.legacy_broker()?;
-        Ok((self.place(legacy_broker.as_ref())?, legacy_broker))
+        Ok((self.location(legacy_broker.as_ref())?, legacy_broker))
     }
 
-    /// Under which settings the brokers' authorizer decides, as far as a broker's configuration was given.
+    /// Returns the authorizer settings of the old broker's configuration, or the defaults.
     ///
     /// # Errors
     ///
-    /// When that file can't be used.
+    /// Fails if that file is unreadable or invalid.
     pub(crate) fn decision_options(&self) -> anyhow::Result<DecisionOptions> {
         Ok(self
             .legacy_broker()?
@@ -157,29 +160,32 @@ impl SourceArgs {
             .unwrap_or_default())
     }
 
-    /// `min.insync.replicas` of the brokers' files, if one was given.
+    /// Returns `min.insync.replicas` of the old broker's configuration, if one was given.
     ///
     /// # Errors
     ///
-    /// When that file can't be used.
+    /// Fails if that file is unreadable or invalid.
     pub(crate) fn min_insync_replicas(&self) -> anyhow::Result<Option<u32>> {
         Ok(self.legacy_broker()?.map(|broker| broker.min_insync_replicas))
     }
 
-    /// What opens the passwords of broker configs, if a broker's configuration was given that knows.
+    /// Returns the password encoder of the old broker's configuration, if it has one.
     ///
     /// # Errors
     ///
-    /// When that file can't be used.
+    /// Fails if that file is unreadable or invalid.
     pub(crate) fn password_encoder(&self) -> anyhow::Result<Option<PasswordEncoder>> {
         Ok(self.legacy_broker()?.and_then(|broker| broker.password_encoder))
     }
 
-    fn place(&self, legacy_broker: Option<&LegacyBroker>) -> anyhow::Result<Place> {
+    fn location(&self, legacy_broker: Option<&ZkBrokerConfig>) -> anyhow::Result<SourceLocation> {
         let path = Path::new(&self.from);
-        let chroot = self.chroot.as_deref().or(legacy_broker.map(LegacyBroker::chroot));
-        Ok(match self.form()? {
-            Form::Ensemble(uri) => match legacy_broker {
+        let chroot = self
+            .chroot
+            .as_deref()
+            .or(legacy_broker.map(ZkBrokerConfig::chroot));
+        Ok(match self.kind()? {
+            SourceKind::Ensemble(uri) => match legacy_broker {
                 Some(broker) => {
                     let (mut cluster, acls) = broker.connections()?;
                     (cluster.servers, cluster.chroot) = (uri.servers, uri.chroot);
@@ -187,45 +193,47 @@ impl SourceArgs {
                 }
                 None => self.live(ConnectOptions::plain(uri), None)?,
             },
-            Form::BrokerConfig => {
-                let broker = legacy_broker.context("a broker's file is both source and configuration")?;
+            SourceKind::BrokerConfig => {
+                let broker =
+                    legacy_broker.context("the broker configuration given as --from was not loaded")?;
                 let (cluster, acls) = broker.connections()?;
                 self.live(cluster, acls)?
             }
-            Form::DataDirectory => {
+            SourceKind::DataDirectory => {
                 let log_dir = self.zookeeper_log_dir.as_deref();
-                Place::Still(Box::new(DataDir::open(path, log_dir, chroot)?))
+                SourceLocation::Files(Box::new(DataDir::open(path, log_dir, chroot)?))
             }
-            Form::SnapshotFile if self.zookeeper_log_dir.is_some() => {
+            SourceKind::SnapshotFile if self.zookeeper_log_dir.is_some() => {
                 bail!(
-                    "--from {} is a single snapshot, which is read without logs: to apply --zookeeper-log-dir, pass the snapshot's directory",
+                    "--from {} is a single snapshot, which is read without transaction logs; to use \
+                     --zookeeper-log-dir, pass the snapshot's directory",
                     self.from
                 )
             }
-            Form::SnapshotFile => Place::Still(Box::new(SnapshotFile::new(path, chroot))),
-            Form::CaptureFile => {
+            SourceKind::SnapshotFile => SourceLocation::Files(Box::new(SnapshotFile::new(path, chroot))),
+            SourceKind::CaptureFile => {
                 let passphrase = self.passphrase_file.as_deref().map(passphrase).transpose()?;
-                Place::Still(Box::new(CaptureFile::open(path, passphrase.as_deref())?))
+                SourceLocation::Files(Box::new(CaptureFile::open(path, passphrase.as_deref())?))
             }
         })
     }
 
-    /// Whether it is ZooKeeper's data directory, in which more is written while it runs.
+    /// Returns true if the source is a ZooKeeper data directory, which a running server may still write to.
     ///
     /// # Errors
     ///
-    /// When nothing can be read there.
+    /// Fails if the source is unreadable or not recognized.
     pub(crate) fn is_data_directory(&self) -> anyhow::Result<bool> {
-        Ok(matches!(self.form()?, Form::DataDirectory))
+        Ok(matches!(self.kind()?, SourceKind::DataDirectory))
     }
 
-    fn form(&self) -> anyhow::Result<Form> {
+    fn kind(&self) -> anyhow::Result<SourceKind> {
         if self.from.starts_with(SCHEME) {
-            return Ok(Form::Ensemble(self.from.parse()?));
+            return Ok(SourceKind::Ensemble(self.from.parse()?));
         }
         let path = Path::new(&self.from);
         if path.is_dir() {
-            return Ok(Form::DataDirectory);
+            return Ok(SourceKind::DataDirectory);
         }
         std::fs::metadata(path).with_context(|| {
             format!(
@@ -233,74 +241,77 @@ impl SourceArgs {
                 self.from
             )
         })?;
-        if CaptureFile::is_one(path)? {
-            return Ok(Form::CaptureFile);
+        if CaptureFile::is_capture(path)? {
+            return Ok(SourceKind::CaptureFile);
         }
-        if SnapshotFile::is_one(path) {
-            return Ok(Form::SnapshotFile);
+        if SnapshotFile::is_snapshot(path) {
+            return Ok(SourceKind::SnapshotFile);
         }
         if path
             .extension()
             .is_some_and(|extension| extension == "properties")
         {
-            return Ok(Form::BrokerConfig);
+            return Ok(SourceKind::BrokerConfig);
         }
         bail!(
-            "--from {}: is neither a ZooKeeper data directory, a ZooKeeper snapshot, a file made by `kraft-bridge capture`, \
-             a broker's configuration file named *.properties nor of the form zk://host1:2181,host2:2181/chroot",
+            "--from {}: unrecognized source; expected zk://host1:2181,host2:2181/chroot, a broker's \
+             *.properties file, a ZooKeeper data directory or snapshot, or a file created by `kraft-bridge \
+             capture`",
             self.from
         )
     }
 
-    /// A live ensemble, with the authorizer's own one beside it if it has one.
-    fn live(&self, options: ConnectOptions, acls: Option<ConnectOptions>) -> anyhow::Result<Place> {
-        Ok(Place::Live {
-            cluster: Box::new(self.complete(options)?),
-            acls: acls.map(|acls| self.complete(acls).map(Box::new)).transpose()?,
+    /// Returns the location of a live ensemble, and of the authorizer's if that is separate.
+    fn live(&self, options: ConnectOptions, acls: Option<ConnectOptions>) -> anyhow::Result<SourceLocation> {
+        Ok(SourceLocation::Live {
+            cluster: Box::new(self.apply_flags(options)?),
+            acls: acls
+                .map(|acls| self.apply_flags(acls).map(Box::new))
+                .transpose()?,
         })
     }
 
-    fn complete(&self, mut options: ConnectOptions) -> anyhow::Result<ConnectOptions> {
+    fn apply_flags(&self, mut options: ConnectOptions) -> anyhow::Result<ConnectOptions> {
         if let Some(file) = &self.zookeeper_jaas {
-            options.digest = Some(zookeeper_login(file)?);
+            options.digest = Some(zookeeper_credentials(file)?);
         }
         options.znodes_per_second = self.znodes_per_second;
         options.jute_maxbuffer = self.jute_maxbuffer;
         Ok(options)
     }
 
-    /// The configuration file of a ZooKeeper-mode broker: the source itself, or the one beside it.
-    fn legacy_broker(&self) -> anyhow::Result<Option<LegacyBroker>> {
-        let file = match (&self.old_config, self.form()?) {
-            (Some(_), Form::BrokerConfig) => {
+    /// Loads the old broker's configuration from `--from` or `--old-config`.
+    fn legacy_broker(&self) -> anyhow::Result<Option<ZkBrokerConfig>> {
+        let file = match (&self.old_config, self.kind()?) {
+            (Some(_), SourceKind::BrokerConfig) => {
                 bail!(
-                    "--from {} is a broker's file already: leave out --old-config",
+                    "--from {} is already a broker configuration file; omit --old-config",
                     self.from
                 )
             }
             (Some(file), _) => file.as_path(),
-            (None, Form::BrokerConfig) => Path::new(&self.from),
+            (None, SourceKind::BrokerConfig) => Path::new(&self.from),
             (None, _) => return Ok(None),
         };
-        Ok(Some(LegacyBroker::load(file)?))
+        Ok(Some(ZkBrokerConfig::load(file)?))
     }
 }
 
-/// Where a source is.
-pub(crate) enum Place {
-    /// An ensemble that runs.
+/// Location of a source.
+pub(crate) enum SourceLocation {
+    /// A live ensemble.
     Live {
-        /// The cluster's own.
+        /// The cluster's ensemble.
         cluster: Box<ConnectOptions>,
-        /// The authorizer's, if its ACLs are elsewhere.
+        /// The authorizer's ensemble, if ACLs are stored separately.
         acls: Option<Box<ConnectOptions>>,
     },
-    /// Files that stand still.
-    Still(Box<dyn Capture>),
+    /// A data directory, snapshot or capture file.
+    Files(Box<dyn Capture>),
 }
 
-/// The form of a source.
-enum Form {
+/// Kind of a source.
+enum SourceKind {
     /// `zk://…`
     Ensemble(EnsembleUri),
     /// A broker's `server.properties`, which names the ensemble.
@@ -309,21 +320,21 @@ enum Form {
     DataDirectory,
     /// One ZooKeeper snapshot, without transaction logs.
     SnapshotFile,
-    /// A file made by `capture`.
+    /// A file created by `capture`.
     CaptureFile,
 }
 
-/// The first line of a file.
+/// Reads a passphrase from the first line of a file.
 ///
 /// # Errors
 ///
-/// When the file cannot be read or has none.
+/// Fails if the file cannot be read or its first line is empty.
 pub(crate) fn passphrase(path: &Path) -> anyhow::Result<String> {
     let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
     match text.lines().next() {
         Some(line) if !line.is_empty() => Ok(line.to_owned()),
         _ => bail!(
-            "{}: the first line is empty: write the passphrase there",
+            "{}: the first line is empty; it must contain the passphrase",
             path.display()
         ),
     }

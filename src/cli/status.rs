@@ -4,7 +4,7 @@ use std::fmt;
 
 use clap::Args;
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::online::status::Summary;
+use kraft_bridge_migration::online::status::MigrationSummary;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use kraft_bridge_protocol::text::span;
@@ -13,18 +13,19 @@ use serde::Serialize;
 use super::Outcome;
 use super::quorum::QuorumArgs;
 use crate::admin;
-use crate::admin::{MigrationError, QuorumStatus, Replica, ReplicaEndpoint, Role};
+use crate::admin::{MigrationRequestError, QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
 use crate::output::Output;
 
-/// Show how a quorum fares: who leads, who votes and observes, and how far each of them has come.
+/// Show the metadata quorum's leader, voters, observers and replication lag.
 ///
-/// Shows what `kafka-metadata-quorum describe` does by --status and --replication. Any of the controllers will do from
-/// Kafka 3.7 on, since they name each other; name all of them if the leader may be down.
-/// Of a migration from ZooKeeper that kraft-bridge's controllers make it shows the state, the brokers of either mode, how many
-/// records ZooKeeper lacks, when both stores were last found equal, and whether the cluster can go back now, to whoever may alter
-/// the cluster; or why the leader's answer about it is of no use.
+/// Prints the same data as `kafka-metadata-quorum describe` with --status and --replication. From Kafka 3.7
+/// on, any one controller is enough; list all of them if the leader may be down.
 ///
-/// Exit status 0: the leader has answered, however far the others are behind; 2: no leader was found.
+/// During an online migration by kraft-bridge controllers, it also prints the migration state, the brokers in
+/// each mode, ZooKeeper's lag in records, the last parity check and whether rollback is possible, or the
+/// reason why this status is unavailable. This part requires Alter permission on the cluster.
+///
+/// Exit status: 0 if the leader responded, regardless of follower lag, 2 if no leader was found.
 #[derive(Debug, Args)]
 pub(crate) struct Status {
     #[command(flatten)]
@@ -39,7 +40,7 @@ impl Status {
             Ok(migration) => (migration, None),
             Err(error) => (None, Some(error.to_string())),
         };
-        out.answer(&Answer {
+        out.print(&StatusOutput {
             quorum,
             migration,
             migration_problem,
@@ -47,22 +48,25 @@ impl Status {
         Ok(Outcome::Done)
     }
 
-    /// How a migration stands, if there is one and we may know. Kafka's own controllers know nothing of it.
+    /// Returns the migration status; `None` if there is no migration, access is denied, or the leader is an
+    /// Apache Kafka controller.
     fn migration(
         &self,
         quorum: &QuorumStatus,
         config: &ClientConfig,
-    ) -> Result<Option<Summary>, MigrationError> {
-        let asked = admin::ask_leader(
+    ) -> Result<Option<MigrationSummary>, MigrationRequestError> {
+        let result = admin::send_to_leader(
             quorum,
             &self.quorum.quorum,
             config,
             &OnlineMigrationRequest::default(),
         );
-        match asked {
-            Ok(told) => Ok((told.phase != MigrationPhase::None).then(|| Summary::of(told))),
-            Err(error) if error.is_silence() => {
-                tracing::info!(%error, "no migration is shown");
+        match result {
+            Ok(response) => {
+                Ok((response.phase != MigrationPhase::None).then(|| MigrationSummary::new(response)))
+            }
+            Err(error) if error.is_unavailable() => {
+                tracing::info!(%error, "Migration status is not available");
                 Ok(None)
             }
             Err(error) => Err(error),
@@ -71,17 +75,17 @@ impl Status {
 }
 
 #[derive(Serialize)]
-struct Answer {
+struct StatusOutput {
     #[serde(flatten)]
     quorum: QuorumStatus,
     #[serde(skip_serializing_if = "Option::is_none")]
-    migration: Option<Summary>,
-    /// Why nobody can tell whether there is one.
+    migration: Option<MigrationSummary>,
+    /// Why the migration status could not be retrieved.
     #[serde(rename = "migrationProblem", skip_serializing_if = "Option::is_none")]
     migration_problem: Option<String>,
 }
 
-/// Columns, and whether their values stand at the right edge, as numbers do.
+/// Column titles, and whether each column is right-aligned.
 const COLUMNS: [(&str, bool); 8] = [
     ("NODE", true),
     ("ROLE", false),
@@ -95,10 +99,10 @@ const COLUMNS: [(&str, bool); 8] = [
 
 type Row = [String; COLUMNS.len()];
 
-impl fmt::Display for Answer {
+impl fmt::Display for StatusOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let status = &self.quorum;
-        let now = status.leaders_clock();
+        let now = status.leader_time();
         let head = [
             ("cluster", or_dash(status.cluster_id.as_ref())),
             (
@@ -113,7 +117,7 @@ impl fmt::Display for Answer {
             ),
             ("leader's clock", or_dash(now.and_then(instant))),
         ];
-        let migration = self.migration.iter().flat_map(Summary::lines);
+        let migration = self.migration.iter().flat_map(MigrationSummary::lines);
         for (name, value) in head.into_iter().chain(migration) {
             writeln!(f, "{name:<23}{value}")?;
         }
@@ -128,16 +132,16 @@ impl fmt::Display for Answer {
     }
 }
 
-/// A replica; times by how long ago they were when the leader answered.
-fn row(replica: &Replica, now: Option<Timestamp>) -> Row {
+/// Formats a replica's row. Times are relative to the leader's clock.
+fn row(replica: &ReplicaStatus, now: Option<Timestamp>) -> Row {
     let ago = |then: Option<Timestamp>| {
         let age = now.zip(then).map(|(now, then)| now.0.saturating_sub(then.0));
         or_dash(age.map(|age| format!("{} ago", span(age))))
     };
     let role = match replica.role {
-        Role::Leader => "leader",
-        Role::Follower => "follower",
-        Role::Observer => "observer",
+        ReplicaRole::Leader => "leader",
+        ReplicaRole::Follower => "follower",
+        ReplicaRole::Observer => "observer",
     };
     let endpoints: Vec<String> = replica.endpoints.iter().map(ReplicaEndpoint::to_string).collect();
     [
@@ -152,7 +156,7 @@ fn row(replica: &Replica, now: Option<Timestamp>) -> Row {
     ]
 }
 
-/// The rows below each other, columns as wide as they must be, without blanks at the ends of lines.
+/// Writes the rows in aligned columns, without trailing whitespace.
 fn table(f: &mut fmt::Formatter<'_>, rows: &[Row]) -> fmt::Result {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     for row in rows {
@@ -184,11 +188,11 @@ mod tests {
 
     use super::*;
 
-    fn replica(id: i32, role: Role, end: Option<i64>, age: i64) -> Replica {
+    fn replica(id: i32, role: ReplicaRole, end: Option<i64>, age: i64) -> ReplicaStatus {
         let then = end.map(|_| Timestamp(1_764_133_456_123 - age));
-        Replica {
+        ReplicaStatus {
             node_id: NodeId(id),
-            directory_id: Some(Uuid([7; 16])).filter(|_| role != Role::Observer),
+            directory_id: Some(Uuid([7; 16])).filter(|_| role != ReplicaRole::Observer),
             role,
             log_end_offset: end.map(Offset),
             lag: end.map(|end| 1_200 - end),
@@ -211,15 +215,15 @@ mod tests {
             max_follower_lag: None,
             max_follower_lag_time_ms: Some(3_450),
             voters: vec![
-                replica(3000, Role::Follower, None, 0),
-                replica(3001, Role::Leader, Some(1_200), 0),
+                replica(3000, ReplicaRole::Follower, None, 0),
+                replica(3001, ReplicaRole::Leader, Some(1_200), 0),
             ],
-            observers: vec![replica(9, Role::Observer, Some(1_163), 125_000)],
+            observers: vec![replica(9, ReplicaRole::Observer, Some(1_163), 125_000)],
         }
     }
 
-    fn answer(migration: Option<Summary>) -> Answer {
-        Answer {
+    fn output(migration: Option<MigrationSummary>) -> StatusOutput {
+        StatusOutput {
             quorum: status(),
             migration,
             migration_problem: None,
@@ -227,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_stands_in_columns_and_says_what_is_not_known() {
+    fn text_is_aligned_and_shows_dashes_for_unknown_values() {
         let expected = "\
 cluster                bXktY2x1c3Rlci1pZC0xMg
 leader                 3001 since epoch 5
@@ -241,29 +245,28 @@ NODE  ROLE      LOG END  LAG    FETCHED  CAUGHT UP  DIRECTORY               ENDP
 3001  leader       1200    0   0 ms ago   0 ms ago  BwcHBwcHBwcHBwcHBwcHBw  CONTROLLER://c1:9093
    9  observer     1163   37  2 min ago  2 min ago  -                       CONTROLLER://c1:9093
 ";
-        assert_eq!(answer(None).to_string(), expected);
+        assert_eq!(output(None).to_string(), expected);
     }
 
     #[test]
-    fn a_migration_that_is_under_way_is_shown_with_its_brokers_lag_parity_and_way_back() {
-        let told = OnlineMigrationResponse {
+    fn migration_shows_brokers_lag_parity_and_rollback_status() {
+        let response = OnlineMigrationResponse {
             phase: MigrationPhase::Migration,
             parity_age_ms: 40_000,
-            log_end: Offset(1_200),
-            zookeeper_end: Offset(1_197),
+            committed_offset: Offset(1_200),
+            zookeeper_offset: Offset(1_197),
             zookeeper_brokers: vec![NodeId(2), NodeId(3)],
             kraft_brokers: vec![NodeId(1)],
-            speaks_to_zookeeper: true,
+            migration_enabled: true,
             ..Default::default()
         };
-        let answer = answer(Some(Summary::of(told)));
-        let lines = "\
-migration              Migration, both stores last found equal: 40.0 s ago
-brokers                in ZooKeeper mode: 2, 3; in KRaft mode: 1; out of service: none
-ZooKeeper's lag        3
-you can go back now    no, because brokers 1 run in KRaft mode: restart them";
-        assert!(answer.to_string().contains(lines), "{answer}");
-        let json = serde_json::to_value(answer).unwrap();
+        let output = output(Some(MigrationSummary::new(response)));
+        let lines = "migration              Migration, last parity check: 40.0 s ago
+brokers                in ZooKeeper mode: 2, 3; in KRaft mode: 1; fenced: none
+ZooKeeper lag          3
+rollback possible      no: brokers 1 are running in KRaft mode; restart them";
+        assert!(output.to_string().contains(lines), "{output}");
+        let json = serde_json::to_value(output).unwrap();
         assert_eq!(json["migration"]["cleanSecondsAgo"], 40);
         assert_eq!(json["migration"]["state"], "Migration");
         assert_eq!(json["migration"]["brokersInKraftMode"][0], 1);
@@ -272,20 +275,20 @@ you can go back now    no, because brokers 1 run in KRaft mode: restart them";
     }
 
     #[test]
-    fn whoever_cannot_be_told_of_a_migration_sees_why() {
-        let answer = Answer {
-            migration_problem: Some("c1:9093 hung up".to_owned()),
-            ..answer(None)
+    fn unavailable_migration_status_shows_the_reason() {
+        let output = StatusOutput {
+            migration_problem: Some("c1:9093 closed the connection".to_owned()),
+            ..output(None)
         };
-        let line = "migration              unknown: c1:9093 hung up\n";
-        assert!(answer.to_string().contains(line), "{answer}");
-        let json = serde_json::to_value(answer).unwrap();
-        assert_eq!(json["migrationProblem"], "c1:9093 hung up");
+        let line = "migration              unknown: c1:9093 closed the connection\n";
+        assert!(output.to_string().contains(line), "{output}");
+        let json = serde_json::to_value(output).unwrap();
+        assert_eq!(json["migrationProblem"], "c1:9093 closed the connection");
     }
 
     #[test]
-    fn machines_read_every_number_as_it_was_answered() {
-        let json = serde_json::to_value(answer(None)).unwrap();
+    fn json_contains_the_raw_values() {
+        let json = serde_json::to_value(output(None)).unwrap();
         assert_eq!(json["highWatermark"], 1_200);
         assert!(json["maxFollowerLag"].is_null());
         assert_eq!(json["observers"][0]["lastFetchTimestamp"], 1_764_133_331_123_i64);

@@ -10,49 +10,53 @@ use clap::Args;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::parity::{Ignore, Notice, Report, Terms, Verdict, Verification, Zookeeper};
+use kraft_bridge_migration::parity::{
+    CompareOptions, IgnoreList, Notice, ParityReport, Verdict, Verification, ZkMetadata,
+};
 use watch::Watch;
 
 use super::Outcome;
-use super::source::{Place, SourceArgs};
+use super::source::{SourceArgs, SourceLocation};
 use crate::admin::QuorumUri;
 use crate::data_check::{self, DataCheckArgs, DataChecker};
 use crate::output::Output;
 use crate::output::progress::Progress;
 use crate::report::ReportArgs;
-use crate::verify::{Kraft, Source, Target};
+use crate::verify::{KraftMetadata, LogFiles, LogSource};
 use crate::{admin, clock};
 
-/// Compare the metadata in ZooKeeper and KRaft field by field; with --offsets, also check messages and groups.
+/// Compare the metadata in ZooKeeper and KRaft field by field; with --offsets, also check messages and
+/// groups.
 ///
-/// Exit status 0: equal, or different for explained reasons only; 1: different; 2: could not be compared.
+/// Exit status: 0 if they are equal or all differences are explained, 1 if they differ, 2 if they could not
+/// be compared.
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
     #[command(flatten)]
     source: SourceArgs,
-    /// The KRaft side: kafka://host:9093,host2:9093 (a quorum that runs), a metadata log directory, one checkpoint or
-    /// segment, a controller's configuration file, or what `migrate --output` made.
+    /// The KRaft metadata: a live quorum (kafka://host:9093,host2:9093), a metadata log directory, a snapshot
+    /// or segment file, a controller's configuration file, or a directory created by `migrate --output`.
     #[arg(long, value_name = "TARGET")]
     with: String,
-    /// Kafka's client properties, for a quorum that wants TLS or a login.
+    /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Compare these kinds only.
+    /// Compare only these kinds of entities.
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     only: Vec<Kind>,
-    /// A file with differences that are known: a kind and a pattern of the entity in each line.
+    /// File of known differences to ignore, with a kind and an entity pattern on each line.
     #[arg(long, value_name = "FILE")]
     ignore: Option<PathBuf>,
-    /// How long a difference must stay before it is believed, while one of the sides runs.
+    /// How long a difference must persist to be confirmed, if ZooKeeper or KRaft is live.
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10s")]
     settle: Duration,
-    /// Go on comparing, and say at each pass how it ended.
+    /// Compare repeatedly and print the result of each pass.
     #[arg(long)]
     watch: bool,
-    /// Time between two passes.
+    /// Time between passes.
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "30s", requires = "watch")]
     every: Duration,
-    /// End after so many passes.
+    /// Stop after this number of passes.
     #[arg(long, value_name = "N", requires = "watch", value_parser = clap::value_parser!(u64).range(1..))]
     passes: Option<u64>,
     #[command(flatten)]
@@ -63,150 +67,150 @@ pub(crate) struct Verify {
 
 impl Verify {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let terms = self.terms()?;
-        let delivery = self.report.clone().prepare(out)?;
+        let options = self.compare_options()?;
+        let writer = self.report.clone().prepare(out)?;
         if self.watch {
             return Watch {
-                every: self.every,
+                interval: self.every,
                 passes: self.passes,
             }
-            .run(&self, terms, &delivery, out);
+            .run(&self, options, &writer, out);
         }
         let data = self.data.prepare(self.command_config.as_ref())?;
         let mut verification = self.open()?;
-        let report = self.compare(&mut verification, &terms, data);
+        let report = self.compare(&mut verification, &options, data);
         verification.close();
         let report = report?;
-        delivery.deliver(&report, out)?;
+        writer.write(&report, out)?;
         outcome(report.verdict, &report.not_compared)
     }
 
     /// Compares the metadata, and then the data if that was requested.
     fn compare(
         &self,
-        verification: &mut Verification<Kraft>,
-        terms: &Terms,
+        verification: &mut Verification<KraftMetadata>,
+        options: &CompareOptions,
         data: Option<DataChecker>,
-    ) -> anyhow::Result<Report> {
-        let belief = verification.pass(terms)?;
-        let mut report = verification.report(terms, &belief);
+    ) -> anyhow::Result<ParityReport> {
+        let confirmed = verification.pass(options)?;
+        let mut report = verification.report(options, &confirmed);
         match data {
-            Some(data) => data.run(verification.source(), terms, self.settle, &mut report)?,
+            Some(data) => data.run(verification.source(), options, self.settle, &mut report)?,
             None => report.notices.push(data_check::not_requested()),
         }
         Ok(report)
     }
 
-    /// Reads both sides.
+    /// Reads ZooKeeper and the KRaft metadata.
     ///
     /// # Errors
     ///
-    /// When one of them can't be read to its end.
-    fn open(&self) -> anyhow::Result<Verification<Kraft>> {
+    /// Fails if either cannot be fully read.
+    fn open(&self) -> anyhow::Result<Verification<KraftMetadata>> {
         let zookeeper = self.zookeeper()?;
         let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
-        let kraft = Kraft::open(self.target(cluster_id.as_deref())?, cluster_id.as_deref())?;
+        let kraft = KraftMetadata::open(self.target(cluster_id.as_deref())?, cluster_id.as_deref())?;
         Ok(Verification::new(zookeeper, kraft, self.settle))
     }
 
-    fn zookeeper(&self) -> anyhow::Result<Zookeeper> {
-        let (place, legacy_broker) = self.source.locate()?;
+    fn zookeeper(&self) -> anyhow::Result<ZkMetadata> {
+        let (location, legacy_broker) = self.source.locate()?;
         let encoder = legacy_broker
             .as_ref()
             .and_then(|broker| broker.password_encoder.clone());
-        let decoder = Decoder::new().opening_passwords(encoder);
-        Ok(match place {
-            Place::Still(mut capture) => {
-                let read = Zookeeper::still(decoder, clock::now()?, |sink| {
-                    Progress::reading(sink).follow(capture.as_mut())
+        let decoder = Decoder::new().with_password_encoder(encoder);
+        Ok(match location {
+            SourceLocation::Files(mut capture) => {
+                let loaded = ZkMetadata::from_files(decoder, clock::now()?, |sink| {
+                    Progress::new(sink).read_all(capture.as_mut())
                 })?;
-                let asked =
+                let acl_broker =
                     legacy_broker.filter(|_| self.compares(Kind::Acls) || self.compares(Kind::AclDecisions));
-                match asked.and_then(|broker| broker.acls_elsewhere(read.observed().summary)) {
-                    Some(store) => read.without_acls(&store),
-                    None => read,
+                match acl_broker.and_then(|broker| broker.uncaptured_acl_store(loaded.observed().summary)) {
+                    Some(store) => loaded.without_acls(&store),
+                    None => loaded,
                 }
             }
-            Place::Live { cluster, acls } => {
-                Zookeeper::live(decoder, *cluster, acls.map(|acls| *acls), |live, sink| {
-                    Progress::reading(sink).follow(live)
+            SourceLocation::Live { cluster, acls } => {
+                ZkMetadata::connect(decoder, *cluster, acls.map(|acls| *acls), |live, sink| {
+                    Progress::new(sink).read_all(live)
                 })?
             }
         })
     }
 
     fn compares(&self, kind: Kind) -> bool {
-        // What a whole topic has is missing with it.
-        let is_of_topics = |only: &Kind| matches!(only, Kind::Partitions | Kind::TopicConfigs);
+        // A missing topic implies that its partitions and configs are missing too.
+        let implies_topics = |only: &Kind| matches!(only, Kind::Partitions | Kind::TopicConfigs);
         self.only.is_empty()
             || self.only.contains(&kind)
-            || kind == Kind::Topics && self.only.iter().any(is_of_topics)
+            || kind == Kind::Topics && self.only.iter().any(implies_topics)
     }
 
-    fn target(&self, cluster_id: Option<&str>) -> anyhow::Result<Source> {
+    fn target(&self, cluster_id: Option<&str>) -> anyhow::Result<LogSource> {
         if !self.with.starts_with(admin::SCHEME) {
-            return Ok(Source::Files(Target::of(Path::new(&self.with))?));
+            return Ok(LogSource::Files(LogFiles::from_path(Path::new(&self.with))?));
         }
         let uri: QuorumUri = self.with.parse()?;
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
-        Ok(Source::quorum(&uri, &config, cluster_id)?)
+        Ok(LogSource::quorum(&uri, &config, cluster_id)?)
     }
 
-    fn terms(&self) -> anyhow::Result<Terms> {
+    fn compare_options(&self) -> anyhow::Result<CompareOptions> {
         let kinds = Kind::ALL.iter().copied();
         let kinds = kinds.filter(|kind| self.compares(*kind)).collect();
         let ignore = match &self.ignore {
             Some(path) => {
                 let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
-                Ignore::decode(path, &text)?
+                IgnoreList::decode(path, &text)?
             }
-            None => Ignore::default(),
+            None => IgnoreList::default(),
         };
         let decisions = self.source.decision_options()?;
-        Ok(Terms {
+        Ok(CompareOptions {
             kinds,
             ignore,
             decisions,
             min_insync_replicas: self.source.min_insync_replicas()?,
-            ..terms()?
+            ..default_compare_options()?
         })
     }
 }
 
-/// The terms of a comparison of everything that is made now.
+/// Returns the options for a full comparison at the current time.
 ///
 /// # Errors
 ///
-/// When the system gives neither time nor random bytes.
-pub(super) fn terms() -> anyhow::Result<Terms> {
+/// Fails if the time or random bytes are unavailable.
+pub(super) fn default_compare_options() -> anyhow::Result<CompareOptions> {
     let mut salt = [0; 32];
-    getrandom::fill(&mut salt).context("the system gives no random bytes")?;
-    Ok(Terms::whole(clock::report_time()?, salt))
+    getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
+    Ok(CompareOptions::new(clock::report_time()?, salt))
 }
 
-/// How the command ends.
+/// Converts a verdict to the command's outcome.
 ///
 /// # Errors
 ///
-/// When nothing is established.
+/// Fails if the comparison is inconclusive.
 fn outcome(verdict: Verdict, not_compared: &[Notice]) -> anyhow::Result<Outcome> {
     match verdict {
         Verdict::Equal => Ok(Outcome::Done),
-        Verdict::Different => Ok(Outcome::Found),
+        Verdict::Different => Ok(Outcome::ProblemsFound),
         Verdict::NotEstablished => {
             anyhow::bail!(
-                "{} things could not be compared: nothing is established",
+                "the result is inconclusive: {} items could not be compared",
                 not_compared.len()
             )
         }
     }
 }
 
-/// `30s`, `5m`, `1h30m`.
+/// Parses a duration such as `30s`, `5m` or `1h30m`.
 fn duration(text: &str) -> Result<Duration, String> {
     let parsed: Result<jiff::SignedDuration, _> = text.parse();
     parsed
         .ok()
         .and_then(|duration| duration.try_into().ok())
-        .ok_or_else(|| format!("{text:?} is no time of the form 30s, 5m or 1h30m"))
+        .ok_or_else(|| format!("invalid duration {text:?}; expected a value such as 30s, 5m or 1h30m"))
 }

@@ -5,63 +5,63 @@ use std::{fmt, fs};
 
 use anyhow::Context;
 use clap::Args;
-use kraft_bridge_migration::parity::Report;
-use kraft_bridge_protocol::text::Visible;
+use kraft_bridge_migration::parity::ParityReport;
+use kraft_bridge_protocol::text::Escaped;
 use serde::Serialize;
 
 use super::Outcome;
 use crate::output::Output;
-use crate::report::{PublicKey, Read, Summary, data_of_page, is_page, page, write_page};
+use crate::report::{ParsedReport, PublicKey, ReportSummary, embedded_json, is_page, page, write_page};
 
-/// Check that a report is what was signed, and say by whom: JSON of `verify --json --sign` or a page of `verify --html`.
+/// Check the signature of a report written by `verify --json --sign` or `verify --html`.
 #[derive(Debug, Args)]
 pub(crate) struct VerifyReport {
-    /// The report: JSON or page.
+    /// The report, as JSON or HTML.
     file: PathBuf,
-    /// Public key (PEM) of whoever must have signed it.
+    /// Public key (PEM) of the expected signer.
     #[arg(long, value_name = "PUBLIC.pem")]
     key: Option<PathBuf>,
-    /// Also write the report as one HTML page, its signature included; never one whose signature does not hold.
+    /// Also write the report and its signature as an HTML page, unless the signature is invalid.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 }
 
-/// What the signature proves.
+/// Result of checking the signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "result")]
-enum Proof {
-    /// Sound, and by the key that was given.
+enum SignatureStatus {
+    /// Valid, and made with the `--key` key.
     Trusted { fingerprint: String },
-    /// Sound, and nobody said whose key it should be.
+    /// Valid, but no `--key` was given.
     UnknownKey { fingerprint: String },
-    /// Sound, but by another key than the one that was given.
+    /// Valid, but made with a different key than `--key`.
     OtherKey { fingerprint: String, expected: String },
     /// There is no signature.
     NotSigned,
-    /// The signature does not hold.
+    /// The signature is invalid.
     Broken { problem: String },
 }
 
-/// Whether what a page shows is what its data says.
+/// Result of comparing an HTML page with its embedded report data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-enum Page {
-    /// The data makes this very page.
+enum PageStatus {
+    /// Rendering the data gives exactly this page.
     Matches,
-    /// The data makes another page.
+    /// Rendering the data gives a different page.
     Differs,
-    /// Another version made it, whose pages look otherwise.
+    /// Another version rendered the page, so it cannot be compared.
     OfAnotherVersion,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Answer<'a> {
+struct VerifyReportOutput<'a> {
     file: &'a Path,
-    signature: Proof,
+    signature: SignatureStatus,
     #[serde(skip_serializing_if = "Option::is_none")]
-    page: Option<Page>,
-    report: &'a Report,
+    page: Option<PageStatus>,
+    report: &'a ParityReport,
 }
 
 impl VerifyReport {
@@ -69,51 +69,55 @@ impl VerifyReport {
         let expected = self.key.as_deref().map(PublicKey::read).transpose()?;
         let file = self.file.display().to_string();
         let text = fs::read_to_string(&self.file).with_context(|| file.clone())?;
-        let read = read(&text).with_context(|| file.clone())?;
-        let signature = Proof::of(&read, expected);
-        let page = is_page(&text).then(|| Page::of(&text, &read)).transpose()?;
-        let holds = !matches!(signature, Proof::Broken { .. } | Proof::OtherKey { .. })
-            && page != Some(Page::Differs);
-        if let Some(path) = self.html.as_deref().filter(|_| holds) {
-            write_page(path, &read.document())?;
+        let parsed = parse(&text).with_context(|| file.clone())?;
+        let signature = SignatureStatus::check(&parsed, expected);
+        let page = is_page(&text)
+            .then(|| PageStatus::check(&text, &parsed))
+            .transpose()?;
+        let is_valid = !matches!(
+            signature,
+            SignatureStatus::Broken { .. } | SignatureStatus::OtherKey { .. }
+        ) && page != Some(PageStatus::Differs);
+        if let Some(path) = self.html.as_deref().filter(|_| is_valid) {
+            write_page(path, &parsed.document())?;
         }
-        let answer = Answer {
+        let output = VerifyReportOutput {
             file: &self.file,
             signature,
             page,
-            report: &read.report,
+            report: &parsed.report,
         };
-        out.answer(&answer)?;
-        Ok(if holds && answer.signature != Proof::NotSigned {
+        out.print(&output)?;
+        Ok(if is_valid && output.signature != SignatureStatus::NotSigned {
             Outcome::Done
         } else {
-            Outcome::Found
+            Outcome::ProblemsFound
         })
     }
 }
 
-fn read(text: &str) -> anyhow::Result<Read> {
+fn parse(text: &str) -> anyhow::Result<ParsedReport> {
     if is_page(text) {
-        let data = data_of_page(text).context("is a page, but holds no parity report")?;
-        return Ok(Read::from_json(data)?);
+        let data = embedded_json(text).context("the HTML page contains no parity report")?;
+        return Ok(ParsedReport::from_json(data)?);
     }
-    Ok(Read::from_json(text)?)
+    Ok(ParsedReport::from_json(text)?)
 }
 
-impl Proof {
-    fn of(read: &Read, expected: Option<PublicKey>) -> Proof {
-        match (read.signer(), expected) {
-            (Err(broken), _) => Proof::Broken {
-                problem: broken.to_string(),
+impl SignatureStatus {
+    fn check(parsed: &ParsedReport, expected: Option<PublicKey>) -> SignatureStatus {
+        match (parsed.signer(), expected) {
+            (Err(error), _) => SignatureStatus::Broken {
+                problem: error.to_string(),
             },
-            (Ok(None), _) => Proof::NotSigned,
-            (Ok(Some(signer)), None) => Proof::UnknownKey {
+            (Ok(None), _) => SignatureStatus::NotSigned,
+            (Ok(Some(signer)), None) => SignatureStatus::UnknownKey {
                 fingerprint: signer.fingerprint(),
             },
-            (Ok(Some(signer)), Some(expected)) if signer == expected => Proof::Trusted {
+            (Ok(Some(signer)), Some(expected)) if signer == expected => SignatureStatus::Trusted {
                 fingerprint: signer.fingerprint(),
             },
-            (Ok(Some(signer)), Some(expected)) => Proof::OtherKey {
+            (Ok(Some(signer)), Some(expected)) => SignatureStatus::OtherKey {
                 fingerprint: signer.fingerprint(),
                 expected: expected.fingerprint(),
             },
@@ -121,57 +125,61 @@ impl Proof {
     }
 }
 
-impl Page {
-    fn of(text: &str, read: &Read) -> anyhow::Result<Page> {
-        if read.report.tool_version != env!("CARGO_PKG_VERSION") {
-            return Ok(Page::OfAnotherVersion);
+impl PageStatus {
+    fn check(text: &str, parsed: &ParsedReport) -> anyhow::Result<PageStatus> {
+        if parsed.report.tool_version != env!("CARGO_PKG_VERSION") {
+            return Ok(PageStatus::OfAnotherVersion);
         }
-        Ok(if page(&read.document())? == text {
-            Page::Matches
+        Ok(if page(&parsed.document())? == text {
+            PageStatus::Matches
         } else {
-            Page::Differs
+            PageStatus::Differs
         })
     }
 }
 
-impl fmt::Display for Answer<'_> {
+impl fmt::Display for VerifyReportOutput<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}: {}", self.file.display(), self.signature)?;
         match self.page {
             None => {}
-            Some(Page::Matches) => writeln!(f, "page: shows what its data says")?,
-            Some(Page::Differs) => writeln!(f, "page: NOT what its data makes: what it shows was changed")?,
-            Some(Page::OfAnotherVersion) => writeln!(
+            Some(PageStatus::Matches) => writeln!(f, "page: matches its embedded data")?,
+            Some(PageStatus::Differs) => writeln!(
                 f,
-                "page: made by kraft-bridge {}; its data was checked, what it shows was not",
-                Visible(&self.report.tool_version)
+                "page: DOES NOT match its embedded data; the displayed content was modified"
+            )?,
+            Some(PageStatus::OfAnotherVersion) => writeln!(
+                f,
+                "page: created by kraft-bridge {}; its embedded data was checked, but not the displayed \
+                 content",
+                Escaped(&self.report.tool_version)
             )?,
         }
-        write!(f, "{}", Summary(self.report))
+        write!(f, "{}", ReportSummary(self.report))
     }
 }
 
-impl fmt::Display for Proof {
+impl fmt::Display for SignatureStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Proof::Trusted { fingerprint } => write!(f, "valid, signed by the key given\nkey: {fingerprint}"),
-            Proof::UnknownKey { fingerprint } => write!(
+            SignatureStatus::Trusted { fingerprint } => {
+                write!(f, "valid, signed with the given key\nkey: {fingerprint}")
+            }
+            SignatureStatus::UnknownKey { fingerprint } => write!(
                 f,
-                "the signature is sound, but nothing says whose key it is: give --key, or compare the fingerprint\n\
-                 key: {fingerprint}"
+                "the signature is valid, but the signer is unverified; pass --key, or compare the \
+                 fingerprint\nkey: {fingerprint}"
             ),
-            Proof::OtherKey {
+            SignatureStatus::OtherKey {
                 fingerprint,
                 expected,
             } => write!(
                 f,
-                "NOT VALID: signed by another key than the one given\nkey: {fingerprint}\ngiven: {expected}"
+                "NOT VALID: signed with a different key than the one given\nkey: {fingerprint}\ngiven: \
+                 {expected}"
             ),
-            Proof::NotSigned => write!(
-                f,
-                "not signed: nothing proves that the report is what was written"
-            ),
-            Proof::Broken { problem } => write!(f, "NOT VALID: {problem}"),
+            SignatureStatus::NotSigned => write!(f, "not signed: the report's integrity cannot be verified"),
+            SignatureStatus::Broken { problem } => write!(f, "NOT VALID: {problem}"),
         }
     }
 }

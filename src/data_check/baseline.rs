@@ -17,7 +17,8 @@ pub(crate) type TopicPartition = (String, PartitionId);
 pub(crate) struct Baseline {
     pub(super) cluster_id: Option<String>,
     pub(crate) partitions: BTreeMap<TopicPartition, PartitionBaseline>,
-    /// High watermarks of partitions that had committed records, and that are neither migrated nor pending deletion.
+    /// High watermarks of partitions that had committed records, and that are neither migrated nor pending
+    /// deletion.
     pub(super) not_migrated: BTreeMap<TopicPartition, Offset>,
     pub(super) groups: BTreeMap<String, GroupBaseline>,
 }
@@ -43,7 +44,7 @@ pub(crate) struct PartitionBaseline {
 /// Reason why a partition's recorded offsets are incomplete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BaselineGap {
-    #[error("there is no offsets file of broker {0}, which was in the ISR")]
+    #[error("no offsets file for broker {0}, which was in the ISR")]
     NotRecorded(NodeId),
     #[error("no broker in the ISR recorded a replica")]
     NoReplica,
@@ -68,7 +69,7 @@ impl Baseline {
     ///
     /// # Errors
     ///
-    /// If a file is invalid or belongs to another cluster.
+    /// Fails if a file is invalid or belongs to another cluster.
     pub(crate) fn read(source: &LegacyCluster, paths: &[PathBuf]) -> anyhow::Result<Baseline> {
         let recordings = Recordings::read(paths)?;
         recordings.check_cluster(source.cluster_id.as_deref())?;
@@ -200,7 +201,8 @@ impl PartitionBaseline {
     }
 }
 
-/// Returns the partition of `__consumer_offsets` for a group: the absolute value of Java's string hash, modulo the count.
+/// Returns the partition of `__consumer_offsets` for a group: the absolute value of Java's string hash,
+/// modulo the count.
 fn coordinator_index(group: &str, partition_count: usize) -> usize {
     let units = group.encode_utf16();
     let hash = units.fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));

@@ -1,9 +1,10 @@
-//! Compares the live cluster with the baseline. The rule table defines every result, its effect and its remedy.
+//! Compares the live cluster with the baseline. The rule table defines every result, its effect and its
+//! remedy.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_migration::parity::{DataCheck, Ignore, Notice, Subject};
+use kraft_bridge_migration::parity::{DataCheck, IgnoreList, IgnoreSubject, Notice};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::text::counted;
@@ -18,15 +19,15 @@ use super::partitions::PartitionCheck;
 enum Effect {
     /// The verdict is "different".
     Problem,
-    /// The verdict is at best "not established".
+    /// The verdict is at best "inconclusive".
     Gap,
-    /// None: the report states the reason.
+    /// The verdict is unchanged, and the report states the reason.
     Reason,
 }
 
 macro_rules! rules {
     ($( $rule:ident = $code:literal, $effect:ident, retry: $retry:literal, $action:literal; )*) => {
-        /// A way in which the live cluster can differ from the baseline. The worst comes first.
+        /// A way in which the live cluster can differ from the baseline, most severe first.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub(super) enum Rule { $( $rule, )* }
 
@@ -44,39 +45,45 @@ macro_rules! rules {
 
 rules! {
     RecordsLost = "records-lost", Problem, retry: false,
-        "Stop all producers and brokers now, and delete nothing. If the log directories contain -stray directories, run \
-         `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` on each broker to restore them, \
-         and then with --check-offsets instead of --apply, before any broker starts.";
+        "Stop all producers and brokers now, and delete nothing. If the log directories contain -stray \
+         directories, run `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` on \
+         each broker to restore them, and then with --check-offsets instead of --apply, before any broker \
+         starts.";
     NotMigrated = "partition-not-migrated", Problem, retry: false,
         "Keep its -stray directories: they contain its messages. If the topic was deleted on purpose, add \
          `messages TOPIC-*` to --ignore.";
     PartitionMissing = "partition-missing", Problem, retry: true,
         "Unless the topic was deleted on purpose, keep its -stray directories: they contain its messages.";
     RecordsDeleted = "records-deleted", Problem, retry: false,
-        "Search the leader's log for \"log start offset\". If a client sent DeleteRecords, as Kafka Streams does, add \
-         `messages TOPIC-*` to --ignore.";
+        "Search the leader's log for \"log start offset\". If a client sent DeleteRecords, as Kafka Streams \
+         does, add `messages TOPIC-*` to --ignore.";
     NoLeader = "partition-without-leader", Problem, retry: true,
         "Start the brokers that were in its ISR, then verify again. An unclean election would lose messages.";
     GroupOffsetsMissing = "group-offsets-missing", Problem, retry: false,
-        "Before the group restarts, set the offsets in the --offsets files with `kafka-consumer-groups.sh --reset-offsets`. \
-         If it has expired or was deleted on purpose, add `groups NAME` to --ignore.";
+        "Before the group restarts, set the offsets in the --offsets files with `kafka-consumer-groups.sh \
+         --reset-offsets`. If it has expired or was deleted on purpose, add `groups NAME` to --ignore.";
     GroupOffsetsLower = "group-offsets-lower", Problem, retry: false,
-        "The group reads messages again; the --offsets files contain its earlier offsets. If it was reset on purpose, add \
-         `groups NAME` to --ignore.";
+        "The group will reprocess messages; the --offsets files contain its earlier offsets. If it was \
+         reset on purpose, add `groups NAME` to --ignore.";
     NotReadable = "records-not-readable", Problem, retry: true,
         "Wait until the ISR has at least min.insync.replicas members that have caught up, then verify again.";
     LeftIsr = "replica-left-isr", Problem, retry: true,
-        "Verify again in a minute. If the replica does not rejoin, search that broker's log for the partition.";
+        "Verify again in a minute. If the replica does not rejoin, search that broker's log for the \
+         partition.";
     Unauthorized = "not-authorized", Gap, retry: false,
-        "Grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a super user.";
+        "Grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a \
+         super user.";
     Unreadable = "request-failed", Gap, retry: true,
         "Check that every broker is running and reachable at its advertised address, then verify again.";
     NotRecorded = "offsets-not-recorded", Gap, retry: false,
-        "Add that broker's file of `kraft-bridge record-offsets`. It cannot be recorded after the broker has run in KRaft mode.";
+        "Add that broker's file from `kraft-bridge record-offsets`. It cannot be recorded after the broker \
+         has run in KRaft mode.";
     ReplicaNotRecorded = "replica-not-recorded", Gap, retry: false,
-        "A log directory was missing when the offsets were recorded; check log.dirs and that all disks are mounted.";
+        "A log directory was missing when the offsets were recorded; check log.dirs and that all disks are \
+         mounted.";
     RecordedLater = "offsets-recorded-later", Gap, retry: false,
-        "Pass the source and the --offsets files that were both created after the last shutdown in ZooKeeper mode.";
+        "Pass the source and the --offsets files that were both created after the last shutdown in \
+         ZooKeeper mode.";
     RecordingOutdated = "offsets-outdated", Gap, retry: false,
         "Pass the --offsets files that were recorded after the last shutdown in ZooKeeper mode.";
     BrokerOffline = "broker-offline", Reason, retry: false,
@@ -154,12 +161,12 @@ const PARTITIONS: Noun = ("partition", "partitions");
 pub(super) fn compare(
     baseline: &Baseline,
     live: &LiveCluster,
-    ignore: &Ignore,
+    ignore: &IgnoreList,
     now: Timestamp,
 ) -> Comparison {
     let mut check = DataCheck::default();
     let mut all = Observations::new();
-    let mut add = |subject: Subject, noun: Noun, name: &str, found: Vec<Observation>| {
+    let mut add = |subject: IgnoreSubject, noun: Noun, name: &str, found: Vec<Observation>| {
         for observation in found {
             let key = (observation, noun, ignore.matches(subject, name));
             all.entry(key).or_default().push(name.to_owned());
@@ -186,7 +193,7 @@ pub(super) fn compare(
         check.partitions_trimmed += has(&[Rule::Trimmed]);
         check.partitions_under_replicated += has(&[Rule::BrokerOffline, Rule::LeftIsr, Rule::StillOutOfSync]);
         add(
-            Subject::Messages,
+            IgnoreSubject::Messages,
             PARTITIONS,
             &format!("{}-{}", key.0, key.1),
             found,
@@ -196,7 +203,7 @@ pub(super) fn compare(
         let problem =
             format!("a broker served it up to offset {committed}, but --from has no assignment for it");
         add(
-            Subject::Messages,
+            IgnoreSubject::Messages,
             PARTITIONS,
             &format!("{topic}-{partition}"),
             vec![Rule::NotMigrated.with(problem)],
@@ -214,13 +221,14 @@ pub(super) fn compare(
                 groups::compare(&expected.offsets, offsets)
             }
         };
-        add(Subject::Groups, ("group", "groups"), name, found);
+        add(IgnoreSubject::Groups, ("group", "groups"), name, found);
     }
     Comparison::new(check, all)
 }
 
 impl Comparison {
-    /// Sorts the observations into the report's lists. Problems get one entry per name; the others are grouped.
+    /// Sorts the observations into the report's lists. Problems get one entry per name; the others are
+    /// grouped.
     fn new(check: DataCheck, observations: Observations) -> Comparison {
         let mut comparison = Comparison {
             check,

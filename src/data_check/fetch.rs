@@ -20,7 +20,7 @@ use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, ge
 use super::recording::GroupOffsets;
 use crate::admin::BrokerClient;
 
-/// Topics, partitions or groups in one request, so that responses stay small.
+/// Maximum number of topics, partitions or groups per request, so that responses stay small.
 const BATCH_SIZE: usize = 500;
 const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
 
@@ -40,7 +40,8 @@ struct Fetcher<'a> {
 ///
 /// # Errors
 ///
-/// If no bootstrap server responds, or if it belongs to another cluster. Other failures are part of the result.
+/// Fails if no bootstrap server responds, or if it belongs to another cluster. Other failures are part of the
+/// result.
 pub(super) fn fetch(
     client: &mut BrokerClient,
     bootstrap: &[Endpoint],

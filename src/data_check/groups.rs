@@ -6,7 +6,7 @@ use kraft_bridge_protocol::text::counted;
 use super::compare::{Observation, Rule};
 use super::recording::GroupOffsets;
 
-/// Returns the group's missing offsets and its lower ones. A higher offset means that the group has continued.
+/// Reports the group's missing and lower offsets. A higher offset means that the group has made progress.
 pub(super) fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Observation> {
     let (mut missing, mut lower) = (Vec::new(), Vec::new());
     for (topic, partitions) in expected {

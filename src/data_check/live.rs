@@ -31,7 +31,8 @@ pub(super) struct LiveCluster {
     /// Unfenced brokers.
     pub(super) brokers: BTreeSet<NodeId>,
     pub(super) partitions: BTreeMap<TopicPartition, Fetched<LivePartition>>,
-    /// Exclusive end of ZooKeeper's last leader epoch in each leader's log; −1 if the leader's epoch is lower.
+    /// Exclusive end of ZooKeeper's last leader epoch in each leader's log; −1 if the leader's epoch is
+    /// lower.
     pub(super) epoch_end_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) log_start_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) high_watermarks: BTreeMap<TopicPartition, Fetched<Offset>>,

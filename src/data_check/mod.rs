@@ -1,4 +1,4 @@
-//! The data check of an offline migration: are the messages and group offsets of the shutdown still there?
+//! The data check: verifies that the messages and group offsets at shutdown survived an offline migration.
 //!
 //! ```text
 //!  log directories ─record-offsets─▶ BrokerOffsets ─┐
@@ -7,8 +7,10 @@
 //!  live brokers ─fetch─▶ LiveCluster ─────────────────────────────┘
 //! ```
 //!
-//! A high watermark alone proves nothing, because producers refill a partition that was emptied. The check therefore
-//! requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101). Every record below
+//! A high watermark alone proves nothing, because producers refill a partition that was emptied. The check
+//! therefore
+//! requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101). Every
+//! record below
 //! that offset was written before the migration. Record contents are not read.
 
 mod baseline;
@@ -31,7 +33,7 @@ use kraft_bridge_config::{ClientConfig, HostPort};
 use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::parity::{Notice, Report, Terms};
+use kraft_bridge_migration::parity::{CompareOptions, Notice, ParityReport};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
@@ -42,17 +44,19 @@ use crate::clock;
 
 /// The topic that stores committed offsets.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
-/// Pause between two attempts while brokers elect leaders and catch up.
+/// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Options of `verify` for the data check.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Data check")]
 pub(crate) struct DataCheckArgs {
-    /// Also check messages and consumer group offsets against these files of `record-offsets`, or a directory of them.
+    /// Also check messages and consumer group offsets against the files written by `record-offsets`, or a
+    /// directory of them.
     #[arg(long, value_name = "PATH", num_args = 1.., requires = "bootstrap_server", conflicts_with = "watch")]
     offsets: Vec<PathBuf>,
-    /// Brokers to connect to. The principal needs Describe on all topics and groups, and DescribeConfigs on topics.
+    /// Brokers to connect to. The principal needs Describe on all topics and groups, and DescribeConfigs on
+    /// topics.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = endpoint, requires = "offsets")]
     bootstrap_server: Vec<Endpoint>,
     /// Kafka client properties for the brokers [default: --command-config].
@@ -72,7 +76,7 @@ impl DataCheckArgs {
     ///
     /// # Errors
     ///
-    /// If one of the files is missing or invalid.
+    /// Fails if one of the files is missing or invalid.
     pub(crate) fn prepare(&self, command_config: Option<&PathBuf>) -> anyhow::Result<Option<DataChecker>> {
         if self.offsets.is_empty() {
             return Ok(None);
@@ -88,21 +92,24 @@ impl DataCheckArgs {
 }
 
 impl DataChecker {
-    /// Checks the live brokers and adds the result to `report`. Retries for `settle` while the result may improve.
+    /// Checks the live brokers and adds the result to `report`. Retries for `settle` while the result may
+    /// improve.
     ///
     /// # Errors
     ///
-    /// If no broker responds, or if the brokers or the recordings belong to another cluster than `source`.
+    /// Fails if no broker responds, or if the brokers or the recordings belong to another cluster than
+    /// `source`.
     pub(crate) fn run(
         mut self,
         source: &LegacyCluster,
-        terms: &Terms,
+        options: &CompareOptions,
         settle: Duration,
-        report: &mut Report,
+        report: &mut ParityReport,
     ) -> anyhow::Result<()> {
         ensure!(
             report.relation == Relation::Copied,
-            "--offsets checks an offline migration, but this cluster is in an online migration; omit the option"
+            "--offsets checks an offline migration, but this cluster is in an online migration; omit the \
+             option"
         );
         self.recordings.check_cluster(source.cluster_id.as_deref())?;
         let baseline = Baseline::new(source, &self.recordings.brokers);
@@ -110,7 +117,7 @@ impl DataChecker {
         let mut result = loop {
             let live = fetch::fetch(&mut self.client, &self.bootstrap, &baseline)
                 .context("the data check cannot use --bootstrap-server")?;
-            let result = compare::compare(&baseline, &live, &terms.ignore, clock::now()?);
+            let result = compare::compare(&baseline, &live, &options.ignore, clock::now()?);
             if !result.may_improve || waited >= settle {
                 break result;
             }

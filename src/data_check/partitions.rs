@@ -7,7 +7,7 @@ use super::baseline::{BaselineGap, PartitionBaseline, TopicPartition};
 use super::compare::{Observation, Rule};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, get};
 
-/// One partition, then and now.
+/// Compares one partition at shutdown with its live state.
 pub(super) struct PartitionCheck<'a> {
     pub(super) key: &'a TopicPartition,
     pub(super) expected: &'a PartitionBaseline,
@@ -16,12 +16,12 @@ pub(super) struct PartitionCheck<'a> {
 }
 
 impl PartitionCheck<'_> {
-    /// Adds everything that is not as it was to `found`, and returns whether the offsets were compared.
+    /// Adds each difference to `found`, and returns whether the offsets were compared.
     pub(super) fn run(&self, found: &mut Vec<Observation>) -> bool {
         found.extend(self.expected.gap.map(baseline_gap));
         let compared = match get(&self.live.partitions, self.key) {
             Err(FetchError::Code(ErrorCode::UnknownTopicOrPartition)) => {
-                found.push(Rule::PartitionMissing.with("the brokers do not know this partition"));
+                found.push(Rule::PartitionMissing.with("the partition does not exist on the brokers"));
                 Ok(false)
             }
             Err(error) => Err(error),
@@ -46,7 +46,7 @@ impl PartitionCheck<'_> {
         compared && self.expected.gap.is_none()
     }
 
-    /// States why a replica is not in the ISR.
+    /// Returns the reason why a replica is not in the ISR.
     fn out_of_sync(&self, broker: NodeId) -> Observation {
         if !self.live.brokers.contains(&broker) {
             Rule::BrokerOffline.with(format!("broker {broker} is not in the ISR because it is offline"))
@@ -88,7 +88,8 @@ impl PartitionCheck<'_> {
             Ok(&high_watermark) if high_watermark >= committed || start >= committed => {}
             Ok(_) | Err(FetchError::Code(ErrorCode::OffsetNotAvailable)) => {
                 found.push(Rule::NotReadable.with(format!(
-                    "the leader has the records below offset {committed}, but its high watermark has not caught up"
+                    "the leader has the records below offset {committed}, but its high watermark has not \
+                     caught up"
                 )));
             }
             Err(error) => return Err(error),
@@ -107,9 +108,11 @@ impl PartitionCheck<'_> {
             .milliseconds
             .is_some_and(|limit| age.is_none_or(|age| age > limit));
         Ok(match is_expired || retention.ignores_age {
-            true => Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that"),
+            true => Rule::Trimmed
+                .with("the oldest records were deleted; the topic's retention settings allow that"),
             false => Rule::RecordsDeleted.with(format!(
-                "committed records at offsets {} to {} were deleted, which the topic's retention settings do not explain",
+                "committed records at offsets {} to {} were deleted, which the topic's retention settings \
+                 do not explain",
                 self.expected.log_start_offset,
                 end.0 - 1
             )),

@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 
 /// Version of the file format.
 pub(crate) const FORMAT_VERSION: u32 = 1;
-/// End of the file's name.
+/// Suffix of the file name.
 const SUFFIX: &str = ".offsets.json";
 
 /// Committed offsets of one consumer group, by topic and partition.
@@ -40,7 +40,8 @@ pub(crate) struct ReplicaOffsets {
     pub(crate) topic: String,
     pub(crate) partition: PartitionId,
     pub(crate) log_start_offset: Offset,
-    /// Exclusive. It can lag on a follower and after an unclean shutdown, and exceeds the log end if segments are missing.
+    /// Exclusive. It can lag on a follower and after an unclean shutdown, and exceeds the log end if segments
+    /// are missing.
     pub(crate) high_watermark: Offset,
     /// Exclusive.
     pub(crate) log_end_offset: Offset,
@@ -58,7 +59,7 @@ impl BrokerOffsets {
     ///
     /// # Errors
     ///
-    /// If the directory or the file cannot be written.
+    /// Fails if the directory or the file cannot be written.
     pub(crate) fn write_into(&self, directory: &Path) -> anyhow::Result<PathBuf> {
         fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
         let path = directory.join(format!("broker-{}{SUFFIX}", self.broker_id));
@@ -76,11 +77,11 @@ pub(super) struct Recordings {
 }
 
 impl Recordings {
-    /// Reads files, and the files in directories.
+    /// Reads the given files, and the offsets files in the given directories.
     ///
     /// # Errors
     ///
-    /// If a file is invalid, a directory contains none, or two files are of one broker.
+    /// Fails if a file is invalid, a directory contains none, or two files belong to the same broker.
     pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<Recordings> {
         let mut recordings = Recordings::default();
         for path in paths {
@@ -97,7 +98,7 @@ impl Recordings {
     fn add(&mut self, file: &Path) -> anyhow::Result<()> {
         let bytes = fs::read(file)?;
         let offsets: BrokerOffsets =
-            serde_json::from_slice(&bytes).context("not a file of `kraft-bridge record-offsets`")?;
+            serde_json::from_slice(&bytes).context("not a file written by `kraft-bridge record-offsets`")?;
         let (version, broker_id) = (offsets.version, offsets.broker_id);
         ensure!(
             version == FORMAT_VERSION,
@@ -111,7 +112,8 @@ impl Recordings {
         let earlier = self.brokers.insert(broker_id, offsets);
         ensure!(
             earlier.is_none(),
-            "a second file of broker {broker_id}; pass only the one that was recorded after the last shutdown"
+            "duplicate file for broker {broker_id}; pass only the one that was recorded after the last \
+             shutdown"
         );
         Ok(())
     }
@@ -123,7 +125,8 @@ impl Recordings {
                 && found != expected
             {
                 bail!(
-                    "the offsets file of broker {broker_id} belongs to cluster {found}, but --from is cluster {expected}"
+                    "the offsets file of broker {broker_id} belongs to cluster {found}, but --from is \
+                     cluster {expected}"
                 );
             }
         }
@@ -140,7 +143,7 @@ fn files(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     files.retain(|file| file.to_string_lossy().ends_with(SUFFIX));
     ensure!(
         !files.is_empty(),
-        "the directory contains no *{SUFFIX}; copy the files of `kraft-bridge record-offsets` into it"
+        "the directory contains no *{SUFFIX}; copy the files from `kraft-bridge record-offsets` into it"
     );
     Ok(files)
 }

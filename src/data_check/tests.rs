@@ -1,10 +1,11 @@
-//! The comparison on a cluster of two brokers, with one partition of `orders` and one of `__consumer_offsets`.
+//! The comparison on a cluster of two brokers, with one partition of `orders` and one of
+//! `__consumer_offsets`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition, PartitionState, Topic};
-use kraft_bridge_migration::parity::{Ignore, Notice};
+use kraft_bridge_migration::parity::{IgnoreList, Notice};
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionId, Timestamp};
@@ -18,7 +19,8 @@ const BROKERS: [NodeId; 2] = [NodeId(1), NodeId(2)];
 const TOPICS: [&str; 2] = ["orders", OFFSETS_TOPIC];
 const NOW: Timestamp = Timestamp(5_000);
 
-/// Offsets 10 to 99 are committed and were written at time 1,000. Group `g` is at offset 50. Nothing has changed.
+/// Offsets 10 to 99 are committed and were written at time 1,000. Group `g` is at offset 50. Nothing has
+/// changed.
 struct Fixture {
     source: LegacyCluster,
     recorded: BTreeMap<NodeId, BrokerOffsets>,
@@ -44,7 +46,7 @@ fn topic() -> Topic {
     };
     let partition = Partition {
         replicas: state.isr.clone(),
-        reassigned: None,
+        reassignment: None,
         state: Some(state),
     };
     Topic {
@@ -135,7 +137,7 @@ impl Fixture {
     }
 
     fn compare(&self) -> Comparison {
-        let ignore = Ignore::decode(Path::new("ignore"), self.ignore).unwrap();
+        let ignore = IgnoreList::decode(Path::new("ignore"), self.ignore).unwrap();
         compare(
             &Baseline::new(&self.source, &self.recorded),
             &self.live,
@@ -231,7 +233,7 @@ fn emptied_in_sync_replica_does_not_lower_the_baseline() {
 }
 
 #[test]
-fn served_partition_that_the_source_lacks_is_a_problem() {
+fn served_partition_missing_from_source_is_a_problem() {
     let mut fixture = Fixture::new();
     fixture.source.topics.remove("orders");
     assert_eq!(fixture.codes(), "partition-not-migrated||");
@@ -244,7 +246,7 @@ fn served_partition_that_the_source_lacks_is_a_problem() {
 }
 
 #[test]
-fn advanced_log_start_needs_a_retention_setting_that_allows_it() {
+fn advanced_log_start_must_be_explained_by_retention() {
     for (milliseconds, ignores_age, expected) in [
         (Some(3_999), false, "||log-start-advanced"),
         (None, true, "||log-start-advanced"),
@@ -309,7 +311,7 @@ fn group_may_advance_but_not_lose_offsets() {
 }
 
 #[test]
-fn topic_pending_deletion_and_its_group_offsets_are_not_expected() {
+fn pending_deletion_is_excluded_with_its_group_offsets() {
     let mut fixture = Fixture::new().with_log(0, 0, 0);
     fixture.live.groups.clear();
     fixture.source.pending_deletions.insert("orders".to_owned());

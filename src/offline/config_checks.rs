@@ -1,52 +1,57 @@
-//! What keeps controllers' files from being those of this cluster, though each is right in itself.
+//! Checks that individually valid controller configurations are compatible with the cluster.
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_config::{KafkaConfig, Mechanism};
-use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_config::{KafkaConfig, SaslMechanism};
+use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
 use super::weakened_security;
 
-/// Everything about these files that an operator should mend, or agree with, before anything is written.
-pub(crate) fn unsuited(
+/// Returns the findings about these configurations that must be fixed or accepted before writing.
+pub(crate) fn check_configs(
     configs: &[KafkaConfig],
     cluster: &LegacyCluster,
-    broker: Option<&LegacyBroker>,
+    broker: Option<&ZkBrokerConfig>,
 ) -> Vec<Finding> {
     let brokers = brokers(cluster);
-    let of_file = |config| {
+    let check_one = |config| {
         [
             weakened_security(config, cluster, broker),
-            of_file(config, &brokers),
+            check_config(config, &brokers),
         ]
         .concat()
     };
-    let mut findings: Vec<Finding> = configs.iter().flat_map(of_file).collect();
-    findings.extend(configs.first().and_then(|config| apart(config, configs.len())));
+    let mut findings: Vec<Finding> = configs.iter().flat_map(check_one).collect();
+    findings.extend(
+        configs
+            .first()
+            .and_then(|config| check_all_voters_given(config, configs.len())),
+    );
     findings
 }
 
-/// Where the log lists the voters it lists those that are given, and each that is migrated by itself would elect itself.
-fn apart(config: &KafkaConfig, given: usize) -> Option<Finding> {
-    let named = config.quorum.bootstrap_servers.len();
-    (config.quorum.is_dynamic() && named > given).then(|| Finding {
+/// Detects a dynamic quorum with missing controllers. Each one migrated separately would elect itself.
+fn check_all_voters_given(config: &KafkaConfig, given: usize) -> Option<Finding> {
+    let listed = config.quorum.bootstrap_servers.len();
+    (config.quorum.is_dynamic() && listed > given).then(|| Finding {
         severity: Severity::Blocker,
         path: config.properties.path().display().to_string(),
         code: "voters-missing",
         problem: format!(
-            "controller.quorum.bootstrap.servers names {named} controllers, and the log would list {given}: the others would be clusters of \
-             their own"
+            "controller.quorum.bootstrap.servers lists {listed} controllers, but the log would list only \
+             {given}; the others would form separate clusters"
         ),
-        action: "give a --config for each of them at once, or name them all in controller.quorum.voters; accept it if the others are to be \
-                 added later, as controllers without a vote"
-            .to_owned(),
+        action:
+            "pass a --config for every controller in one run, or list them all in controller.quorum.voters; \
+             accept this blocker if the others will join later as observers"
+                .to_owned(),
     })
 }
 
-fn of_file(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
+fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
     let blocker = |code, problem: String, action: &str| Finding {
         severity: Severity::Blocker,
         path: config.properties.path().display().to_string(),
@@ -54,41 +59,45 @@ fn of_file(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
         problem,
         action: action.to_owned(),
     };
-    let taken = !config.roles.broker && brokers.contains(&config.node_id);
-    let taken = taken.then(|| {
+    let id_conflict = !config.roles.broker && brokers.contains(&config.node_id);
+    let id_conflict = id_conflict.then(|| {
         blocker(
             "controller-with-id-of-broker",
             format!(
-                "{} is the id of a broker, which could not register any more",
+                "node.id {} belongs to a broker, which could then no longer register",
                 config.node_id
             ),
-            "give the controller a node.id of its own, here and in controller.quorum.voters",
+            "give the controller an unused node.id, here and in controller.quorum.voters",
         )
     });
-    let homeless = config.require_log_dirs().err().map(|error| {
+    let no_log_dirs = config.require_log_dirs().err().map(|error| {
         blocker(
             "log-dirs-missing",
             error.to_string(),
-            "correct the file: the metadata log contains all credentials, and must survive a reboot",
+            "correct the file; the metadata log contains all credentials and must survive a reboot",
         )
     });
-    let login = config.peers().ok().and_then(|peers| peers.login);
-    let by_scram = login.is_some_and(|login| login.mechanism != Mechanism::Plain);
+    let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
+    let uses_scram = credentials.is_some_and(|credentials| credentials.mechanism != SaslMechanism::Plain);
     let quorum = &config.quorum;
     let has_peers = quorum.voters.len().max(quorum.bootstrap_servers.len()) > 1;
-    let locked_out = (by_scram && has_peers).then(|| {
+    let locked_out = (uses_scram && has_peers).then(|| {
         blocker(
             "controllers-log-in-by-scram",
-            "no controller would be elected: SCRAM users are in the log, which controllers cannot read before they have logged in to each \
-             other"
+            "no leader could be elected: SCRAM credentials are stored in the metadata log, which \
+             controllers cannot read until they have authenticated to each other"
                 .to_owned(),
-            "let them log in by certificate, or by sasl.mechanism.controller.protocol=PLAIN",
+            "authenticate controllers with TLS client certificates, or set \
+             sasl.mechanism.controller.protocol=PLAIN",
         )
     });
-    [taken, homeless, locked_out].into_iter().flatten().collect()
+    [id_conflict, no_log_dirs, locked_out]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
-/// Every broker that is there or has replicas.
+/// Returns the ids of all brokers that are registered or have replicas.
 pub(super) fn brokers(cluster: &LegacyCluster) -> BTreeSet<NodeId> {
     let topics = cluster.topics.values();
     let partitions = topics.flat_map(|topic| topic.partitions.values());
@@ -106,7 +115,7 @@ mod tests {
 
     use super::*;
 
-    /// One with an ACL, and a broker 1 that does not run.
+    /// Returns a cluster with an ACL and a stopped broker 1.
     fn cluster() -> LegacyCluster {
         let mut decoder = Decoder::new();
         for (path, data) in [
@@ -125,21 +134,21 @@ mod tests {
         decoder.finish().0
     }
 
-    fn codes(lines: &str, cluster: &LegacyCluster, broker: Option<&LegacyBroker>) -> Vec<&'static str> {
+    fn codes(lines: &str, cluster: &LegacyCluster, broker: Option<&ZkBrokerConfig>) -> Vec<&'static str> {
         let text = format!(
             "process.roles=controller\ncontroller.listener.names=C\nlisteners=C://c:9093\n\
              listener.security.protocol.map=C:PLAINTEXT\ncontroller.quorum.bootstrap.servers=c:9093\n{lines}"
         );
         let properties = Properties::decode(Path::new("controller.properties"), text.as_bytes()).unwrap();
         let config = KafkaConfig::decode(properties).unwrap();
-        let findings = unsuited(&[config], cluster, broker);
+        let findings = check_configs(&[config], cluster, broker);
         findings.iter().map(|finding| finding.code).collect()
     }
 
     #[test]
-    fn a_controllers_file_has_to_suit_the_cluster() {
-        let suited = "node.id=3000\nlog.dirs=/d\nauthorizer.class.name=";
-        assert_eq!(codes(suited, &cluster(), None), [""; 0]);
+    fn incompatible_controller_config_is_reported() {
+        let compatible = "node.id=3000\nlog.dirs=/d\nauthorizer.class.name=";
+        assert_eq!(codes(compatible, &cluster(), None), [""; 0]);
         assert_eq!(
             codes("node.id=1", &cluster(), None),
             [
@@ -149,28 +158,26 @@ mod tests {
             ]
         );
         let standard = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-        let lenient = format!("{suited}{standard}\nallow.everyone.if.no.acl.found=true");
+        let lenient = format!("{compatible}{standard}\nallow.everyone.if.no.acl.found=true");
         assert_eq!(codes(&lenient, &cluster(), None), ["allow-everyone-not-compared"]);
-        let open = format!("{suited}{standard}\nsuper.users=User:ANONYMOUS");
+        let open = format!("{compatible}{standard}\nsuper.users=User:ANONYMOUS");
         assert_eq!(codes(&open, &cluster(), None), ["anonymous-super-user"]);
-        let by_scram = format!(
-            "{suited}\ncontroller.quorum.bootstrap.servers=c:9093,d:9093\n\
-             listener.security.protocol.map=C:SASL_PLAINTEXT\nsasl.enabled.mechanisms=SCRAM-SHA-512\n\
-             sasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
-             listener.name.c.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"c\" password=\"c\";"
+        let uses_scram = format!(
+            "{compatible}\ncontroller.quorum.bootstrap.servers=c:9093,d:9093\nlistener.security.protocol.map=C:SASL_PLAINTEXT\nsasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.mechanism.controller.protocol=SCRAM-SHA-512\nlistener.name.c.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+             required username=\"c\" password=\"c\";"
         );
         assert_eq!(
-            codes(&by_scram, &cluster(), None),
+            codes(&uses_scram, &cluster(), None),
             ["controllers-log-in-by-scram", "voters-missing"]
         );
     }
 
     #[test]
-    fn controllers_need_an_authorizer_if_the_old_brokers_ask_one_that_has_no_acls_in_zookeeper() {
-        let asked = |old: &str| {
+    fn custom_authorizer_without_acls_requires_an_authorizer() {
+        let codes_for = |old: &str| {
             let text = format!("zookeeper.connect=z1\n{old}");
             let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
-            let broker = LegacyBroker::decode(&properties).unwrap();
+            let broker = ZkBrokerConfig::decode(&properties).unwrap();
             codes(
                 "node.id=3000\nlog.dirs=/d",
                 &LegacyCluster::default(),
@@ -178,9 +185,9 @@ mod tests {
             )
         };
         assert_eq!(
-            asked("authorizer.class.name=x.Ranger"),
+            codes_for("authorizer.class.name=x.Ranger"),
             ["controller-without-authorizer"]
         );
-        assert_eq!(asked(""), [""; 0]);
+        assert_eq!(codes_for(""), [""; 0]);
     }
 }

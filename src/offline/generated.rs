@@ -1,4 +1,5 @@
-//! `migrate --output DIR`: a directory with a single controller's data and the configuration to start it with.
+//! `migrate --output DIR`: a directory with a single controller's data and the configuration to start it
+//! with.
 //!
 //! ```text
 //! DIR/
@@ -6,76 +7,77 @@
 //!   data/                    log.dirs
 //! ```
 //!
-//! Built in `DIR.kraft-bridge-partial` beside it and renamed, so that it appears whole or not at all.
+//! It is built in the sibling `DIR.kraft-bridge-partial` and then renamed, so it appears atomically.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
-use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::escape;
 use kraft_bridge_raft::format::NodeFormat;
-use kraft_bridge_raft::storage::atomic_file::{FileError, give_tree, rename, sibling, write_new};
+use kraft_bridge_raft::storage::atomic_file::{FileError, copy_owner_recursive, rename, sibling, write_new};
 use kraft_bridge_raft::storage::private;
 
 use super::config_checks::brokers;
-use super::security::guard;
+use super::security::access_control_evidence;
 
-/// Node id of the controller, unless a broker has it.
+/// Node id of the controller, unless a broker has this id or a higher one.
 const NODE_ID: i32 = 3000;
-const PARTIAL: &str = ".kraft-bridge-partial";
+const STAGING_SUFFIX: &str = ".kraft-bridge-partial";
 
-/// The directory, while it is being built.
-pub(crate) struct Generated {
+/// An output directory under construction.
+pub(crate) struct OutputDir {
     target: PathBuf,
-    partial: PathBuf,
+    staging: PathBuf,
     text: String,
     finished: bool,
 }
 
-impl Generated {
-    /// Begins a directory at `target`, which must be absent or empty. Removes what a killed attempt left.
+impl OutputDir {
+    /// Starts building `target`, which must be absent or empty. Removes the remains of an interrupted
+    /// attempt.
     ///
     /// # Errors
     ///
-    /// [`FileError`] when something is there.
-    pub(crate) fn begin(
+    /// [`FileError`] if `target` is not empty or cannot be created.
+    pub(crate) fn create(
         target: &Path,
         cluster: &LegacyCluster,
-        broker: Option<&LegacyBroker>,
-    ) -> Result<Generated, FileError> {
-        let target = std::path::absolute(target).map_err(FileError::at(target, "look at"))?;
-        let partial = sibling(&target, PARTIAL);
-        refuse_unusable(&target)?;
-        match fs::remove_dir_all(&partial) {
+        broker: Option<&ZkBrokerConfig>,
+    ) -> Result<OutputDir, FileError> {
+        let target = std::path::absolute(target).map_err(FileError::at(target, "resolve"))?;
+        let staging = sibling(&target, STAGING_SUFFIX);
+        check_target(&target)?;
+        match fs::remove_dir_all(&staging) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(FileError::at(&partial, "remove")(error));
+                return Err(FileError::at(&staging, "remove")(error));
             }
             _ => {}
         }
-        private::create_directory(&partial)?;
+        private::create_directory(&staging)?;
         let text = properties(cluster, broker, &target.join("data"));
-        Ok(Generated {
+        Ok(OutputDir {
             target,
-            partial,
+            staging,
             text,
             finished: false,
         })
     }
 
-    /// The configuration of the controller.
+    /// Returns the controller's configuration.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] if the directory's name cannot be written into a properties file.
+    /// [`ConfigError`] if the directory's name cannot be written to a properties file.
     pub(crate) fn config(&self) -> Result<KafkaConfig, ConfigError> {
         let path = self.target.join("controller.properties");
         KafkaConfig::decode(Properties::decode(&path, self.text.as_bytes())?)
     }
 
-    /// Points the node's directories to where they are while they are being built.
+    /// Redirects the node's directories into the staging directory.
     pub(crate) fn stage(&self, node: &mut NodeFormat) {
         node.metadata_log_dir = self.staged(&node.metadata_log_dir);
         for (path, _) in &mut node.log_dirs {
@@ -85,42 +87,42 @@ impl Generated {
 
     fn staged(&self, path: &Path) -> PathBuf {
         match path.strip_prefix(&self.target) {
-            Ok(below) => self.partial.join(below),
+            Ok(relative) => self.staging.join(relative),
             Err(_) => path.to_owned(),
         }
     }
 
-    /// Puts the directory in its place.
+    /// Writes the configuration and renames the directory into place. Returns the configuration's path.
     ///
     /// # Errors
     ///
-    /// [`FileError`].
+    /// [`FileError`] if a file operation fails.
     pub(crate) fn finish(mut self) -> Result<PathBuf, FileError> {
-        write_new(&self.partial.join("controller.properties"), self.text.as_bytes())?;
-        give_tree(&self.partial, &self.target)?;
-        rename(&self.partial, &self.target)?;
+        write_new(&self.staging.join("controller.properties"), self.text.as_bytes())?;
+        copy_owner_recursive(&self.staging, &self.target)?;
+        rename(&self.staging, &self.target)?;
         self.finished = true;
         Ok(self.target.join("controller.properties"))
     }
 }
 
-impl Drop for Generated {
+impl Drop for OutputDir {
     fn drop(&mut self) {
         if !self.finished
-            && let Err(error) = fs::remove_dir_all(&self.partial)
+            && let Err(error) = fs::remove_dir_all(&self.staging)
         {
-            tracing::warn!(path = %self.partial.display(), %error, "left behind; the next attempt removes it");
+            tracing::warn!(path = %self.staging.display(), %error, "Failed to remove the staging directory; the next attempt will remove it");
         }
     }
 }
 
-fn refuse_unusable(target: &Path) -> Result<(), FileError> {
+fn check_target(target: &Path) -> Result<(), FileError> {
     if target.to_string_lossy().contains(',') {
         let comma = io::Error::new(
             io::ErrorKind::InvalidFilename,
-            "Kafka takes a comma in log.dirs for two of them",
+            "the path contains a comma, which Kafka treats as a separator in log.dirs",
         );
-        return Err(FileError::at(target, "take for the output")(comma));
+        return Err(FileError::at(target, "write output to")(comma));
     }
     let occupied = match fs::read_dir(target) {
         Ok(mut entries) => entries.next().is_some(),
@@ -130,33 +132,27 @@ fn refuse_unusable(target: &Path) -> Result<(), FileError> {
     if occupied {
         let not_empty = io::Error::new(
             io::ErrorKind::DirectoryNotEmpty,
-            "it holds something; name another",
+            "the directory is not empty; choose another",
         );
-        return Err(FileError::at(target, "take for the output")(not_empty));
+        return Err(FileError::at(target, "write output to")(not_empty));
     }
     Ok(())
 }
 
-fn properties(cluster: &LegacyCluster, broker: Option<&LegacyBroker>, data: &Path) -> String {
+fn properties(cluster: &LegacyCluster, broker: Option<&ZkBrokerConfig>, data: &Path) -> String {
     let node = node_id(cluster);
     let mut text = format!(
-        "# Made by kraft-bridge: a single controller, reached from this machine only. For brokers on other machines\n\
-         # replace localhost by this machine's name in both places.\n\
-         process.roles=controller\n\
-         node.id={node}\n\
-         controller.quorum.voters={node}@localhost:9093\n\
-         controller.listener.names=CONTROLLER\n\
-         listeners=CONTROLLER://localhost:9093\n\
-         listener.security.protocol.map=CONTROLLER:PLAINTEXT\n\
-         log.dirs={}\n",
+        "# Generated by kraft-bridge: a single controller, reachable only from this host. For brokers on \
+         other hosts,\n# replace localhost with this host's name in both \
+         places.\nprocess.roles=controller\nnode.id={node}\ncontroller.quorum.voters={node}@localhost:9093\ncontroller.listener.names=CONTROLLER\nlisteners=CONTROLLER://localhost:9093\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT\nlog.dirs={}\n",
         escape(&data.to_string_lossy())
     );
-    if guard(cluster, broker).is_some() {
+    if access_control_evidence(cluster, broker).is_some() {
         text.push_str(
-            "# The cluster has an authorizer, and controllers decide on forwarded requests. Before brokers can register, let\n\
-             # this listener authenticate them (listener.security.protocol.map, as between brokers), and name their\n\
-             # principal in super.users, together with the old cluster's super users.\n\
-             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",
+            "# The cluster has an authorizer, and controllers authorize forwarded requests. Before brokers \
+             can register, make\n# this listener authenticate them (listener.security.protocol.map, as \
+             between brokers), and add their\n# principal to super.users, together with the old cluster's \
+             super users.\nauthorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",
         );
     }
     if !cluster.tokens.is_empty() {
@@ -177,10 +173,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_finished_directory_holds_a_configuration_that_can_be_read() {
+    fn finished_directory_has_a_valid_configuration() {
         let root = tempfile::tempdir().unwrap();
         let target = root.path().join("ü out");
-        let generated = Generated::begin(&target, &LegacyCluster::default(), None).unwrap();
+        let generated = OutputDir::create(&target, &LegacyCluster::default(), None).unwrap();
         let config = generated.config().unwrap();
         assert_eq!(config.node_id, NodeId(NODE_ID));
         assert_eq!(config.log_dirs, [target.join("data")]);
@@ -191,16 +187,16 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_holds_anything_is_refused() {
+    fn non_empty_directory_is_rejected() {
         let root = tempfile::tempdir().unwrap();
         fs::write(root.path().join("precious"), "x").unwrap();
-        assert!(Generated::begin(root.path(), &LegacyCluster::default(), None).is_err());
+        assert!(OutputDir::create(root.path(), &LegacyCluster::default(), None).is_err());
         assert!(root.path().join("precious").exists());
     }
 
     #[test]
-    fn a_name_that_kafka_would_take_for_two_is_refused() {
+    fn path_with_a_comma_is_rejected() {
         let root = tempfile::tempdir().unwrap();
-        assert!(Generated::begin(&root.path().join("a,b"), &LegacyCluster::default(), None).is_err());
+        assert!(OutputDir::create(&root.path().join("a,b"), &LegacyCluster::default(), None).is_err());
     }
 }

@@ -1,9 +1,9 @@
-//! The one-shot migration: a captured cluster becomes the directories of its controllers.
+//! Offline migration: writes a captured cluster to the log directories of its new controllers.
 //!
 //! ```text
 //! configuration files ─nodes─▶ NodeFormat ─┐
-//! Captured ─translate─▶ records ─tally─────┴─▶ format ─▶ directories ─read_back─▶ the same records, or a failure
-//!     └──────────────────── verified: the same cluster, or a failure ◀────────────────────┘
+//! capture ─translate─▶ records ─tally──────┴─▶ format ─▶ directories ─read_back─▶ must match the tally
+//!    └──────────────────── verify: must match the capture ◀───────────────────────────┘
 //! ```
 
 mod config_checks;
@@ -12,14 +12,14 @@ mod nodes;
 pub(crate) mod read_back;
 mod security;
 mod tally;
-pub(crate) mod verified;
+pub(crate) mod verify;
 mod voter;
 
-pub(crate) use config_checks::unsuited;
-pub(crate) use generated::Generated;
+pub(crate) use config_checks::check_configs;
+pub(crate) use generated::OutputDir;
 pub(crate) use nodes::{bootstrap_records, check_dynamic_voters, controllers, log_dir_paths};
 pub(crate) use read_back::read_back;
 pub(crate) use security::weakened_security;
-pub(crate) use tally::Tally;
-pub(crate) use verified::verified;
+pub(crate) use tally::RecordTally;
+pub(crate) use verify::verify_written;
 pub(crate) use voter::{ListedVoters, VoterMismatchError, voter_directory_id};

@@ -1,4 +1,4 @@
-//! The controllers of the new cluster, as their configuration files describe them.
+//! Builds the controllers of the new cluster from their configuration files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -16,27 +16,27 @@ use kraft_bridge_raft::storage::meta_properties::{MetaProperties, MetaProperties
 
 use super::voter_directory_id;
 
-/// Why the configuration files do not make a quorum.
+/// Reason why the configuration files do not describe a valid quorum.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum NodeError {
-    /// One of them is wrong in itself.
+pub(crate) enum NodeConfigError {
+    /// A file is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// A broker's file.
+    /// A file belongs to a broker-only node.
     #[error(
-        "{}: node {node} is only a broker, which needs no metadata log of its own: give the controllers' files here, \
-         and this one to prepare-broker",
+        "{}: node {node} is not a controller; pass the controllers' configuration files here, and this one \
+         to prepare-broker",
         path.display()
     )]
-    NoController {
+    NotController {
         /// The file.
         path: PathBuf,
         /// Its node.
         node: NodeId,
     },
-    /// Two files of one node.
-    #[error("{}: node {node} is in another --config already", path.display())]
-    Twice {
+    /// Two files have the same node id.
+    #[error("{}: node {node} is already defined by another --config", path.display())]
+    DuplicateNode {
         /// The second file.
         path: PathBuf,
         /// The node.
@@ -44,8 +44,9 @@ pub(crate) enum NodeError {
     },
     /// Two controllers would be written to one directory.
     #[error(
-        "{}: {} is a directory of {} as well: run this on each controller's machine with its own --config alone, or, if \
-         controller.quorum.voters is not set, give each its own log.dirs and copy these to their machines",
+        "{}: {} is also used by {}; run this command on each controller's host with only its own --config, \
+         or, if controller.quorum.voters is not set, give each controller distinct log.dirs and copy them \
+         to their hosts",
         path.display(), directory.display(), other.display()
     )]
     SameDirectory {
@@ -53,24 +54,24 @@ pub(crate) enum NodeError {
         path: PathBuf,
         /// The first one.
         other: PathBuf,
-        /// What both name.
+        /// The shared directory.
         directory: PathBuf,
     },
-    /// The files name different voters.
+    /// The files list different voters.
     #[error(
-        "{}: names other voters than {}: controller.quorum.voters must be the same in all",
+        "{}: controller.quorum.voters differs from {}; it must be the same on all controllers",
         path.display(), other.display()
     )]
-    Voters {
+    VoterMismatch {
         /// The file.
         path: PathBuf,
         /// The file it contradicts.
         other: PathBuf,
     },
-    /// Voters in the log, for a release that looks for them in the configuration.
+    /// Dynamic voters are configured for a release that supports only static voters.
     #[error(
-        "{}: controller.quorum.voters is missing: Kafka {release} knows its voters by nothing else (voters that \
-         the log lists need --release-version 3.9 or newer)",
+        "{}: controller.quorum.voters is missing, but Kafka {release} requires it; dynamic voters need \
+         --release-version 3.9 or later",
         path.display()
     )]
     DynamicVoters {
@@ -79,17 +80,17 @@ pub(crate) enum NodeError {
         /// The release.
         release: Release,
     },
-    /// The identity file that is there already cannot be read.
+    /// An existing `meta.properties` cannot be read.
     #[error("{}: {problem}", path.display())]
     Identity {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The cause.
         problem: String,
     },
 }
 
-/// What `bootstrap.checkpoint` holds: the levels of the features.
+/// Returns the encoded feature level records for `bootstrap.checkpoint`.
 pub(crate) fn bootstrap_records(
     metadata_version: MetadataVersion,
     features: BTreeMap<&'static str, i16>,
@@ -99,23 +100,24 @@ pub(crate) fn bootstrap_records(
         .collect()
 }
 
-/// The nodes to format, in the order of their files.
+/// Returns the nodes to format, in the order of `configs`.
 ///
-/// The timestamp is that of the source, so that a controller which still has the log of an earlier attempt gives it up.
+/// `timestamp` is that of the source, so that a controller that still has the log of an earlier attempt
+/// discards it.
 ///
-/// Voters that the files list (`controller.quorum.voters`) stay in the files; otherwise the given controllers
-/// become the voters that the log lists (KIP-853).
+/// If `controller.quorum.voters` is set, the quorum is static. Otherwise the given controllers become the
+/// initial voters in the log (KIP-853).
 ///
 /// # Errors
 ///
-/// [`NodeError`].
+/// [`NodeConfigError`] if the configurations are invalid or inconsistent.
 pub(crate) fn controllers(
     configs: &[KafkaConfig],
     cluster_id: &str,
     timestamp: Timestamp,
     target: &Target,
-) -> Result<Vec<NodeFormat>, NodeError> {
-    check_together(configs)?;
+) -> Result<Vec<NodeFormat>, NodeConfigError> {
+    check_consistent(configs)?;
     let bootstrap = bootstrap_records(target.metadata_version(), target.features());
     let mut nodes = configs
         .iter()
@@ -125,13 +127,13 @@ pub(crate) fn controllers(
                 cluster_id: cluster_id.to_owned(),
                 metadata_log_dir: config.metadata_log_dir.clone(),
                 log_dirs: log_dirs(config, cluster_id)?,
-                beside_topics: config.roles.broker,
+                allow_topic_data: config.roles.broker,
                 voters: VoterSet::Static(config.quorum.voters.keys().copied().collect()),
                 timestamp,
                 bootstrap: bootstrap.clone(),
             })
         })
-        .collect::<Result<Vec<_>, NodeError>>()?;
+        .collect::<Result<Vec<_>, NodeConfigError>>()?;
     if let Some(config) = configs.iter().find(|config| config.quorum.is_dynamic()) {
         check_dynamic_voters(config, target.release)?;
         let voters = configs.iter().zip(&nodes);
@@ -145,34 +147,34 @@ pub(crate) fn controllers(
     Ok(nodes)
 }
 
-/// Fails if the release cannot keep its voters in the log.
-pub(crate) fn check_dynamic_voters(config: &KafkaConfig, release: Release) -> Result<(), NodeError> {
+/// Fails if the release does not support dynamic voters.
+pub(crate) fn check_dynamic_voters(config: &KafkaConfig, release: Release) -> Result<(), NodeConfigError> {
     if release.metadata_version() >= MetadataVersion::DYNAMIC_VOTERS {
         return Ok(());
     }
     let path = config.properties.path().to_owned();
-    Err(NodeError::DynamicVoters { path, release })
+    Err(NodeConfigError::DynamicVoters { path, release })
 }
 
-fn check_together(configs: &[KafkaConfig]) -> Result<(), NodeError> {
+fn check_consistent(configs: &[KafkaConfig]) -> Result<(), NodeConfigError> {
     let mut seen = BTreeSet::new();
     let mut directories = BTreeMap::new();
     for config in configs {
         let path = config.properties.path().to_owned();
         let node = config.node_id;
         if !config.roles.controller {
-            return Err(NodeError::NoController { path, node });
+            return Err(NodeConfigError::NotController { path, node });
         }
         if !seen.insert(node) {
-            return Err(NodeError::Twice { path, node });
+            return Err(NodeConfigError::DuplicateNode { path, node });
         }
         if config.quorum.voters != configs[0].quorum.voters {
             let other = configs[0].properties.path().to_owned();
-            return Err(NodeError::Voters { path, other });
+            return Err(NodeConfigError::VoterMismatch { path, other });
         }
         for directory in log_dir_paths(config) {
             if let Some(other) = directories.insert(directory.clone(), path.clone()) {
-                return Err(NodeError::SameDirectory {
+                return Err(NodeConfigError::SameDirectory {
                     path,
                     other,
                     directory,
@@ -183,7 +185,7 @@ fn check_together(configs: &[KafkaConfig]) -> Result<(), NodeError> {
     Ok(())
 }
 
-/// Every log directory, the metadata log directory among them.
+/// Returns all log directories, including the metadata log directory.
 pub(crate) fn log_dir_paths(config: &KafkaConfig) -> Vec<PathBuf> {
     let mut paths = config.log_dirs.clone();
     if !paths.contains(&config.metadata_log_dir) {
@@ -192,8 +194,8 @@ pub(crate) fn log_dir_paths(config: &KafkaConfig) -> Vec<PathBuf> {
     paths
 }
 
-/// Every log directory with its id.
-fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid)>, NodeError> {
+/// Returns all log directories with their ids.
+fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid)>, NodeConfigError> {
     log_dir_paths(config)
         .into_iter()
         .map(|path| {
@@ -211,7 +213,7 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
 }
 
 /// Reads the `meta.properties` of a directory; `None` if there is none.
-fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeError> {
+fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeConfigError> {
     let path = log_dir.join(META_PROPERTIES);
     let identity = match fs::read(&path) {
         Ok(content) => {
@@ -222,11 +224,11 @@ fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeError> {
     };
     match identity {
         Ok(identity) => Ok(Some(identity)),
-        Err(problem) => Err(NodeError::Identity { path, problem }),
+        Err(problem) => Err(NodeConfigError::Identity { path, problem }),
     }
 }
 
-fn voter(config: &KafkaConfig, node: &NodeFormat) -> Result<Voter, NodeError> {
+fn voter(config: &KafkaConfig, node: &NodeFormat) -> Result<Voter, NodeConfigError> {
     let directory = node
         .log_dirs
         .iter()
@@ -261,7 +263,7 @@ mod tests {
         KafkaConfig::decode(Properties::decode(Path::new(name), text.as_bytes()).unwrap()).unwrap()
     }
 
-    fn of_static_quorum(node: u16) -> KafkaConfig {
+    fn static_config(node: u16) -> KafkaConfig {
         config(
             &format!("{node}.properties"),
             &format!(
@@ -271,7 +273,7 @@ mod tests {
         )
     }
 
-    fn of_dynamic_quorum(node: u16) -> KafkaConfig {
+    fn dynamic_config(node: u16) -> KafkaConfig {
         config(
             &format!("{node}.properties"),
             &format!(
@@ -281,11 +283,11 @@ mod tests {
         )
     }
 
-    fn nodes(configs: &[KafkaConfig]) -> Result<Vec<NodeFormat>, NodeError> {
+    fn nodes(configs: &[KafkaConfig]) -> Result<Vec<NodeFormat>, NodeConfigError> {
         nodes_for(Release::NEWEST, configs)
     }
 
-    fn nodes_for(release: Release, configs: &[KafkaConfig]) -> Result<Vec<NodeFormat>, NodeError> {
+    fn nodes_for(release: Release, configs: &[KafkaConfig]) -> Result<Vec<NodeFormat>, NodeConfigError> {
         let target = Target {
             release,
             min_insync_replicas: None,
@@ -294,8 +296,8 @@ mod tests {
     }
 
     #[test]
-    fn voters_of_the_configuration_stay_there() {
-        let nodes = nodes(&[of_static_quorum(1), of_static_quorum(2)]).unwrap();
+    fn static_voters_are_not_written_to_the_log() {
+        let nodes = nodes(&[static_config(1), static_config(2)]).unwrap();
         for node in &nodes {
             assert_eq!(node.voters, VoterSet::Static(vec![NodeId(1), NodeId(2)]));
         }
@@ -303,8 +305,8 @@ mod tests {
     }
 
     #[test]
-    fn without_them_the_given_controllers_are_the_voters_with_their_directories() {
-        let nodes = nodes(&[of_dynamic_quorum(1), of_dynamic_quorum(2)]).unwrap();
+    fn dynamic_voters_are_the_given_controllers() {
+        let nodes = nodes(&[dynamic_config(1), dynamic_config(2)]).unwrap();
         let VoterSet::Dynamic(voters) = &nodes[1].voters else {
             panic!("{:?}", nodes[1].voters);
         };
@@ -329,29 +331,29 @@ mod tests {
     }
 
     #[test]
-    fn releases_before_3_9_do_not_know_voters_of_the_log() {
+    fn dynamic_voters_require_release_3_9() {
         assert!(matches!(
-            nodes_for(Release::V3_8, &[of_dynamic_quorum(1)]),
-            Err(NodeError::DynamicVoters { .. })
+            nodes_for(Release::V3_8, &[dynamic_config(1)]),
+            Err(NodeConfigError::DynamicVoters { .. })
         ));
-        assert!(nodes_for(Release::V3_9, &[of_dynamic_quorum(1)]).is_ok());
+        assert!(nodes_for(Release::V3_9, &[dynamic_config(1)]).is_ok());
     }
 
     #[test]
-    fn files_that_contradict_each_other_are_refused() {
+    fn inconsistent_configurations_are_rejected() {
         assert!(matches!(
-            nodes(&[of_static_quorum(1), of_static_quorum(1)]),
-            Err(NodeError::Twice { .. })
+            nodes(&[static_config(1), static_config(1)]),
+            Err(NodeConfigError::DuplicateNode { .. })
         ));
         assert!(matches!(
-            nodes(&[of_static_quorum(1), of_dynamic_quorum(2)]),
-            Err(NodeError::Voters { .. })
+            nodes(&[static_config(1), dynamic_config(2)]),
+            Err(NodeConfigError::VoterMismatch { .. })
         ));
     }
 
     #[test]
-    fn two_controllers_are_not_written_to_one_directory() {
-        let on_its_machine = |node: u16| {
+    fn shared_log_directory_is_rejected() {
+        let config_for = |node: u16| {
             config(
                 &format!("{node}.properties"),
                 &format!(
@@ -360,17 +362,15 @@ mod tests {
                 ),
             )
         };
-        let error = nodes(&[on_its_machine(1), on_its_machine(2)])
-            .unwrap_err()
-            .to_string();
+        let error = nodes(&[config_for(1), config_for(2)]).unwrap_err().to_string();
         assert!(
-            error.starts_with("2.properties: /none/kafka is a directory of 1.properties as well"),
+            error.starts_with("2.properties: /none/kafka is also used by 1.properties"),
             "{error}"
         );
     }
 
     #[test]
-    fn a_metadata_directory_of_its_own_is_formatted_too() {
+    fn separate_metadata_log_dir_is_formatted() {
         let config = config(
             "c",
             "node.id=1\nlog.dirs=/none/a\nmetadata.log.dir=/none/m\nlisteners=CONTROLLER://c1:9093\n\

@@ -1,4 +1,4 @@
-//! Reads what was written back from the disk: nothing is believed that was not read again.
+//! Reads the written snapshot back from disk and checks it against the tally.
 
 use std::path::{Path, PathBuf};
 
@@ -8,69 +8,70 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 
-use super::Tally;
+use super::RecordTally;
 
-/// Instructions for discarding what `migrate` wrote. The directory of a combined node also contains the broker's replicas.
+/// Instructions for discarding what `migrate` wrote. The directory of a combined node also contains the
+/// broker's replicas.
 pub(super) const REMOVE_OUTPUT: &str = "empty the directory (on a node that is also a broker, remove only \
                                         __cluster_metadata-0 and bootstrap.checkpoint)";
 
-/// Why what lies on the disk is not what was to be written.
+/// The snapshot on disk differs from what was written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadBackError {
-    /// The checkpoint cannot be read.
-    #[error("what was just written cannot be read back: {0}; {REMOVE_OUTPUT}, and check the disk")]
+    /// The snapshot cannot be read.
+    #[error("cannot read back the snapshot that was just written: {0}; {REMOVE_OUTPUT}, and check the disk")]
     Read(#[from] ReadError),
-    /// A record is not one.
-    #[error("{}, offset {offset}: what was just written is no metadata record: {error}", path.display())]
+    /// A record cannot be decoded.
+    #[error("{}, offset {offset}: cannot decode a record that was just written: {error}", path.display())]
     Record {
-        /// The checkpoint.
+        /// The snapshot file.
         path: PathBuf,
-        /// Position of the record in it.
+        /// Offset of the record.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: WireError,
     },
-    /// A record contradicts those before it.
-    #[error("{}, offset {offset}: what was just written is no metadata log: {error}", path.display())]
+    /// A record is inconsistent with the preceding ones.
+    #[error("{}, offset {offset}: cannot replay a record that was just written: {error}", path.display())]
     Replay {
-        /// The checkpoint.
+        /// The snapshot file.
         path: PathBuf,
-        /// Position of the record in it.
+        /// Offset of the record.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: ReplayError,
     },
-    /// The records differ from those that were to be written.
+    /// The records differ from those that were written.
     #[error(
-        "{}: {found} records with digest {found_digest} were read back, {expected} with digest {expected_digest} \
-         were written; {REMOVE_OUTPUT}, and check the disk",
+        "{}: read back {found} records with digest {found_digest}, but wrote {expected} with digest \
+         {expected_digest}; {REMOVE_OUTPUT}, and check the disk",
         path.display()
     )]
     Different {
-        /// The checkpoint.
+        /// The snapshot file.
         path: PathBuf,
-        /// Records on the disk.
+        /// Number of records read back.
         found: u64,
-        /// Their digest.
+        /// Digest of the records read back.
         found_digest: String,
-        /// Records that should be there.
+        /// Number of records written.
         expected: u64,
-        /// Their digest.
+        /// Digest of the records written.
         expected_digest: String,
     },
 }
 
-/// What the checkpoint says, if it holds exactly the records that were tallied.
+/// Replays the snapshot and checks that it contains exactly the `expected` records.
 ///
 /// # Errors
 ///
-/// [`ReadBackError`].
-pub(crate) fn read_back(checkpoint: &Path, expected: &Tally) -> Result<Replay, ReadBackError> {
-    let mut found = Tally::default();
+/// [`ReadBackError`] if the snapshot is unreadable or differs.
+pub(crate) fn read_back(snapshot: &Path, expected: &RecordTally) -> Result<Replay, ReadBackError> {
+    let mut found = RecordTally::default();
     let mut replay = Replay::default();
-    BatchFile::open(checkpoint)?.for_each_of_checkpoint(|place, entry| {
+    BatchFile::open(snapshot)?.for_each_in_snapshot(|location, entry| {
         let Entry::Data(bytes) = entry else { return Ok(()) };
-        let (path, offset) = (|| checkpoint.to_owned(), place.offset);
+        let (path, offset) = (|| snapshot.to_owned(), location.offset);
         let (record, _) = MetadataRecord::decode(bytes).map_err(|error| ReadBackError::Record {
             path: path(),
             offset,
@@ -89,7 +90,7 @@ pub(crate) fn read_back(checkpoint: &Path, expected: &Tally) -> Result<Replay, R
         return Ok(replay);
     }
     Err(ReadBackError::Different {
-        path: checkpoint.to_owned(),
+        path: snapshot.to_owned(),
         found: found.records(),
         found_digest: found.digest(),
         expected: expected.records(),

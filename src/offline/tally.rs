@@ -1,4 +1,4 @@
-//! Counts records by kind and digests their bytes, as they pass by.
+//! Counts a stream of records by type and computes a digest of their bytes.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_migration::translate::encode;
 use sha2::{Digest, Sha256};
 
-/// What a sequence of records was.
+/// Record counts and digest of a sequence of records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
-    /// Number of records by the name of their schema.
+pub(crate) struct RecordTally {
+    /// Number of records by record type name.
     pub(crate) kinds: BTreeMap<&'static str, u64>,
     digest: Sha256Digest,
 }
@@ -26,32 +26,32 @@ impl PartialEq for Sha256Digest {
 
 impl Eq for Sha256Digest {}
 
-impl Tally {
-    /// The tally of records as a writer of this level encodes them.
-    pub(crate) fn of(
+impl RecordTally {
+    /// Tallies `records` as encoded at `metadata_version`.
+    pub(crate) fn from_records(
         records: impl Iterator<Item = MetadataRecord>,
         metadata_version: MetadataVersion,
-    ) -> Tally {
-        let mut tally = Tally::default();
+    ) -> RecordTally {
+        let mut tally = RecordTally::default();
         for record in records {
             tally.count(&record, &encode(metadata_version, &record));
         }
         tally
     }
 
-    /// Counts a record with its encoded form.
+    /// Adds a record and its encoded form.
     pub(crate) fn count(&mut self, record: &MetadataRecord, encoded: &[u8]) {
         *self.kinds.entry(record.name()).or_default() += 1;
         self.digest.0.update((encoded.len() as u64).to_be_bytes());
         self.digest.0.update(encoded);
     }
 
-    /// Number of records.
+    /// Returns the total number of records.
     pub(crate) fn records(&self) -> u64 {
         self.kinds.values().sum()
     }
 
-    /// SHA-256 over each record's length (8 bytes, big-endian) and bytes, in hexadecimal.
+    /// Returns the hex SHA-256 over each record's length (8 bytes, big-endian) and bytes.
     pub(crate) fn digest(&self) -> String {
         let digest = self.digest.0.clone().finalize();
         digest.iter().map(|byte| format!("{byte:02x}")).collect()

@@ -1,10 +1,14 @@
 //! The `directory.id` of a dynamic voter (KIP-853).
 //!
-//! A voter is identified by its node id and the `directory.id` of its metadata log directory. A controller whose
-//! `meta.properties` contains another id than its voter record starts as an observer and never joins the quorum.
+//! A voter is identified by its node id and the `directory.id` of its metadata log directory. A controller
+//! whose
+//! `meta.properties` has a different id than its voter record starts as an observer and never joins the
+//! quorum.
 //!
-//! `migrate` may run on another host and with other paths than `prepare-broker`, and in either order. Both therefore derive
-//! the id from the cluster id and the node id alone, and replace an id that a ZooKeeper-mode broker generated.
+//! `migrate` may run on another host and with different paths than `prepare-broker`, and in either order.
+//! Both therefore derive
+//! the id from the cluster id and the node id alone, and replace an id that a ZooKeeper-mode broker
+//! generated.
 
 use std::path::Path;
 
@@ -19,8 +23,8 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 /// A `meta.properties` that contradicts the voter record of its node.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "meta.properties has directory.id={found}, but the metadata log lists voter {node} with directory.id={listed}, so the node \
-     would not join the quorum"
+    "meta.properties has directory.id={found}, but the metadata log lists voter {node} with \
+     directory.id={listed}, so the node would not join the quorum"
 )]
 pub(crate) struct VoterMismatchError {
     node: NodeId,
@@ -31,8 +35,8 @@ pub(crate) struct VoterMismatchError {
 impl VoterMismatchError {
     /// The remedy, for each of the two causes.
     pub(crate) const REMEDY: &str = "if `migrate` wrote this metadata log, set directory.id in meta.properties to the voter's. If the \
-        directory was reformatted and fetched the log from the quorum, keep its id and replace the voter with \
-        kafka-metadata-quorum.sh remove-controller and add-controller";
+         directory was reformatted and fetched the log from the quorum, keep its id and replace the voter \
+         with kafka-metadata-quorum.sh remove-controller and add-controller";
 }
 
 /// A metadata log whose voters cannot be read.
@@ -76,11 +80,12 @@ impl ListedVoters {
         Some(voter.voter_directory_id).filter(|id| *id != Uuid::ZERO)
     }
 
-    /// Checks a `meta.properties` against the voter record of its node. Version 0 passes: `prepare-broker` replaces it.
+    /// Checks a `meta.properties` against the voter record of its node. Version 0 passes: `prepare-broker`
+    /// replaces it.
     ///
     /// # Errors
     ///
-    /// [`VoterMismatchError`].
+    /// [`VoterMismatchError`] if the directory ids differ.
     pub(crate) fn check(&self, identity: &MetaProperties) -> Result<(), VoterMismatchError> {
         if let (Some(node), Some(found)) = (identity.node_id, kraft_directory_id(identity))
             && let Some(listed) = self.directory_id(node).filter(|listed| *listed != found)
@@ -97,7 +102,8 @@ pub(crate) fn voter_directory_id(cluster_id: &str, node: NodeId, identity: Optio
     existing.unwrap_or_else(|| ids::voter_directory_id(cluster_id, node))
 }
 
-/// Returns the directory id of a KRaft-mode `meta.properties`. Existing metadata may refer to it, so it is never replaced.
+/// Returns the directory id of a KRaft-mode `meta.properties`. Existing metadata may refer to it, so it is
+/// never replaced.
 fn kraft_directory_id(identity: &MetaProperties) -> Option<Uuid> {
     identity.directory_id.filter(|_| identity.version == 1)
 }

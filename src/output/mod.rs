@@ -1,4 +1,4 @@
-//! Where answers go: text for people or JSON for machines, on stdout; errors on stderr.
+//! Command output: text or JSON on stdout, and errors on stderr.
 
 pub(crate) mod progress;
 
@@ -7,90 +7,91 @@ use std::io::{self, BufWriter, StdoutLock, Write};
 
 use serde::Serialize;
 
-/// The answer's way to the user.
+/// Writes a command's results in the selected format.
 #[derive(Debug)]
 pub(crate) struct Output {
     json: bool,
 }
 
 impl Output {
-    /// An output that answers in JSON, or in text.
+    /// Creates an output that prints JSON if `json`, and text otherwise.
     pub(crate) fn new(json: bool) -> Output {
         Output { json }
     }
 
-    /// Whether answers are JSON.
+    /// Returns true if results are printed as JSON.
     pub(crate) fn is_json(&self) -> bool {
         self.json
     }
 
-    /// Gives the answer in the form that was asked for.
+    /// Prints a result as text or JSON.
     ///
     /// # Errors
     ///
-    /// When stdout cannot be written, unless whoever reads has seen enough (`preflight … | head`): the exit status says the rest.
-    pub(crate) fn answer(&mut self, answer: &(impl Serialize + Display)) -> anyhow::Result<()> {
-        match self.write(answer) {
+    /// Fails if stdout cannot be written. A broken pipe (`preflight … | head`) is ignored, to keep the exit
+    /// status.
+    pub(crate) fn print(&mut self, value: &(impl Serialize + Display)) -> anyhow::Result<()> {
+        match self.write(value) {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-            written => Ok(written?),
+            result => Ok(result?),
         }
     }
 
-    fn write(&self, answer: &(impl Serialize + Display)) -> io::Result<()> {
+    fn write(&self, value: &(impl Serialize + Display)) -> io::Result<()> {
         let mut stdout = io::stdout().lock();
         if self.json {
-            serde_json::to_writer_pretty(&mut stdout, answer)?;
+            serde_json::to_writer_pretty(&mut stdout, value)?;
             writeln!(stdout)?;
         } else {
-            write!(stdout, "{answer}")?;
+            write!(stdout, "{value}")?;
         }
         stdout.flush()
     }
 
-    /// Begins an answer of any length, that never lies in memory as a whole.
-    pub(crate) fn lines(&mut self) -> Lines {
-        Lines {
+    /// Returns a writer that streams results line by line.
+    pub(crate) fn lines(&mut self) -> LineWriter {
+        LineWriter {
             json: self.json,
             stdout: BufWriter::new(io::stdout().lock()),
             has_reader: true,
         }
     }
 
-    /// Says why the command failed, with every cause.
+    /// Prints an error and its causes to stderr.
     pub(crate) fn error(&mut self, error: &anyhow::Error) {
-        // Nobody is left to tell when stderr itself is closed.
+        // A failure to write to stderr cannot be reported.
         drop(writeln!(io::stderr().lock(), "error: {error:#}"));
     }
 }
 
-/// An answer given line by line: text for people, or one JSON object each.
+/// Streaming output: one line of text or one JSON object per item.
 #[derive(Debug)]
-pub(crate) struct Lines {
+pub(crate) struct LineWriter {
     json: bool,
     stdout: BufWriter<StdoutLock<'static>>,
-    /// Whether somebody reads them still.
+    /// False once a write has failed with a broken pipe.
     has_reader: bool,
 }
 
-impl Lines {
-    /// Shows the lines given until now.
+impl LineWriter {
+    /// Flushes the buffered lines.
     ///
     /// # Errors
     ///
-    /// When stdout cannot be written.
+    /// Fails if stdout cannot be written.
     pub(crate) fn flush(&mut self) -> io::Result<()> {
         let flushed = self.stdout.flush();
-        self.noting_reader(flushed)
+        self.track_broken_pipe(flushed)
     }
 
-    /// Gives one line.
+    /// Writes one line.
     ///
     /// # Errors
     ///
-    /// When stdout cannot be written.
+    /// Fails if stdout cannot be written.
     pub(crate) fn line(&mut self, line: &(impl Serialize + Display)) -> io::Result<()> {
-        let written = self.write(line);
-        self.noting_reader(written)
+        let result = self.write(line);
+        self.track_broken_pipe(result)
     }
 
     fn write(&mut self, line: &(impl Serialize + Display)) -> io::Result<()> {
@@ -102,13 +103,13 @@ impl Lines {
         }
     }
 
-    fn noting_reader(&mut self, written: io::Result<()>) -> io::Result<()> {
-        self.has_reader &= !matches!(&written, Err(error) if error.kind() == io::ErrorKind::BrokenPipe);
-        written
+    fn track_broken_pipe(&mut self, result: io::Result<()>) -> io::Result<()> {
+        self.has_reader &= !matches!(&result, Err(error) if error.kind() == io::ErrorKind::BrokenPipe);
+        result
     }
 
-    /// Whether whoever reads has seen enough (`dump … | head`).
-    pub(crate) fn are_enough(&self) -> bool {
+    /// Returns true if the reader has closed the pipe (`dump … | head`).
+    pub(crate) fn is_closed(&self) -> bool {
         !self.has_reader
     }
 }

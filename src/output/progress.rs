@@ -1,48 +1,48 @@
-//! Progress on a terminal: what has been done, at what rate, and how long it will take. Silent otherwise.
+//! Progress bars with count, rate and remaining time. Shown only if stderr is a terminal.
 
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use kraft_bridge_migration::capture::{Capture, CaptureError, Summary};
+use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureSummary};
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 
-/// How often the line is drawn anew, so that it moves even while a server keeps us waiting.
-const TICK: Duration = Duration::from_millis(200);
+/// Redraw interval, so that the bar keeps moving while a server is slow to respond.
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A sink that counts what goes through it.
+/// A znode sink that reports progress and forwards to another sink.
 pub(crate) struct Progress<'a> {
     sink: &'a mut dyn ZnodeSink,
     bar: ProgressBar,
 }
 
 impl<'a> Progress<'a> {
-    /// Shows how `sink` is filled.
-    pub(crate) fn reading(sink: &'a mut dyn ZnodeSink) -> Progress<'a> {
+    /// Wraps `sink` with a progress bar.
+    pub(crate) fn new(sink: &'a mut dyn ZnodeSink) -> Progress<'a> {
         Progress {
             sink,
             bar: bar("{spinner} read {human_pos} znodes, {per_sec}, {elapsed}"),
         }
     }
 
-    /// Reads `capture` to its end.
+    /// Reads all of `capture` into the sink.
     ///
     /// # Errors
     ///
-    /// As the capture itself.
-    pub(crate) fn follow(mut self, capture: &mut dyn Capture) -> Result<Summary, CaptureError> {
-        let read = capture.read(&mut self);
+    /// [`CaptureError`] if reading the capture fails.
+    pub(crate) fn read_all(mut self, capture: &mut dyn Capture) -> Result<CaptureSummary, CaptureError> {
+        let result = capture.read(&mut self);
         self.bar.finish_and_clear();
-        read
+        result
     }
 }
 
 impl ZnodeSink for Progress<'_> {
-    fn expect(&mut self, znodes: u64) {
+    fn size_hint(&mut self, znodes: u64) {
         self.bar.set_length(znodes);
         self.bar.set_style(style(
             "{bar:30} {human_pos} of {human_len} znodes, {per_sec}, {eta} left",
         ));
-        self.sink.expect(znodes);
+        self.sink.size_hint(znodes);
     }
 
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
@@ -50,8 +50,8 @@ impl ZnodeSink for Progress<'_> {
         self.sink.znode(znode)
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.sink.gone(path)
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.sink.deleted(path)
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
@@ -59,18 +59,19 @@ impl ZnodeSink for Progress<'_> {
     }
 }
 
-/// A bar for records that are being written, `total` of them.
-pub(crate) fn writing(total: u64) -> ProgressBar {
+/// Returns a progress bar for writing `total` records.
+pub(crate) fn write_bar(total: u64) -> ProgressBar {
     let bar = bar("{bar:30} {human_pos} of {human_len} records, {per_sec}, {eta} left");
     bar.set_length(total);
     bar
 }
 
-/// A bar for a metadata log that is being read; its length is not known of a quorum that runs.
-pub(crate) fn reading_log(bytes: Option<u64>) -> ProgressBar {
+/// Returns a progress bar for reading a metadata log. `bytes` is `None` for a live quorum.
+pub(crate) fn log_read_bar(bytes: Option<u64>) -> ProgressBar {
     let bar = match bytes {
         Some(_) => bar(
-            "{bar:30} {binary_bytes} of {binary_total_bytes} of the metadata log, {binary_bytes_per_sec}, {eta} left",
+            "{bar:30} {binary_bytes} of {binary_total_bytes} of the metadata log, {binary_bytes_per_sec}, \
+             {eta} left",
         ),
         None => bar("{spinner} read {human_pos} records of the metadata log, {per_sec}, {elapsed}"),
     };
@@ -83,7 +84,7 @@ pub(crate) fn reading_log(bytes: Option<u64>) -> ProgressBar {
 fn bar(template: &str) -> ProgressBar {
     let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
     bar.set_style(style(template));
-    bar.enable_steady_tick(TICK);
+    bar.enable_steady_tick(REDRAW_INTERVAL);
     bar
 }
 

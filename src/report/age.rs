@@ -1,12 +1,12 @@
 //! The age of a znode relative to a report.
 
-/// How long before `time` something was, both RFC 3339: `3d 4h before`; `None` if either is no time.
+/// Formats how long `then` was before `time`: `3 d 4 h before`. Returns `None` unless both are RFC 3339.
 pub(super) fn age(then: &str, time: &str) -> Option<String> {
     let (then, time): (jiff::Timestamp, jiff::Timestamp) = (then.parse().ok()?, time.parse().ok()?);
     let minutes = time.duration_since(then).as_mins();
     let (days, hours, minutes) = (minutes / (24 * 60), minutes / 60 % 24, minutes % 60);
     Some(match (days, hours, minutes) {
-        _ if time < then => "after this comparison: a clock is wrong".to_owned(),
+        _ if time < then => "after this comparison; check the clocks".to_owned(),
         (0, 0, minutes) => format!("{minutes} min before"),
         (0, hours, minutes) => format!("{hours} h {minutes} min before"),
         (days, hours, _) => format!("{days} d {hours} h before"),
@@ -18,14 +18,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_age_is_told_in_its_two_greatest_units() {
+    fn age_uses_the_two_largest_units() {
         let age = |then| age(then, "2026-03-01T12:00:00Z").unwrap();
         assert_eq!(age("2026-03-01T11:58:12Z"), "1 min before");
         assert_eq!(age("2026-03-01T07:30:00Z"), "4 h 30 min before");
         assert_eq!(age("2026-02-26T07:30:00Z"), "3 d 4 h before");
         assert_eq!(
             age("2026-03-01T12:00:01Z"),
-            "after this comparison: a clock is wrong"
+            "after this comparison; check the clocks"
         );
     }
 }

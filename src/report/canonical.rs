@@ -1,19 +1,19 @@
-//! The bytes that a signature covers: JSON text written in the one way that indenting it does not change.
+//! The canonical form of JSON text that a signature covers.
 //!
 //! ```text
-//! white space outside strings      left out
-//! strings                          decoded and written anew: only `"`, `\` and control characters are escaped
-//! everything else                  as it stands: order of members, numbers, words
+//! whitespace outside strings      removed
+//! strings                         decoded and re-encoded: only `"`, `\` and control characters are escaped
+//! everything else                 unchanged: member order, numbers, literals
 //! ```
 //!
-//! A tool that indents the file, or escapes `<` or umlauts, leaves it as it was; a member that is changed, added,
-//! repeated, left out or moved does not.
+//! Reindenting the file or escaping `<` or non-ASCII characters keeps the canonical form. Changing, adding,
+//! repeating, removing or moving a member alters it.
 
-/// Writes valid JSON text in its canonical form.
+/// Returns the canonical form of JSON text.
 ///
 /// # Errors
 ///
-/// When the text is no valid JSON after all.
+/// Fails if a string in the text is not valid JSON.
 pub(super) fn canonical(json: &str) -> Result<String, serde_json::Error> {
     let mut text = String::with_capacity(json.len());
     let mut rest = json;
@@ -45,7 +45,7 @@ fn push_string(text: &mut String, string: &str) -> Result<(), serde_json::Error>
     Ok(())
 }
 
-/// Length of the string that `text` begins with, quotes included; all of it if the string does not end.
+/// Returns the length of the leading string, including quotes, or of all `text` if it is unterminated.
 fn string_bytes(text: &str) -> usize {
     let mut escaped = false;
     for (at, byte) in text.bytes().enumerate().skip(1) {
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn indenting_and_escaping_change_nothing() {
+    fn indentation_and_escaping_are_ignored() {
         let compact = r#"{"a":["x \" \\ <ü>",-1.50,true,null],"b":{}}"#;
         for text in [
             compact,
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_added_repeated_moved_or_written_as_another_number_changes_it() {
+    fn changed_members_or_numbers_alter_the_canonical_form() {
         let text = r#"{"a":1,"b":2}"#;
         for other in [
             r#"{"a":1,"b":2,"c":3}"#,
@@ -94,14 +94,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_what_the_compact_writer_writes(keys in proptest::collection::vec(".*", 0..4), value in ".*", number: i64) {
+        fn canonical_form_equals_compact_serialization(keys in proptest::collection::vec(".*", 0..4), value in ".*", number: i64) {
             let members: Vec<Value> = keys.iter().map(|key| json!({ key.as_str(): [&value, number] })).collect();
             let pretty = serde_json::to_string_pretty(&members).unwrap();
             prop_assert_eq!(canonical(&pretty).unwrap(), serde_json::to_string(&members).unwrap());
         }
 
         #[test]
-        fn any_text_is_an_error_at_worst(text in ".*") {
+        fn canonical_never_panics(text in ".*") {
             drop(canonical(&text));
         }
     }

@@ -1,10 +1,10 @@
-//! What becomes of a parity report once it is made: text, JSON, a page, and a signature that proves it later.
+//! Renders a parity report as text, JSON or HTML, and signs it.
 //!
 //! ```text
-//! Report ─▶ Document ─┬─▶ text      on a terminal
-//!   ▲          ▲      ├─▶ JSON      for machines
-//!   │      PrivateKey └─▶ html      one page, with the JSON inside
-//!   └── Read ◀── signature checked ◀── JSON, or a page
+//! Report ─▶ ReportDocument ─┬─▶ text   for a terminal
+//!   ▲             ▲         ├─▶ JSON   for scripts
+//!   │         PrivateKey    └─▶ HTML   one page, with the JSON embedded
+//!   └── ParsedReport ◀── signature check ◀── JSON or HTML
 //! ```
 
 mod age;
@@ -21,69 +21,69 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-pub(crate) use document::{Document, Read};
-pub(crate) use html::{data_of_page, is_page, page};
-use kraft_bridge_migration::parity::Report;
+pub(crate) use document::{ParsedReport, ReportDocument};
+pub(crate) use html::{embedded_json, is_page, page};
+use kraft_bridge_migration::parity::ParityReport;
 use kraft_bridge_raft::storage::atomic_file;
 pub(crate) use signature::{PrivateKey, PublicKey};
-pub(crate) use text::Summary;
+pub(crate) use text::ReportSummary;
 
 use crate::output::Output;
 
-/// What else a report becomes than the answer on stdout.
+/// Options for writing and signing a report, in addition to stdout.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ReportArgs {
-    /// Also write the report as one HTML page, which loads nothing from anywhere.
+    /// Also write the report as a self-contained HTML page.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Sign the report, in JSON and in the page, with this Ed25519 private key (PKCS#8 PEM).
+    /// Sign the JSON and HTML reports with this Ed25519 private key (PKCS#8 PEM).
     #[arg(long, value_name = "KEY")]
     sign: Option<PathBuf>,
 }
 
-/// Where a report goes, once it is made.
+/// Signs reports and writes them to their destinations.
 #[derive(Debug)]
-pub(crate) struct Delivery {
+pub(crate) struct ReportWriter {
     html: Option<PathBuf>,
     key: Option<PrivateKey>,
 }
 
 impl ReportArgs {
-    /// Reads the key, so that a comparison of an hour does not end at a wrong one.
+    /// Reads the key up front, so that a long comparison does not fail at the end on an invalid key.
     ///
     /// # Errors
     ///
-    /// When the key is of no use, or there is nothing that could carry a signature.
-    pub(crate) fn prepare(self, out: &Output) -> anyhow::Result<Delivery> {
+    /// Fails if the key is invalid, or if `--sign` is given without `--json` or `--html`.
+    pub(crate) fn prepare(self, out: &Output) -> anyhow::Result<ReportWriter> {
         if self.sign.is_some() && self.html.is_none() && !out.is_json() {
-            anyhow::bail!("--sign needs something that carries the signature: add --json or --html FILE");
+            anyhow::bail!("--sign requires --json or --html FILE, because the text output has no signature");
         }
         let key = self.sign.as_deref().map(PrivateKey::read).transpose()?;
-        Ok(Delivery { html: self.html, key })
+        Ok(ReportWriter { html: self.html, key })
     }
 }
 
-impl Delivery {
-    /// Signs the report, writes its page and gives it as the answer. May be called again, for the next report.
+impl ReportWriter {
+    /// Signs the report, writes the HTML page and prints the report. Can be called repeatedly.
     ///
     /// # Errors
     ///
-    /// When the page or stdout cannot be written. A page that was there stays whole then.
-    pub(crate) fn deliver(&self, report: &Report, out: &mut Output) -> anyhow::Result<()> {
-        let document = Document::new(report, self.key.as_ref())?;
+    /// Fails if the page or stdout cannot be written. An existing page is never left half written.
+    pub(crate) fn write(&self, report: &ParityReport, out: &mut Output) -> anyhow::Result<()> {
+        let document = ReportDocument::new(report, self.key.as_ref())?;
         if let Some(path) = &self.html {
             write_page(path, &document)?;
         }
-        out.answer(&document)
+        out.print(&document)
     }
 }
 
-/// Writes the page of a report: it is whole, or what it was before.
+/// Writes the HTML page of a report atomically.
 ///
 /// # Errors
 ///
-/// When the file cannot be written.
-pub(crate) fn write_page(path: &Path, document: &Document<'_>) -> anyhow::Result<()> {
+/// Fails if the file cannot be written.
+pub(crate) fn write_page(path: &Path, document: &ReportDocument<'_>) -> anyhow::Result<()> {
     let page = page(document)?;
-    atomic_file::replace(path, page.as_bytes()).context("the page of the report")
+    atomic_file::replace(path, page.as_bytes()).context("cannot write the HTML report")
 }

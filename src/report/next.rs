@@ -1,23 +1,28 @@
 //! The next step for each difference, and for the whole report.
 //!
-//! The advice depends on the cluster's state. `migrate` can be repeated only until the first broker has run in KRaft
+//! The advice depends on the cluster's state. `migrate` can be repeated only until the first broker has run
+//! in KRaft
 //! mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and KRaft.
 
-use kraft_bridge_migration::diff::{Difference, Kind, Relation, What};
-use kraft_bridge_migration::parity::{DataCheck, KraftProgress, Notice, Report, Verdict};
-use kraft_bridge_protocol::text::{Visible, counted};
+use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
+use kraft_bridge_migration::parity::{DataCheck, KraftProgress, Notice, ParityReport, Verdict};
+use kraft_bridge_protocol::text::{Escaped, counted};
 
-/// What a difference of a kind leads to if it stays, and which tool of Kafka's mends it.
+/// The impact of a difference of one kind, and the Kafka tool that fixes it.
 struct Consequence {
-    danger: &'static str,
+    impact: &'static str,
     tool: &'static str,
-    /// Brokers that start on it lose data, or cannot start.
+    /// True if brokers that start with this difference lose data or fail to start.
     stops_brokers: bool,
 }
 
 const fn consequence(kind: Kind) -> Consequence {
-    let (danger, tool, stops_brokers) = match kind {
-        Kind::ClusterId => ("these are two clusters", "the right source and target", true),
+    let (impact, tool, stops_brokers) = match kind {
+        Kind::ClusterId => (
+            "these are different clusters",
+            "the correct source and target",
+            true,
+        ),
         Kind::Topics => ("brokers treat the topic's data as stray", "kafka-topics", true),
         Kind::Partitions => (
             "replicas would be dropped or follow the wrong leader",
@@ -25,29 +30,29 @@ const fn consequence(kind: Kind) -> Consequence {
             true,
         ),
         Kind::TopicConfigs => (
-            "the topic would keep its messages for another time, or in another way",
+            "the topic would have different retention or storage settings",
             "kafka-configs --entity-type topics",
             false,
         ),
         Kind::BrokerConfigs => (
-            "brokers would run with another setting",
+            "brokers would run with different settings",
             "kafka-configs --entity-type brokers",
             false,
         ),
         Kind::Quotas => ("clients would be throttled differently", "kafka-configs", false),
         Kind::Scram => (
-            "the user could not log in, or with another password",
+            "the user could not authenticate, or would have a different password",
             "kafka-configs --entity-type users",
             false,
         ),
-        Kind::Acls => ("someone may be let in or shut out", "kafka-acls", false),
+        Kind::Acls => ("a principal may gain or lose access", "kafka-acls", false),
         Kind::AclDecisions => (
-            "someone is let in, or shut out, who was not before",
-            "kafka-acls, at the two entries that are named",
+            "a principal gains or loses access",
+            "kafka-acls, on the two listed entries",
             false,
         ),
         Kind::Tokens => (
-            "the token would not be accepted, or for another time",
+            "the token would be rejected, or would have a different expiry time",
             "kafka-delegation-tokens",
             false,
         ),
@@ -56,31 +61,35 @@ const fn consequence(kind: Kind) -> Consequence {
             "a repeated migration (no tool sets the next producer id)",
             true,
         ),
-        Kind::Features => ("the nodes would speak another level", "kafka-features", false),
+        Kind::Features => (
+            "the nodes would use a different feature level",
+            "kafka-features",
+            false,
+        ),
         Kind::Brokers => (
-            "a broker would not be known, or not be fenced",
+            "a broker would be unregistered, or not fenced",
             "a restart of the broker",
             false,
         ),
         Kind::OtherConfigs => (
-            "clients or groups would run with another setting",
+            "clients or groups would run with different settings",
             "kafka-configs",
             false,
         ),
     };
     Consequence {
-        danger,
+        impact,
         tool,
         stops_brokers,
     }
 }
 
 /// Returns the advice for one difference of `report`.
-pub(super) fn step(report: &Report, kind: Kind, what: What) -> String {
+pub(super) fn step(report: &ParityReport, kind: Kind, what: DifferenceKind) -> String {
     if kind == Kind::ClusterId {
-        return "These are two clusters: name a source and a target that belong together.".to_owned();
+        return "These are different clusters: specify a source and a target of the same cluster.".to_owned();
     }
-    let Consequence { danger, tool, .. } = consequence(kind);
+    let Consequence { impact, tool, .. } = consequence(kind);
     match (report.relation, report.kraft.progress) {
         (Relation::Shadow, _) => {
             "The copy in KRaft is not in sync, and ZooKeeper is still the source of truth. \
@@ -88,8 +97,8 @@ pub(super) fn step(report: &Report, kind: Kind, what: What) -> String {
                 .to_owned()
         }
         (Relation::DualWrite, _) => format!(
-            "Do not finalize the migration: {danger}. Repeat the change with {tool}, which reaches both sides, and \
-             verify again."
+            "Do not finalize the migration: {impact}. Repeat the change with {tool}, which updates both \
+             ZooKeeper and KRaft, and verify again."
         ),
         (Relation::Copied, KraftProgress::BrokersStarted) => after_brokers_started(kind, what),
         (Relation::Copied, progress) => before_brokers_start(kind, progress),
@@ -98,7 +107,7 @@ pub(super) fn step(report: &Report, kind: Kind, what: What) -> String {
 
 fn before_brokers_start(kind: Kind, progress: KraftProgress) -> String {
     let Consequence {
-        danger,
+        impact,
         tool,
         stops_brokers,
     } = consequence(kind);
@@ -110,48 +119,48 @@ fn before_brokers_start(kind: Kind, progress: KraftProgress) -> String {
         _ => "Stop the controllers, and run migrate again into empty directories",
     };
     match stops_brokers {
-        true => format!("Do not start brokers on this metadata: {danger}. {repeat}."),
-        false => format!("If this stays, {danger}. {repeat}, or fix it later with {tool}."),
+        true => format!("Do not start brokers on this metadata: {impact}. {repeat}."),
+        false => format!("If this is not fixed, {impact}. {repeat}, or fix it later with {tool}."),
     }
 }
 
-fn after_brokers_started(kind: Kind, what: What) -> String {
-    let Consequence { danger, tool, .. } = consequence(kind);
+fn after_brokers_started(kind: Kind, what: DifferenceKind) -> String {
+    let Consequence { impact, tool, .. } = consequence(kind);
     let fix = match (kind, what) {
-        (Kind::Topics | Kind::Partitions, What::MissingInKraft) => {
+        (Kind::Topics | Kind::Partitions, DifferenceKind::MissingInKraft) => {
             "keep the topic's -stray directories on every broker: they contain its messages".to_owned()
         }
-        (Kind::ProducerIds, _) => format!("{danger}; no tool can raise the next producer id"),
-        (_, What::OnlyInKraft) => {
+        (Kind::ProducerIds, _) => format!("{impact}; no tool can raise the next producer id"),
+        (_, DifferenceKind::OnlyInKraft) => {
             format!("check who created it, and remove it with {tool} only if it is unused")
         }
-        _ => format!("{danger}: fix it with {tool}"),
+        _ => format!("{impact}: fix it with {tool}"),
     };
     format!(
-        "If this was changed on purpose after the migration, add it to --ignore. Otherwise {fix}. Brokers have run \
-         in KRaft mode, so repeating the migration would lose data."
+        "If this was changed on purpose after the migration, add it to --ignore. Otherwise {fix}. Brokers \
+         have run in KRaft mode, so repeating the migration would lose data."
     )
 }
 
-/// For a log that waits for its copy, whose differences mean nothing.
-const NOT_COPIED: &str = "The log holds no copy that counts yet. If controllers migrate the cluster as it runs, \
-                          `kraft-bridge finalize` says what they wait for: verify again afterwards. If not, this log is of no \
-                          use: run migrate, into an empty directory.";
+/// Advice if the initial copy has not been made yet, so that differences are meaningless.
+const NOT_COPIED: &str = "KRaft is not the source of truth yet. In an online migration, `kraft-bridge finalize` shows what the \
+     controllers are waiting for; verify again afterwards. Otherwise this log is unusable: run migrate into \
+     an empty directory.";
 
-/// For the log of a migration that was rolled back.
-const ROLLED_BACK: &str =
-    "The migration was rolled back, and ZooKeeper is the source of truth again: start nothing on this log.";
+/// Advice for the log of a migration that was rolled back.
+const ROLLED_BACK: &str = "The migration was rolled back, and ZooKeeper is the source of truth again: do not start any node on \
+     this log.";
 
-/// For metadata that ZooKeeper cannot store.
-const NOT_REPRESENTABLE: &str = "Brokers in ZooKeeper mode do not enforce what only KRaft can store: remove it, and add \
-                                 it again once all brokers run in KRaft mode.";
+/// Advice for metadata that ZooKeeper cannot store.
+const NOT_REPRESENTABLE: &str = "Brokers in ZooKeeper mode do not enforce what only KRaft can store: remove it, and add it again once \
+     all brokers run in KRaft mode.";
 
 /// Returns the advice for the first problem that the report shows, or else for the cluster's state.
-pub(super) fn next(report: &Report) -> String {
+pub(super) fn next(report: &ParityReport) -> String {
     let has = |notices: &[Notice], code: &str| notices.iter().any(|notice| notice.code == code);
     let first = report.differences.first();
     if let Some(problem) = report.data.as_ref().and_then(|data| data.problems.first()) {
-        return format!("{}: {}", Visible(&problem.path), Visible(&problem.action));
+        return format!("{}: {}", Escaped(&problem.path), Escaped(&problem.action));
     }
     if first.is_none_or(|first| first.kind != Kind::ClusterId) {
         if has(&report.not_compared, "migration-not-begun") {
@@ -164,18 +173,18 @@ pub(super) fn next(report: &Report) -> String {
     match (report.verdict, first, report.not_compared.first()) {
         (Verdict::Different, Some(first), _) => for_difference(report, first),
         (Verdict::NotEstablished, _, Some(gap)) => {
-            let gaps = counted(report.not_compared.len() as u64, "thing was", "things were");
+            let gaps = counted(report.not_compared.len() as u64, "item was", "items were");
             format!(
-                "{gaps} not compared, so nothing is proved. {}",
-                Visible(&gap.action)
+                "{gaps} not compared, so the result is inconclusive. {}",
+                Escaped(&gap.action)
             )
         }
         (Verdict::Equal, ..) => for_equal(report).to_owned(),
-        _ => "Verify again: the report does not say what it found.".to_owned(),
+        _ => "Verify again: the report contains no details.".to_owned(),
     }
 }
 
-fn for_difference(report: &Report, first: &Difference) -> String {
+fn for_difference(report: &ParityReport, first: &Difference) -> String {
     if first.rule.is_some() {
         return NOT_REPRESENTABLE.to_owned();
     }
@@ -192,7 +201,7 @@ fn for_difference(report: &Report, first: &Difference) -> String {
     }
 }
 
-fn for_equal(report: &Report) -> &'static str {
+fn for_equal(report: &ParityReport) -> &'static str {
     let was_online = report
         .zookeeper
         .migration
@@ -201,8 +210,8 @@ fn for_equal(report: &Report) -> &'static str {
         _ if !report.left_out.is_empty() => "Verify without --only before the next step of the migration.",
         (Relation::Shadow, ..) => {
             "The copy equals ZooKeeper now, but verify does not check that the controllers keep it in sync. \
-             `kraft-bridge preflight --with` must exit with 0 before any broker is restarted in migration mode. Start \
-             no broker in KRaft mode."
+             `kraft-bridge preflight --target` must exit with 0 before any broker is restarted in migration \
+             mode. Start no broker in KRaft mode."
         }
         (Relation::DualWrite, ..) => {
             "The migration may be finalized once every broker runs in KRaft mode; verify again right before."
@@ -218,14 +227,16 @@ fn for_equal(report: &Report) -> &'static str {
         (_, _, Some(_)) => "Keep this report as evidence.",
         _ if was_online => "The online migration is finalized. Keep this report as evidence.",
         (_, KraftProgress::NotStarted, _) => {
-            "If the cluster has not started yet, run record-offsets and prepare-broker on every broker, then start the \
-             controllers."
+            "If the cluster has not started yet, run record-offsets and prepare-broker on every broker, \
+             then start the controllers."
         }
         (_, KraftProgress::ControllersStarted, _) => {
-            "No broker has registered yet. Start each broker once record-offsets and prepare-broker have run on it."
+            "No broker has registered yet. Start each broker once record-offsets and prepare-broker have \
+             run on it."
         }
         (_, KraftProgress::BrokersStarted, _) => {
-            "Check the messages: verify again with --offsets (the files of record-offsets) and --bootstrap-server."
+            "Check the messages: verify again with --offsets (the files from record-offsets) and \
+             --bootstrap-server."
         }
     }
 }
@@ -235,17 +246,21 @@ mod tests {
     use super::*;
     use crate::report::sample;
 
-    const WHATS: [What; 3] = [What::MissingInKraft, What::Different, What::OnlyInKraft];
+    const DIFFERENCE_KINDS: [DifferenceKind; 3] = [
+        DifferenceKind::MissingInKraft,
+        DifferenceKind::Different,
+        DifferenceKind::OnlyInKraft,
+    ];
 
-    fn in_state(mut report: Report, relation: Relation, progress: KraftProgress) -> Report {
+    fn in_state(mut report: ParityReport, relation: Relation, progress: KraftProgress) -> ParityReport {
         (report.relation, report.kraft.progress) = (relation, progress);
         report
     }
 
     /// A report with metadata differences, before any node has started.
-    fn different() -> Report {
+    fn different() -> ParityReport {
         let report = in_state(sample::small(), Relation::Copied, KraftProgress::NotStarted);
-        Report { data: None, ..report }
+        ParityReport { data: None, ..report }
     }
 
     #[test]
@@ -255,7 +270,7 @@ mod tests {
                 let report = in_state(sample::empty(), relation, progress);
                 for step in Kind::ALL
                     .iter()
-                    .flat_map(|&kind| WHATS.map(|what| step(&report, kind, what)))
+                    .flat_map(|&kind| DIFFERENCE_KINDS.map(|what| step(&report, kind, what)))
                 {
                     assert!(
                         step.ends_with('.') && step.starts_with(char::is_uppercase),
@@ -270,7 +285,7 @@ mod tests {
     fn missing_topic_blocks_broker_start_and_finalize() {
         let step = |relation| {
             let report = in_state(sample::empty(), relation, KraftProgress::ControllersStarted);
-            step(&report, Kind::Topics, What::MissingInKraft)
+            step(&report, Kind::Topics, DifferenceKind::MissingInKraft)
         };
         assert!(step(Relation::Copied).starts_with("Do not start brokers"));
         assert!(step(Relation::Copied).contains("Stop the controllers"));
@@ -282,7 +297,7 @@ mod tests {
         let report = in_state(sample::empty(), Relation::Copied, KraftProgress::BrokersStarted);
         for step in Kind::ALL
             .iter()
-            .flat_map(|&kind| WHATS.map(|what| step(&report, kind, what)))
+            .flat_map(|&kind| DIFFERENCE_KINDS.map(|what| step(&report, kind, what)))
         {
             assert!(
                 !step.contains("migrate again") && !step.contains("start brokers"),
@@ -314,7 +329,7 @@ mod tests {
             KraftProgress::ControllersStarted,
         ));
         assert!(
-            next.contains("`kraft-bridge preflight --with` must exit with 0 before"),
+            next.contains("`kraft-bridge preflight --target` must exit with 0 before"),
             "{next}"
         );
         assert!(
@@ -336,7 +351,7 @@ mod tests {
         );
 
         report.differences[0].kind = Kind::ClusterId;
-        assert!(next(&report).starts_with("These are two clusters"));
+        assert!(next(&report).starts_with("These are different clusters"));
     }
 
     #[test]
@@ -351,20 +366,20 @@ mod tests {
         report.differences.clear();
         let next = next(&report);
         assert!(
-            next.starts_with("1 thing was not compared") && next.ends_with("verify again"),
+            next.starts_with("1 item was not compared") && next.ends_with("verify again"),
             "{next}"
         );
     }
 
     #[test]
-    fn unrepresentable_entry_is_to_be_removed() {
+    fn unrepresentable_entry_advises_removal() {
         let mut report = different();
         report.differences[0].rule = Some("not-representable".to_owned());
         assert_eq!(next(&report), NOT_REPRESENTABLE);
     }
 
     #[test]
-    fn rolled_back_log_is_never_to_be_started() {
+    fn rolled_back_log_advises_not_to_start() {
         for mut report in [sample::empty(), different()] {
             report.notices = sample::small().not_compared;
             report.notices[0].code = "migration-rolled-back".to_owned();

@@ -1,25 +1,25 @@
-//! Reports for the tests: one with everything that a report can hold, one of an empty cluster.
+//! Sample reports for tests: one with every field populated, and one of an empty cluster.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use kraft_bridge_migration::diff::{Difference, Kind, Relation, What};
+use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::MigrationZnode;
 use kraft_bridge_migration::parity::{
-    DataCheck, KraftProgress, KraftSide, Notice, Recording, Report, RuleUse, SCHEMA_VERSION, Settling,
+    DataCheck, KraftProgress, KraftSide, Notice, ParityReport, Recording, RuleUse, SCHEMA_VERSION, Settling,
     Totals, Verdict, ZookeeperSide,
 };
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 
-/// A name that is an attack on whatever shows it.
+/// A name with HTML and terminal escape sequences, to test escaping.
 pub(super) const HOSTILE: &str = "</script><img src=x onerror=\"alert('1')\">\u{1b}[2J\u{202e}\n&amp;";
 
-/// Nothing on either side, and equal.
-pub(super) fn empty() -> Report {
-    Report {
+/// Returns the report of an empty cluster, with the verdict "equal".
+pub(super) fn empty() -> ParityReport {
+    ParityReport {
         schema_version: SCHEMA_VERSION,
         tool_version: env!("CARGO_PKG_VERSION").to_owned(),
         time: "2026-03-01T12:00:00Z".to_owned(),
@@ -59,8 +59,8 @@ pub(super) fn empty() -> Report {
     }
 }
 
-/// One of everything, among it a name that is an attack.
-pub(super) fn small() -> Report {
+/// Returns a report with one of every kind of entry, including [`HOSTILE`].
+pub(super) fn small() -> ParityReport {
     let mut report = empty();
     report.verdict = Verdict::Different;
     report.zookeeper = ZookeeperSide {
@@ -190,7 +190,7 @@ fn differences() -> Vec<Difference> {
             kind: Kind::Topics,
             entity: "orders".to_owned(),
             path: "/brokers/topics/orders".to_owned(),
-            what: What::MissingInKraft,
+            what: DifferenceKind::MissingInKraft,
             field: None,
             zookeeper: Some("10 partitions".to_owned()),
             kraft: None,
@@ -232,7 +232,7 @@ fn differences() -> Vec<Difference> {
             kind: Kind::Topics,
             entity: HOSTILE.to_owned(),
             path: format!("/brokers/topics/{HOSTILE}"),
-            what: What::OnlyInKraft,
+            what: DifferenceKind::OnlyInKraft,
             field: None,
             zookeeper: None,
             kraft: Some("1 partition".to_owned()),
@@ -253,7 +253,7 @@ fn field(
         kind,
         entity: entity.to_owned(),
         path: path.to_owned(),
-        what: What::Different,
+        what: DifferenceKind::Different,
         field: Some(field.to_owned()),
         zookeeper: zookeeper.map(str::to_owned),
         kraft: kraft.map(str::to_owned),
@@ -316,8 +316,8 @@ fn notice(severity: Severity, path: &str, code: &str, problem: &str, action: &st
     }
 }
 
-/// Compares with `fixtures/reports/NAME`; what differs is left beside it as `NAME.new`, to be looked at and taken.
-pub(super) fn expect(name: &str, actual: &str) {
+/// Compares `actual` with `fixtures/reports/NAME`. On a mismatch, writes `NAME.new` for review and panics.
+pub(super) fn assert_fixture(name: &str, actual: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("fixtures/reports")
         .join(name);
@@ -328,7 +328,7 @@ pub(super) fn expect(name: &str, actual: &str) {
     }
     fs::write(&new, actual).unwrap();
     panic!(
-        "{name} is another now: look at {} and, if it is right, rename it",
+        "{name} has changed; review {} and rename it if it is correct",
         new.display()
     );
 }

@@ -1,4 +1,4 @@
-//! The report on a terminal: the verdict first, what was compared, what differs, worst first, and what comes next.
+//! The text report: verdict, scope, differences (most severe first) and next step.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,24 +6,24 @@ use std::fmt;
 use kraft_bridge_migration::diff::{Difference, Kind};
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::parity::summary::{LINE_MAX, line, verdict};
-use kraft_bridge_migration::parity::{KraftSide, Notice, Report, Totals, ZookeeperSide, summary};
-use kraft_bridge_protocol::text::{Visible, counted, grouped};
+use kraft_bridge_migration::parity::{KraftSide, Notice, ParityReport, Totals, ZookeeperSide, summary};
+use kraft_bridge_protocol::text::{Escaped, counted, grouped};
 
 use super::next::next;
 use crate::report::age::age;
 
-/// Differences that are written out; the rest is counted.
+/// Maximum number of differences printed; the rest are counted.
 const DIFFERENCES_MAX: usize = 50;
-/// Notices that are written out; the rest is counted.
+/// Maximum number of notices printed; the rest are counted.
 const NOTICES_MAX: usize = 20;
 
-/// Shows a report as text.
-pub(crate) struct ReportText<'a>(pub(crate) &'a Report);
+/// Formats a report as text.
+pub(crate) struct ReportText<'a>(pub(crate) &'a ParityReport);
 
 impl fmt::Display for ReportText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
-        write!(f, "{}", Summary(report))?;
+        write!(f, "{}", ReportSummary(report))?;
         if let Some(data) = &report.data {
             write_notices(f, "data", &data.problems)?;
             write_notices(f, "data, ignored", &data.ignored)?;
@@ -36,15 +36,15 @@ impl fmt::Display for ReportText<'_> {
         write_explained(f, report)?;
         write_ignored(f, &report.ignored)?;
         write_notices(f, "not compared", &report.not_compared)?;
-        write_notices(f, "worth knowing", &report.notices)?;
+        write_notices(f, "note", &report.notices)?;
         writeln!(f, "\nnext: {}", next(report))
     }
 }
 
-/// Shows the verdict and what was compared.
-pub(crate) struct Summary<'a>(pub(crate) &'a Report);
+/// Formats the verdict and the scope of the comparison.
+pub(crate) struct ReportSummary<'a>(pub(crate) &'a ParityReport);
 
-impl fmt::Display for Summary<'_> {
+impl fmt::Display for ReportSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
         writeln!(f, "{}", verdict(report))?;
@@ -53,28 +53,28 @@ impl fmt::Display for Summary<'_> {
         if let Some(check) = &report.data {
             writeln!(f, "data: {}", summary::scope(check))?;
         }
-        writeln!(f, "compared at {}{}", Visible(&report.time), settled(report))
+        writeln!(f, "compared at {}{}", Escaped(&report.time), settled(report))
     }
 }
 
-/// How many differences went away while the cluster moved; empty if it stood still.
-fn settled(report: &Report) -> String {
+/// Describes the differences that were resolved by rereading; empty if nothing was reread.
+fn settled(report: &ParityReport) -> String {
     let settling = report.settling;
     if settling.rounds == 0 {
         return String::new();
     }
     let rounds = counted(u64::from(settling.rounds), "time", "times");
     let settled = counted(settling.settled, "difference", "differences");
-    format!("; what differed was read again {rounds}, and {settled} settled")
+    format!("; differences were reread {rounds}, and {settled} settled")
 }
 
 fn write_zookeeper(f: &mut fmt::Formatter<'_>, side: &ZookeeperSide, time: &str) -> fmt::Result {
-    writeln!(f, "ZooKeeper: {}", Visible(&side.source))?;
+    writeln!(f, "ZooKeeper: {}", Escaped(&side.source))?;
     let znodes = counted(side.znodes, "znode", "znodes");
     write!(f, "    zxid {} to {}, {znodes}", side.first_zxid, side.last_zxid)?;
-    if let Some(youngest) = &side.youngest {
-        write!(f, ", the youngest of {}", Visible(youngest))?;
-        age(youngest, time).map_or(Ok(()), |age| write!(f, " ({age})"))?;
+    if let Some(last_modified) = &side.youngest {
+        write!(f, ", last modified {}", Escaped(last_modified))?;
+        age(last_modified, time).map_or(Ok(()), |age| write!(f, " ({age})"))?;
     }
     writeln!(f)?;
     if let Some(migration) = &side.migration {
@@ -88,7 +88,7 @@ fn write_zookeeper(f: &mut fmt::Formatter<'_>, side: &ZookeeperSide, time: &str)
 }
 
 fn write_kraft(f: &mut fmt::Formatter<'_>, side: &KraftSide) -> fmt::Result {
-    writeln!(f, "KRaft: {}", Visible(&side.target))?;
+    writeln!(f, "KRaft: {}", Escaped(&side.target))?;
     let records = counted(side.records, "record", "records");
     write!(
         f,
@@ -96,10 +96,10 @@ fn write_kraft(f: &mut fmt::Formatter<'_>, side: &KraftSide) -> fmt::Result {
         side.end_offset, side.epoch
     )?;
     if let Some(version) = &side.metadata_version {
-        write!(f, ", metadata.version {}", Visible(version))?;
+        write!(f, ", metadata.version {}", Escaped(version))?;
     }
     if let Some(state) = &side.migration_state {
-        write!(f, ", migration state {}", Visible(state))?;
+        write!(f, ", migration state {}", Escaped(state))?;
     }
     writeln!(f)?;
     write_identity(f, side.cluster_id.as_deref(), &side.digest)
@@ -110,12 +110,12 @@ fn write_identity(f: &mut fmt::Formatter<'_>, cluster_id: Option<&str>, digest: 
     writeln!(
         f,
         "    cluster id {}, digest {}",
-        Visible(cluster_id),
-        Visible(digest)
+        Escaped(cluster_id),
+        Escaped(digest)
     )
 }
 
-fn write_totals(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result {
+fn write_totals(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     const HEADINGS: [&str; 7] = [
         "ZooKeeper",
         "KRaft",
@@ -146,7 +146,7 @@ fn write_totals(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result {
     }
     if !report.left_out.is_empty() {
         let titles: Vec<_> = report.left_out.iter().copied().map(Kind::title).collect();
-        writeln!(f, "left out: {}", titles.join(", "))?;
+        writeln!(f, "excluded: {}", titles.join(", "))?;
     }
     Ok(())
 }
@@ -172,7 +172,7 @@ fn columns(totals: &Totals) -> [u64; 7] {
     ]
 }
 
-fn write_differences(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result {
+fn write_differences(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     if !report.differences.is_empty() {
         writeln!(f)?;
     }
@@ -188,13 +188,13 @@ fn write_differences(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result
         .sum::<u64>()
         .saturating_sub(shown);
     if more > 0 {
-        writeln!(f, "… and {} more: see --json or --html", grouped(more))?;
+        writeln!(f, "… and {} more; see --json or --html", grouped(more))?;
     }
     Ok(())
 }
 
-/// What each rule explains: how many, why, and one of them.
-fn write_explained(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result {
+/// Writes the count, the reason and an example for each rule that explains differences.
+fn write_explained(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     for (rule, differences) in by_rule(&report.explained) {
         let Some(rule_use) = report.rules.get(rule) else {
             continue;
@@ -202,18 +202,18 @@ fn write_explained(f: &mut fmt::Formatter<'_>, report: &Report) -> fmt::Result {
         writeln!(
             f,
             "explained by {}: {}  {}",
-            Visible(rule),
+            Escaped(rule),
             grouped(rule_use.differences),
-            Visible(&rule_use.text)
+            Escaped(&rule_use.text)
         )?;
         if let Some(example) = differences.first() {
-            writeln!(f, "    such as {}", line(example))?;
+            writeln!(f, "    for example {}", line(example))?;
         }
     }
     Ok(())
 }
 
-/// Differences by the rule that they name.
+/// Groups differences by their rule.
 pub(super) fn by_rule(differences: &[Difference]) -> BTreeMap<&str, Vec<&Difference>> {
     let mut rules: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for difference in differences {
@@ -229,7 +229,7 @@ fn counts(differences: &[&Difference]) -> String {
 
 fn write_ignored(f: &mut fmt::Formatter<'_>, ignored: &[Difference]) -> fmt::Result {
     for (rule, differences) in by_rule(ignored) {
-        writeln!(f, "ignored by {}: {}", Visible(rule), counts(&differences))?;
+        writeln!(f, "ignored by {}: {}", Escaped(rule), counts(&differences))?;
     }
     Ok(())
 }
@@ -247,11 +247,11 @@ fn write_notices(f: &mut fmt::Formatter<'_>, heading: &str, notices: &[Notice]) 
             notice.problem,
             notice.action
         );
-        writeln!(f, "{}", Visible(&text).shortened(LINE_MAX))?;
+        writeln!(f, "{}", Escaped(&text).truncated(LINE_MAX))?;
     }
     let more = notices.len().saturating_sub(NOTICES_MAX);
     if more > 0 {
-        writeln!(f, "{heading}: … and {more} more: --json or --html show all")?;
+        writeln!(f, "{heading}: … and {more} more; see --json or --html")?;
     }
     Ok(())
 }
@@ -270,13 +270,13 @@ mod tests {
     use crate::report::sample;
 
     #[test]
-    fn a_report_reads_from_the_verdict_to_the_next_step() {
-        sample::expect("small.txt", &ReportText(&sample::small()).to_string());
-        sample::expect("empty.txt", &ReportText(&sample::empty()).to_string());
+    fn text_report_matches_fixture() {
+        sample::assert_fixture("small.txt", &ReportText(&sample::small()).to_string());
+        sample::assert_fixture("empty.txt", &ReportText(&sample::empty()).to_string());
     }
 
     #[test]
-    fn no_name_can_command_the_terminal_or_begin_a_line_of_its_own() {
+    fn control_characters_in_names_are_escaped() {
         let text = ReportText(&sample::small()).to_string();
         let harmful = |character: char| character.is_control() && character != '\n';
         assert!(!text.contains(harmful) && !text.contains('\u{202e}'), "{text}");
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn many_differences_are_counted_beyond_the_first_fifty() {
+    fn differences_beyond_the_limit_are_counted() {
         let mut report = sample::small();
         report.data = None;
         report.differences = vec![report.differences[0].clone(); 1_254];
@@ -298,7 +298,7 @@ mod tests {
         let text = ReportText(&report).to_string();
         assert_eq!(text.matches("missing in KRaft;").count(), DIFFERENCES_MAX);
         assert!(
-            text.contains("\n… and 1,204 more: see --json or --html\n"),
+            text.contains("\n… and 1,204 more; see --json or --html\n"),
             "{text}"
         );
     }

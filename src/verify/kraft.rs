@@ -1,4 +1,4 @@
-//! The KRaft side: a quorum that runs, or files; read once, and kept up to date.
+//! The KRaft side of a comparison: a live quorum or files, read once and then kept up to date.
 
 use std::collections::BTreeSet;
 
@@ -7,68 +7,68 @@ use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_migration::parity::{KraftSource, Wanted};
+use kraft_bridge_migration::parity::{KraftInput, KraftSource};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
-use kraft_bridge_raft::storage::batch_reader::{Entry, Place};
+use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 
-use super::target::{Target, TargetError};
-use crate::admin::{LiveQuorum, QuorumError, QuorumUri, Reading};
+use super::target::{KraftReadError, LogFiles};
+use crate::admin::{LiveQuorum, QuorumError, QuorumUri, ReadOutcome};
 use crate::output::progress;
 
-/// How often in a row a quorum may say that all that was read is void.
-const STARTS_MAX: u32 = 5;
+/// Maximum number of consecutive attempts to read a live log from its start.
+const READ_ATTEMPTS_MAX: u32 = 5;
 
-/// What KRaft says.
-pub(crate) struct Kraft {
-    source: Source,
-    log: Log,
+/// The replayed KRaft metadata and its source.
+pub(crate) struct KraftMetadata {
+    source: LogSource,
+    log: ReplayedLog,
 }
 
-/// Where the log comes from.
-pub(crate) enum Source {
-    /// A quorum that runs, with its name.
+/// Source of the metadata log.
+pub(crate) enum LogSource {
+    /// A live quorum, with its display name.
     Live(Box<LiveQuorum>, String),
-    /// Files.
-    Files(Target),
+    /// Log files on disk.
+    Files(LogFiles),
 }
 
-impl Source {
-    /// A quorum that runs. If `cluster_id` is known, that of another cluster is refused.
+impl LogSource {
+    /// Connects to a live quorum. If `cluster_id` is given, a quorum of another cluster is rejected.
     ///
     /// # Errors
     ///
-    /// [`QuorumError`] when the configuration is of no use.
+    /// [`QuorumError`] if the client configuration is invalid.
     pub(crate) fn quorum(
         uri: &QuorumUri,
         config: &ClientConfig,
         cluster_id: Option<&str>,
-    ) -> Result<Source, QuorumError> {
+    ) -> Result<LogSource, QuorumError> {
         let quorum = LiveQuorum::connect(uri, config, cluster_id)?;
-        Ok(Source::Live(Box::new(quorum), uri.to_string()))
+        Ok(LogSource::Live(Box::new(quorum), uri.to_string()))
     }
 }
 
-/// A metadata log, as far as it has been read.
+/// The part of a metadata log that has been read.
 #[derive(Debug)]
-pub(super) struct Log {
+pub(super) struct ReplayedLog {
     pub(super) replay: Replay,
-    /// What is read, as a person would name it.
+    /// Display name of the source.
     pub(super) name: String,
     /// Cluster id, if it is known.
     pub(super) cluster_id: Option<String>,
-    /// Where the reading ended.
+    /// End offset (exclusive) and epoch of the records read.
     pub(super) end: OffsetAndEpoch,
-    /// What the records touched since this was last asked.
+    /// Scopes changed since the last `catch_up`.
     pub(super) scopes: BTreeSet<Scope>,
 }
 
-impl Log {
-    pub(super) fn new(name: String) -> Log {
+impl ReplayedLog {
+    pub(super) fn new(name: String) -> ReplayedLog {
         let end = OffsetAndEpoch {
             epoch: Epoch(0),
             offset: Offset(0),
         };
-        Log {
+        ReplayedLog {
             replay: Replay::default(),
             name,
             cluster_id: None,
@@ -77,16 +77,16 @@ impl Log {
         }
     }
 
-    /// Takes the next entry of the log in.
-    pub(super) fn push(&mut self, place: Place, entry: Entry<'_>) -> Result<(), TargetError> {
+    /// Replays the next entry of the log.
+    pub(super) fn push(&mut self, location: RecordLocation, entry: Entry<'_>) -> Result<(), KraftReadError> {
         self.end = OffsetAndEpoch {
-            epoch: place.epoch,
-            offset: Offset(place.offset.0 + 1),
+            epoch: location.epoch,
+            offset: Offset(location.offset.0 + 1),
         };
         let Entry::Data(bytes) = entry else { return Ok(()) };
-        let offset = place.offset;
+        let offset = location.offset;
         let log = || self.name.clone();
-        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| TargetError::Record {
+        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| KraftReadError::Record {
             log: log(),
             offset,
             error,
@@ -96,7 +96,7 @@ impl Log {
         }
         self.replay
             .push(offset, record)
-            .map_err(|error| TargetError::Replay {
+            .map_err(|error| KraftReadError::Replay {
                 log: log(),
                 offset,
                 error,
@@ -104,54 +104,54 @@ impl Log {
     }
 }
 
-impl Kraft {
-    /// Reads the source to its end.
+impl KraftMetadata {
+    /// Reads the whole log.
     ///
     /// # Errors
     ///
-    /// [`TargetError`].
-    pub(crate) fn open(source: Source, cluster_id: Option<&str>) -> Result<Kraft, TargetError> {
+    /// [`KraftReadError`] if the log cannot be read or replayed.
+    pub(crate) fn open(source: LogSource, cluster_id: Option<&str>) -> Result<KraftMetadata, KraftReadError> {
         let name = match &source {
-            Source::Live(_, name) => name.clone(),
-            Source::Files(target) => target.name(),
+            LogSource::Live(_, name) => name.clone(),
+            LogSource::Files(target) => target.name(),
         };
-        let mut kraft = Kraft {
+        let mut kraft = KraftMetadata {
             source,
-            log: Log::new(name),
+            log: ReplayedLog::new(name),
         };
         if kraft.is_live() {
-            // The servers have been told it, and would have refused another one; and a node knows its own.
+            // A live quorum has already checked this id, and the local node knows its own.
             kraft.log.cluster_id = cluster_id.map(str::to_owned);
         }
         kraft.read()?;
         Ok(kraft)
     }
 
-    /// Whether it can change.
+    /// Returns true if the log can still grow.
     pub(crate) fn is_live(&self) -> bool {
-        !matches!(self.source, Source::Files(_))
+        !matches!(self.source, LogSource::Files(_))
     }
 
-    fn read(&mut self) -> Result<(), TargetError> {
+    fn read(&mut self) -> Result<(), KraftReadError> {
         match &mut self.source {
-            Source::Files(target) => {
+            LogSource::Files(target) => {
                 let before = self.log.end;
                 self.log = target.read()?;
                 if before == self.log.end {
                     self.log.scopes.clear();
                 }
             }
-            Source::Live(quorum, _) => read_live(quorum, &mut self.log)?,
+            LogSource::Live(quorum, _) => read_live(quorum, &mut self.log)?,
         }
         Ok(())
     }
 }
 
-impl KraftSource for Kraft {
-    type Error = TargetError;
+impl KraftSource for KraftMetadata {
+    type Error = KraftReadError;
 
-    fn wanted(&self) -> Wanted<'_> {
-        Wanted {
+    fn wanted(&self) -> KraftInput<'_> {
+        KraftInput {
             replay: &self.log.replay,
             target: &self.log.name,
             cluster_id: self.log.cluster_id.as_deref(),
@@ -160,36 +160,36 @@ impl KraftSource for Kraft {
         }
     }
 
-    fn catch_up(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<(), TargetError> {
+    fn catch_up(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<(), KraftReadError> {
         self.read()?;
         scopes.append(&mut self.log.scopes);
         Ok(())
     }
 }
 
-fn read_live(quorum: &mut LiveQuorum, log: &mut Log) -> Result<(), TargetError> {
-    for _ in 0..STARTS_MAX {
-        let bar = progress::reading_log(None);
-        let read = quorum.read(|place, entry| {
+fn read_live(quorum: &mut LiveQuorum, log: &mut ReplayedLog) -> Result<(), KraftReadError> {
+    for _ in 0..READ_ATTEMPTS_MAX {
+        let bar = progress::log_read_bar(None);
+        let read = quorum.read(|location, entry| {
             bar.inc(1);
-            log.push(place, entry)
+            log.push(location, entry)
         });
         bar.finish_and_clear();
         match read? {
-            Reading::UpTo(up_to) => {
+            ReadOutcome::UpTo(up_to) => {
                 log.end = up_to.end;
                 return Ok(());
             }
-            Reading::StartOver(reason) => {
-                tracing::info!(?reason, "reading the metadata log from its start again");
-                *log = Log {
+            ReadOutcome::StartOver(reason) => {
+                tracing::info!(?reason, "Rereading the metadata log from its start");
+                *log = ReplayedLog {
                     cluster_id: log.cluster_id.take(),
-                    ..Log::new(log.name.clone())
+                    ..ReplayedLog::new(log.name.clone())
                 };
             }
         }
     }
-    Err(TargetError::Restless {
+    Err(KraftReadError::TooManyRestarts {
         log: log.name.clone(),
     })
 }

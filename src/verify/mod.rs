@@ -1,13 +1,13 @@
-//! Verifying a migration: both sides are read, wherever they are, kept up to date, and compared.
+//! Verifies a migration: reads ZooKeeper and KRaft, keeps both up to date, and compares them.
 //!
 //! ```text
-//!  --from ─ Zookeeper ─┐           ┌─ scopes touched ─▶ unexplained ─▶ Settle ─┐
-//!                      ├─ catch up ┤                                           ├─ until all stays or is gone ─▶ Report
-//!  --with ─ Kraft ─────┘           └──────────── read again ◀──────────────────┘
+//!  --from ─── ZkMetadata ────┐           ┌─ changed scopes ─▶ unexplained ─▶ settle ─┐
+//!                            ├─ catch up ┤                                           ├─ confirmed or resolved ─▶ report
+//!  --target ─ KraftMetadata ─┘           └──────────── read again ◀──────────────────┘
 //! ```
 
 mod kraft;
 mod target;
 
-pub(crate) use kraft::{Kraft, Source};
-pub(crate) use target::Target;
+pub(crate) use kraft::{KraftMetadata, LogSource};
+pub(crate) use target::LogFiles;

@@ -1,4 +1,4 @@
-//! The KRaft side as files: a metadata log directory, or one checkpoint or segment of it.
+//! The KRaft side as files: a metadata log directory, or a single snapshot or segment.
 
 use std::path::{Path, PathBuf};
 
@@ -7,49 +7,49 @@ use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::wire::WireError;
-use kraft_bridge_raft::storage::batch_reader::{BatchFile, Place, ReadError};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError, RecordLocation};
 use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError};
 
-use super::kraft::Log;
+use super::kraft::ReplayedLog;
 use crate::admin::QuorumError;
 use crate::offline::{ListedVoters, VoterMismatchError};
 use crate::output::progress;
 
-/// What `migrate --output` puts beside the log directory.
+/// The configuration file that `migrate --output` writes next to the log directory.
 const CONTROLLER_PROPERTIES: &str = "controller.properties";
 
-/// Where the metadata log is.
+/// Location of a metadata log on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum LogFiles {
     /// `metadata.log.dir`, or `__cluster_metadata-0` inside it.
     Directory(PathBuf),
-    /// A checkpoint.
-    Checkpoint(PathBuf),
-    /// A segment.
+    /// A snapshot file.
+    Snapshot(PathBuf),
+    /// A segment file.
     Segment(PathBuf),
 }
 
-/// Why the KRaft side can't be read.
+/// Failure to read the KRaft side.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum TargetError {
-    /// It is none of the forms.
+pub(crate) enum KraftReadError {
+    /// The path is not a supported kind of target.
     #[error(
-        "{}: is neither a metadata log directory (metadata.log.dir, or __cluster_metadata-0 in it), a \
-         checkpoint or segment of one, nor a controller's configuration file named *.properties",
+        "{}: unrecognized target; expected a metadata log directory (metadata.log.dir or its \
+         __cluster_metadata-0), a snapshot or segment file, or a controller's *.properties file",
         path.display()
     )]
-    Form {
-        /// What was given.
+    Unrecognized {
+        /// The given path.
         path: PathBuf,
     },
-    /// The configuration file is wrong.
+    /// The configuration file is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The directory is no log.
+    /// The directory is not a valid metadata log directory.
     #[error(transparent)]
     Directory(#[from] LogDirError),
-    /// The directory is not the one that the log lists for its node.
+    /// The directory id differs from the one in the log's voter record.
     #[error("{}: {error}: {}", path.display(), VoterMismatchError::REMEDY)]
     Voter {
         /// The directory.
@@ -57,70 +57,71 @@ pub(crate) enum TargetError {
         /// The two ids.
         error: VoterMismatchError,
     },
-    /// A file is damaged, cut off or missing.
+    /// A file is corrupt, truncated or missing.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// A record is not one of Kafka's, as far as we know them.
-    #[error("{log}, offset {offset}: no metadata record that is known: {error}")]
+    /// A record cannot be decoded.
+    #[error("{log}, offset {offset}: unknown or malformed metadata record: {error}")]
     Record {
         /// The log.
         log: String,
         /// Offset of the record.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: WireError,
     },
-    /// The quorum can't be read.
+    /// The quorum cannot be read.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
-    /// The quorum's log has been cut or replaced again and again while it was read.
-    #[error(
-        "{log}: its log was replaced by a newer checkpoint each time before it was read to its end: try again"
-    )]
-    Restless {
+    /// The quorum's log was truncated or replaced during every attempt to read it.
+    #[error("{log}: the log was replaced by a newer snapshot during every attempt to read it; try again")]
+    TooManyRestarts {
         /// The log.
         log: String,
     },
-    /// A record contradicts those before it.
-    #[error("{log}, offset {offset}: {error}; the log lacks records before it: give the whole directory")]
+    /// A record is inconsistent with the preceding ones.
+    #[error(
+        "{log}, offset {offset}: {error}; earlier records are missing, so specify the whole log directory"
+    )]
     Replay {
         /// The log.
         log: String,
         /// Offset of the record.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: ReplayError,
     },
 }
 
-impl Target {
-    /// The target that the path names; a controller's configuration file, or what `migrate --output` made, stands for
-    /// the log directory it names.
+impl LogFiles {
+    /// Resolves a path. A controller's configuration file or a `migrate --output` directory resolves to its
+    /// metadata log directory.
     ///
     /// # Errors
     ///
-    /// [`TargetError::Form`], or [`TargetError::Config`] when the configuration file can't be used.
-    pub(crate) fn of(path: &Path) -> Result<Target, TargetError> {
+    /// [`KraftReadError::Unrecognized`] if the path is not recognized; [`KraftReadError::Config`] if the
+    /// configuration is invalid.
+    pub(crate) fn from_path(path: &Path) -> Result<LogFiles, KraftReadError> {
         let generated = path.join(CONTROLLER_PROPERTIES);
         if generated.is_file() {
-            return Target::of(&generated);
+            return LogFiles::from_path(&generated);
         }
         if path
             .extension()
             .is_some_and(|extension| extension == "properties")
         {
-            return Ok(Target::Directory(KafkaConfig::load(path)?.metadata_log_dir));
+            return Ok(LogFiles::Directory(KafkaConfig::load(path)?.metadata_log_dir));
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let owned = path.to_owned();
         if path.is_dir() {
-            Ok(Target::Directory(owned))
-        } else if name == file_names::BOOTSTRAP_CHECKPOINT || file_names::parse_checkpoint(&name).is_some() {
-            Ok(Target::Checkpoint(owned))
+            Ok(LogFiles::Directory(owned))
+        } else if name == file_names::BOOTSTRAP_CHECKPOINT || file_names::parse_snapshot(&name).is_some() {
+            Ok(LogFiles::Snapshot(owned))
         } else if file_names::parse_segment(&name).is_some() {
-            Ok(Target::Segment(owned))
+            Ok(LogFiles::Segment(owned))
         } else {
-            Err(TargetError::Form { path: owned })
+            Err(KraftReadError::Unrecognized { path: owned })
         }
     }
 
@@ -128,82 +129,82 @@ impl Target {
     ///
     /// # Errors
     ///
-    /// [`TargetError`]: a log that was read in part is no log.
-    pub(super) fn read(&self) -> Result<Log, TargetError> {
-        let mut log = Log::new(self.name());
+    /// [`KraftReadError`] if any part of it cannot be read or replayed.
+    pub(super) fn read(&self) -> Result<ReplayedLog, KraftReadError> {
+        let mut log = ReplayedLog::new(self.name());
         match self {
-            Target::Directory(path) => {
+            LogFiles::Directory(path) => {
                 let directory = LogDir::open(path)?;
                 let mut bar = FilesBar::new(directory.files());
                 let mut voters = ListedVoters::default();
-                log.end = directory.for_each(|place, entry| {
+                log.end = directory.for_each(|location, entry| {
                     voters.replay(&entry);
-                    log.push(bar.at(place), entry)
+                    log.push(bar.advance(location), entry)
                 })?;
                 if let Some(Err(error)) = directory.identity.as_ref().map(|identity| voters.check(identity)) {
                     let path = path.clone();
-                    return Err(TargetError::Voter { path, error });
+                    return Err(KraftReadError::Voter { path, error });
                 }
                 log.cluster_id = directory.identity.and_then(|identity| identity.cluster_id);
             }
-            Target::Checkpoint(path) => {
+            LogFiles::Snapshot(path) => {
                 let mut bar = FilesBar::new([path.as_path()]);
                 BatchFile::open(path)?
-                    .for_each_of_checkpoint(|place, entry| log.push(bar.at(place), entry))?;
+                    .for_each_in_snapshot(|location, entry| log.push(bar.advance(location), entry))?;
                 let id = path
                     .file_name()
-                    .and_then(|name| file_names::parse_checkpoint(&name.to_string_lossy()));
+                    .and_then(|name| file_names::parse_snapshot(&name.to_string_lossy()));
                 log.end = id.unwrap_or(log.end);
             }
-            Target::Segment(path) => {
+            LogFiles::Segment(path) => {
                 let mut bar = FilesBar::new([path.as_path()]);
-                BatchFile::open(path)?.for_each(|place, entry| log.push(bar.at(place), entry))?;
+                BatchFile::open(path)?.for_each(|location, entry| log.push(bar.advance(location), entry))?;
             }
         }
         Ok(log)
     }
 
-    /// As a person would name it.
+    /// Returns the display name.
     pub(super) fn name(&self) -> String {
         match self {
-            Target::Directory(path) | Target::Checkpoint(path) | Target::Segment(path) => {
+            LogFiles::Directory(path) | LogFiles::Snapshot(path) | LogFiles::Segment(path) => {
                 path.display().to_string()
             }
         }
     }
 }
 
-/// Shows how far files that are read one after the other have been read.
+/// Progress bar over files that are read in sequence.
 struct FilesBar {
     bar: ProgressBar,
-    /// Bytes of the files before the present one.
+    /// Bytes read from the preceding files.
     before: u64,
     last: u64,
 }
 
 impl FilesBar {
     fn new<'a>(files: impl IntoIterator<Item = &'a Path>) -> FilesBar {
-        // A file that can't be looked at fails when it is read.
+        // Ignore errors here; reading the file reports them.
         let lengths = files.into_iter().filter_map(|path| path.metadata().ok());
         let bytes = lengths.map(|metadata| metadata.len()).sum();
         FilesBar {
-            bar: progress::reading_log(Some(bytes)),
+            bar: progress::log_read_bar(Some(bytes)),
             before: 0,
             last: 0,
         }
     }
 
-    /// Shows that the reading is at this place, and hands it on.
-    fn at(&mut self, place: Place) -> Place {
-        if place.position < self.last {
-            // The next file begins.
+    /// Advances the bar to `location` and returns it.
+    fn advance(&mut self, location: RecordLocation) -> RecordLocation {
+        if location.position < self.last {
+            // A lower position means that the next file has started.
             self.before += self.last;
         }
-        if place.position != self.last {
-            self.last = place.position;
+        if location.position != self.last {
+            self.last = location.position;
             self.bar.set_position(self.before + self.last);
         }
-        place
+        location
     }
 }
 

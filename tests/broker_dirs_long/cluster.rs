@@ -109,7 +109,7 @@ impl Cluster {
         format!("127.0.0.1:{}", self.ports[id])
     }
 
-    /// Starts brokers, in KRaft mode if the controller runs.
+    /// Starts brokers, in KRaft mode if the controller is running.
     pub(crate) fn start(&mut self, ids: &[usize]) {
         let (mode, version) = match self.controller {
             Some(_) => ("new", TARGET),
@@ -135,7 +135,8 @@ impl Cluster {
         stop_all(ids.iter().map(|id| self.brokers.remove(id).unwrap()).collect()).unwrap();
     }
 
-    /// Stops both brokers while ZooKeeper is paused, so that the ISRs stay complete. Needs controlled shutdown disabled.
+    /// Stops both brokers while ZooKeeper is paused, so that the ISRs stay complete. Needs controlled
+    /// shutdown disabled.
     pub(crate) fn stop_in_sync(&mut self) {
         self.zookeeper.pause().unwrap();
         self.stop(&[1, 2]);
@@ -144,7 +145,7 @@ impl Cluster {
 
     /// Runs `migrate` once the brokers' sessions have ended, and starts the controller.
     pub(crate) fn migrate(&mut self) {
-        let znodes = Znodes::of(&self.zookeeper.address);
+        let znodes = Znodes::new(&self.zookeeper.address);
         wait_for(TIMEOUT, || {
             let ids = znodes.children("/brokers/ids").unwrap();
             let ids = ids.concat();
@@ -227,17 +228,18 @@ impl Cluster {
             command.split(' ').fold(call, Call::and)
         };
         let calls: Vec<Call> = commands.iter().map(call).collect();
-        Tools::of(WITNESS).unwrap().run(&calls).unwrap().pop().unwrap()
+        Tools::new(WITNESS).unwrap().run(&calls).unwrap().pop().unwrap()
     }
 
     /// Runs one of Kafka's tools against broker 1.
     pub(crate) fn tool(&self, tool: Tool, arguments: &str) {
         let arguments = format!("--bootstrap-server {} {arguments}", self.address(1));
-        Tools::of(WITNESS).unwrap().call(tool, &arguments).unwrap();
+        Tools::new(WITNESS).unwrap().call(tool, &arguments).unwrap();
     }
 }
 
-/// Returns the number of records in the witness's lines, such as `orders-0: 100 records, …`, that start with `prefix`.
+/// Returns the number of records in the witness's lines, such as `orders-0: 100 records, …`, that start with
+/// `prefix`.
 pub(crate) fn records(output: &str, prefix: &str) -> usize {
     let lines = output.lines().filter(|line| line.starts_with(prefix));
     lines
@@ -255,11 +257,11 @@ pub(crate) fn replace_with_copy(path: &Path, original: &Path) {
 }
 
 /// Waits until the condition holds.
-pub(crate) fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
+pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     wait_for(TIMEOUT, || {
         condition()
             .then_some(())
-            .ok_or_else(|| format!("waiting until {what}"))
+            .ok_or_else(|| format!("waiting until {description}"))
     })
     .unwrap();
 }

@@ -2,11 +2,12 @@
 
 use std::fs;
 
-use kraft_bridge_harness::{Properties, Tool, turn};
+use kraft_bridge_harness::{Properties, Tool, cluster_lock};
 
 use crate::cluster::Cluster;
 
-/// Returns a stopped and migrated cluster whose topics have no ids, with 1,000 messages in each partition of `orders`.
+/// Returns a stopped and migrated cluster whose topics have no ids, with 1,000 messages in each partition of
+/// `orders`.
 fn migrated(name: &str) -> Cluster {
     let old = Properties::new()
         .with("inter.broker.protocol.version", "2.7")
@@ -36,7 +37,7 @@ fn assert_contains(report: &str, expected: &[&str]) {
 
 #[test]
 fn skipped_prepare_broker_is_reported_even_after_a_refill() {
-    let _turn = turn();
+    let _guard = cluster_lock();
     let mut cluster = migrated("data-check-skipped");
     cluster.start(&[1, 2]);
     cluster.witness(&["await 2 120 isr", "produce orders 1500 10 10"]);
@@ -55,7 +56,7 @@ fn skipped_prepare_broker_is_reported_even_after_a_refill() {
 
 #[test]
 fn complete_migration_passes_until_records_and_offsets_are_deleted() {
-    let _turn = turn();
+    let _guard = cluster_lock();
     let mut cluster = migrated("data-check-complete");
     for id in [1, 2] {
         cluster.prepare(id, &["--apply"]);
@@ -92,7 +93,8 @@ fn complete_migration_passes_until_records_and_offsets_are_deleted() {
             "different: 3 differences need an operator",
             "partition orders-1 [records-deleted] committed records at offsets 0 to 299",
             "group audit [group-offsets-missing]",
-            "group billing [group-offsets-lower] 1 committed offset is lower than at shutdown; orders-0 was 500 and is 7",
+            "group billing [group-offsets-lower] 1 committed offset is lower than at shutdown; orders-0 was \
+             500 and is 7",
         ],
     );
 }

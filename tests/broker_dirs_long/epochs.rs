@@ -1,14 +1,14 @@
-//! Leader epoch checkpoints that Kafka 2.1.0 leaves beside message format v1 (KAFKA-7897).
+//! Leader epoch checkpoints that Kafka 2.1.0 leaves with message format v1 (KAFKA-7897).
 
 use std::fs;
 
-use kraft_bridge_harness::{Properties, turn};
+use kraft_bridge_harness::{Properties, cluster_lock};
 
 use crate::cluster::{Cluster, records, replace_with_copy, wait_until};
 
 #[test]
 fn follower_keeps_its_messages_only_without_the_checkpoint() {
-    let _turn = turn();
+    let _guard = cluster_lock();
     let mut cluster = stopped_cluster();
     let files = [1, 2].map(|id| cluster.path(&format!("data/{id}/orders-0/leader-epoch-checkpoint")));
     let checkpoints = files.each_ref().map(|file| fs::read_to_string(file).unwrap());
@@ -31,7 +31,8 @@ fn follower_keeps_its_messages_only_without_the_checkpoint() {
     assert_eq!(as_prepared, 10_000);
 }
 
-/// Returns two in-sync replicas with 10,000 messages, whose leader changed from broker 1 to broker 2 at offset 1,000.
+/// Returns two in-sync replicas with 10,000 messages, whose leader changed from broker 1 to broker 2 at
+/// offset 1,000.
 fn stopped_cluster() -> Cluster {
     let old = Properties::new()
         .with("log.message.format.version", "0.10.2")
@@ -68,7 +69,7 @@ fn migrate(cluster: &mut Cluster) {
     }
 }
 
-/// Lets broker 1 begin to follow broker 2, stops broker 2, and counts the records that broker 1 serves.
+/// Starts broker 1 as a follower of broker 2, stops broker 2, and counts the records that broker 1 serves.
 fn records_after_failover(cluster: &mut Cluster) -> usize {
     cluster.start(&[2]);
     cluster.start(&[1]);

@@ -1,4 +1,4 @@
-//! `prepare-broker` on directories that real brokers wrote, each problem with and without its fix:
+//! Tests `prepare-broker` on directories written by real brokers, each problem with and without its fix:
 //!
 //! ```text
 //! cargo test --test broker_dirs_long

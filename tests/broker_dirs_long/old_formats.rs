@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kraft_bridge_harness::{Properties, Tool, Tools, turn};
+use kraft_bridge_harness::{Properties, Tool, Tools, cluster_lock};
 
 use crate::cluster::{Cluster, records, wait_until};
 
@@ -12,7 +12,7 @@ const V0: &str = "message.format.version=0.9.0 retention.ms=3600000";
 
 #[test]
 fn each_fix_prevents_its_problem() {
-    let _turn = turn();
+    let _guard = cluster_lock();
     let old = Properties::new().with("offsets.retention.minutes", 1);
     let new = Properties::new()
         .with("log.initial.task.delay.ms", 0)
@@ -84,10 +84,11 @@ fn check_preview(cluster: &Cluster) {
 
 fn rewrite_keys(cluster: &Cluster) {
     let arguments = format!(
-        "--zookeeper {} --alter --entity-type topics --entity-name rewritten --add-config message.format.version=0.11.0",
+        "--zookeeper {} --alter --entity-type topics --entity-name rewritten --add-config \
+         message.format.version=0.11.0",
         cluster.zookeeper.address
     );
-    Tools::of("2.8.2")
+    Tools::new("2.8.2")
         .unwrap()
         .call(Tool::Configs, &arguments)
         .unwrap();

@@ -1,12 +1,12 @@
 //! Brokers that start in KRaft mode without `prepare-broker`.
 
-use kraft_bridge_harness::{Properties, turn};
+use kraft_bridge_harness::{Properties, cluster_lock};
 
 use crate::cluster::{Cluster, records, replace_with_copy};
 
 #[test]
 fn restored_strays_serve_all_messages() {
-    let _turn = turn();
+    let _guard = cluster_lock();
     // Topics get no ids with this protocol.
     let old = Properties::new()
         .with("inter.broker.protocol.version", "2.7")
@@ -36,7 +36,7 @@ fn restored_strays_serve_all_messages() {
     let skipped = cluster.witness(&["await 2 120 isr", "contents"]);
     assert_eq!(records(&skipped, "o"), 0);
 
-    // Broker 1 stops last, so it is elected although it lacks messages.
+    // Broker 1 stops last, so it is elected although it is missing messages.
     cluster.stop(&[2]);
     cluster.stop(&[1]);
     for (id, report) in [
@@ -51,7 +51,8 @@ fn restored_strays_serve_all_messages() {
         assert!(cluster.prepare(id, &[]).ends_with("nothing to do\n"));
     }
     let incomplete = cluster.check_offsets(1, 1);
-    let expected = "out-of-sync-0 [replica-incomplete] the records from before the migration end at offset 60 here, but 100";
+    let expected = "out-of-sync-0 [replica-incomplete] the records from before the migration end at offset 60 here, \
+         but 100";
     assert!(
         incomplete.contains(expected) && incomplete.contains("1 of 4 replicas"),
         "{incomplete}"

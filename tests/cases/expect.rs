@@ -106,7 +106,9 @@ impl Expectation {
     /// Returns an error that names the first key that does not hold.
     pub(crate) fn check(&self, actual: &Actual) -> anyhow::Result<()> {
         if let Some(alternatives) = &self.any {
-            let holds = alternatives.iter().any(|one| one.check(actual).is_ok());
+            let holds = alternatives
+                .iter()
+                .any(|alternative| alternative.check(actual).is_ok());
             ensure!(holds, "no alternative holds: {alternatives:?}");
         }
         if self.exit.is_some() || self.any.is_none() {

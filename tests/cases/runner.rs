@@ -163,7 +163,7 @@ fn register_broker(port: u16, broker_id: NodeId, cluster_id: &str) {
         log_dirs: vec![Uuid::from_u128(0x2000)],
         ..Default::default()
     });
-    let register = || match Connection::open(port).and_then(|mut connection| connection.ask(&request)) {
+    let register = || match Connection::open(port).and_then(|mut connection| connection.call(&request)) {
         Ok(AnyResponse::BrokerRegistration(response)) if response.error_code == ErrorCode::None => Ok(()),
         other => Err(format!("the broker is not registered: {other:?}")),
     };

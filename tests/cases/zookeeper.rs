@@ -15,7 +15,8 @@ const JAAS: &str = r#"Server {
 };
 "#;
 
-/// The running server. A static is never dropped, so the reference is weak: the server stops when no case uses it.
+/// The running server. A static is never dropped, so the reference is weak: the server stops when no case
+/// uses it.
 static SERVER: Mutex<Weak<Server>> = Mutex::new(Weak::new());
 
 struct Server {
@@ -75,7 +76,8 @@ impl Chroot {
         }
     }
 
-    /// Writes persistent znodes and creates their parents. `null` is no data, and a string is written without quotes.
+    /// Writes persistent znodes and creates their parents. `null` is no data, and a string is written without
+    /// quotes.
     pub(crate) fn set(&self, znodes: &BTreeMap<String, Value>) {
         let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
         for (path, payload) in znodes {

@@ -1,10 +1,10 @@
-//! ACLs that the authorizer keeps in an ensemble of its own (`authorizer.zookeeper.url`): captures that have them, and
-//! captures that do not.
+//! Captures with and without the ACLs that the authorizer keeps in a separate ensemble
+//! (`authorizer.zookeeper.url`).
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_migration::capture::file::Secrets;
+use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::capture::{Capture, CaptureFile, CaptureFileWriter, WithAclStore};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -16,23 +16,23 @@ fn fixture(name: &str) -> PathBuf {
     fixtures.join(name)
 }
 
-/// The capture of a cluster whose own ensemble alone was read.
-fn cluster_alone() -> PathBuf {
+/// Returns a capture of only the cluster's own ensemble.
+fn without_acls() -> PathBuf {
     fixture("kafka-3.9.2.capture")
 }
 
-/// The same cluster with its ACLs, as `capture` reads both ensembles with a broker's file.
+/// Returns a capture of both ensembles, as `capture` writes it when given `server.properties`.
 fn with_acls(dir: &TempDir) -> PathBuf {
-    let ensemble = || Box::new(CaptureFile::open(&cluster_alone(), None).unwrap());
+    let ensemble = || Box::new(CaptureFile::open(&without_acls(), None).unwrap());
     let file = dir.path().join("cluster.capture");
-    let mut writer = CaptureFileWriter::create(&file, Secrets::Included).unwrap();
+    let mut writer = CaptureFileWriter::create(&file, SecretsMode::Included).unwrap();
     let summary = WithAclStore::new(ensemble(), ensemble()).read(&mut writer);
     writer.finish(&summary.unwrap()).unwrap();
     file
 }
 
-/// Exit status and answer of a command that reads this capture, with the file of a broker whose ACLs are elsewhere.
-fn answer(dir: &TempDir, command: &str, from: &Path, arguments: &[&str]) -> (Value, i32) {
+/// Runs a command on a capture, for a broker with a separate ACL ensemble. Returns its JSON and exit code.
+fn run_json(dir: &TempDir, command: &str, from: &Path, arguments: &[&str]) -> (Value, i32) {
     let broker = fs::read_to_string(fixture("kafka-3.9.2.properties")).unwrap();
     let old_config = dir.path().join("server.properties");
     fs::write(
@@ -40,12 +40,12 @@ fn answer(dir: &TempDir, command: &str, from: &Path, arguments: &[&str]) -> (Val
         format!("{broker}\nauthorizer.zookeeper.url=zk9:2181/acls\n"),
     )
     .unwrap();
-    let mut built = kraft_bridge();
-    built.args([command, "--json", "--from"]).arg(from);
-    built.arg("--old-config").arg(old_config).args(arguments);
-    let output = built.output().unwrap();
-    let answer = serde_json::from_slice(&output.stdout).unwrap();
-    (answer, output.status.code().unwrap())
+    let mut process = kraft_bridge();
+    process.args([command, "--json", "--from"]).arg(from);
+    process.arg("--old-config").arg(old_config).args(arguments);
+    let output = process.output().unwrap();
+    let json = serde_json::from_slice(&output.stdout).unwrap();
+    (json, output.status.code().unwrap())
 }
 
 fn codes(notices: &Value) -> Vec<&str> {
@@ -54,35 +54,35 @@ fn codes(notices: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn a_capture_that_has_the_acls_needs_no_acceptance_and_is_compared_whole() {
+fn capture_with_acl_store_migrates_and_verifies() {
     let dir = tempfile::tempdir().unwrap();
     let (out, capture) = (dir.path().join("out"), with_acls(&dir));
     let out = out.to_str().unwrap();
 
-    let (migrated, code) = answer(&dir, "migrate", &capture, &["--output", out]);
+    let (migrated, code) = run_json(&dir, "migrate", &capture, &["--output", out]);
     assert_eq!((&migrated["blockers"], code), (&Value::from(0), 0));
-    let (report, code) = answer(&dir, "verify", &capture, &["--with", out]);
+    let (report, code) = run_json(&dir, "verify", &capture, &["--with", out]);
 
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));
     assert!(report["totals"]["acls"]["zookeeper"].as_u64() > Some(0));
 }
 
 #[test]
-fn nothing_is_established_by_a_capture_without_the_acls_but_of_what_else_there_is() {
+fn capture_without_acl_store_is_inconclusive_for_acls() {
     let dir = tempfile::tempdir().unwrap();
-    let (out, capture) = (dir.path().join("out"), cluster_alone());
+    let (out, capture) = (dir.path().join("out"), without_acls());
     let out = out.to_str().unwrap();
 
-    let (refused, code) = answer(&dir, "migrate", &capture, &["--output", out]);
-    assert!(codes(&refused["findings"]).contains(&"acls-elsewhere"));
+    let (blocked, code) = run_json(&dir, "migrate", &capture, &["--output", out]);
+    assert!(codes(&blocked["findings"]).contains(&"acls-elsewhere"));
     assert_eq!(code, 1);
-    let accepting = ["--accept", "acls-elsewhere", "--output", out];
-    assert_eq!(answer(&dir, "migrate", &capture, &accepting).1, 0);
+    let accept_args = ["--accept", "acls-elsewhere", "--output", out];
+    assert_eq!(run_json(&dir, "migrate", &capture, &accept_args).1, 0);
 
-    let (report, code) = answer(&dir, "verify", &capture, &["--with", out]);
+    let (report, code) = run_json(&dir, "verify", &capture, &["--with", out]);
     assert_eq!((report["verdict"].as_str(), code), (Some("not-established"), 2));
     assert_eq!(codes(&report["notCompared"]), ["acls-elsewhere"; 2]);
     let topics = ["--with", out, "--only", "topics,partitions"];
-    let (report, code) = answer(&dir, "verify", &capture, &topics);
+    let (report, code) = run_json(&dir, "verify", &capture, &topics);
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));
 }

@@ -1,9 +1,9 @@
-//! `kraft-bridge bench`, with the smallest figures that it takes.
+//! Runs `kraft-bridge bench` with minimal sizes.
 
 use crate::support::kraft_bridge;
 
 #[test]
-fn every_row_is_measured_and_nothing_stays_behind() {
+fn bench_reports_every_row_and_cleans_up() {
     let dir = tempfile::tempdir().unwrap();
     let work = dir.path().join("bench");
     let output = kraft_bridge()

@@ -1,5 +1,5 @@
-//! Secrets, planted wherever a controller takes one, are told nowhere: not in its log at the finest level, nor by its
-//! metrics, its answers, its errors or a dump of what it wrote.
+//! Plants secrets wherever a controller accepts one, and checks that none leaks into the trace log, metrics,
+//! responses, errors or dumps.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -19,11 +19,11 @@ use kraft_bridge_protocol::wire::Blob;
 use crate::support::{PROGRAM, get, kraft_bridge, tree};
 
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
-const START: Duration = Duration::from_secs(60);
-/// Every secret begins with it.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// Prefix of every secret.
 const CANARY: &str = "canary";
-/// The canary as it may be written: in hexadecimal, in Base64 at each of its places, as numbers.
-const FORMS: [&str; 6] = [
+/// Encodings of the canary: plain, hex, Base64 at each alignment, and a list of bytes.
+const ENCODINGS: [&str; 6] = [
     CANARY,
     "63616e617279",
     "Y2FuYXJ5",
@@ -34,7 +34,7 @@ const FORMS: [&str; 6] = [
 const BROKER: i8 = 4;
 const SCRAM_SHA_256: i8 = 1;
 
-/// A controller with a plain listener and one that wants a login over TLS.
+/// A controller with a PLAINTEXT listener and a SASL_SSL listener.
 struct Node {
     plain: SocketAddr,
     secure: SocketAddr,
@@ -47,18 +47,13 @@ fn start(dir: &Path) -> Node {
     let [plain, secure, metrics] =
         [(); 3].map(|()| SocketAddr::from((Ipv4Addr::LOCALHOST, free_port().unwrap())));
     let store = dir.join("controller.p12");
-    keystore::make(&store, "canary-store").unwrap();
-    keystore::trust(&dir.join("trust.p12"), &store, "canary-store").unwrap();
+    keystore::create(&store, "canary-store").unwrap();
+    keystore::create_truststore(&dir.join("trust.p12"), &store, "canary-store").unwrap();
     let config = dir.join("controller.properties");
     let text = format!(
-        "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER,CLIENTS\n\
-         listeners=CONTROLLER://{plain},CLIENTS://{secure}\nlog.dirs={}\ncontroller.quorum.voters=1@{plain}\n\
-         listener.security.protocol.map=CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL\n\
-         ssl.keystore.location={}\nssl.keystore.type=PKCS12\nssl.keystore.password=canary-store\n\
-         sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\n\
-         listener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
-         required user_alice=\"canary-alice\";\n\
-         delegation.token.secret.key=canary-tokens\nsome.password=canary-unknown\n",
+        "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER,CLIENTS\nlisteners=CONTROLLER://{plain},CLIENTS://{secure}\nlog.dirs={}\ncontroller.quorum.voters=1@{plain}\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL\nssl.keystore.location={}\nssl.keystore.type=PKCS12\nssl.keystore.password=canary-store\nsasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\nlistener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required \
+         user_alice=\"canary-alice\";\ndelegation.token.secret.key=canary-tokens\nsome.password=canary-unknown\n",
         dir.join("data").display(),
         store.display(),
     );
@@ -71,8 +66,8 @@ fn start(dir: &Path) -> Node {
     serve.args(["serve", "--metrics", &metrics.to_string(), "--config"]);
     serve.arg(&config).env("RUST_LOG", "trace");
     let mut process = Process::start("serve", serve, &dir.join("out")).unwrap();
-    let leads = |output: &str| Ok(output.contains("decides for brokers"));
-    process.wait_until(START, leads).unwrap();
+    let is_active = |output: &str| Ok(output.contains("decides for brokers"));
+    process.wait_until(START_TIMEOUT, is_active).unwrap();
     Node {
         plain,
         secure,
@@ -82,10 +77,10 @@ fn start(dir: &Path) -> Node {
 }
 
 impl Node {
-    /// Sends bytes to the plain listener and returns the content of the frame that comes back, if any.
+    /// Sends bytes to the plaintext listener. Returns the response payload, or `None` if there is none.
     fn exchange(&self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut stream = TcpStream::connect(self.plain).unwrap();
-        stream.set_read_timeout(Some(START)).unwrap();
+        stream.set_read_timeout(Some(START_TIMEOUT)).unwrap();
         stream.write_all(bytes).unwrap();
         let mut length = [0; 4];
         stream.read_exact(&mut length).ok()?;
@@ -94,13 +89,13 @@ impl Node {
         Some(content)
     }
 
-    fn ask(&self, version: i16, request: &AnyRequest) -> AnyResponse {
+    fn call(&self, version: i16, request: &AnyRequest) -> AnyResponse {
         let frame = request.frame(version, 1, Some("test")).unwrap();
         let content = self.exchange(&frame).unwrap();
         request.decode_response(&content.into(), version, 1).unwrap()
     }
 
-    /// What `status` says to somebody with this password, and how it ends.
+    /// Runs `status` with this password. Returns its output and exit code.
     fn status(&self, dir: &Path, password: &str) -> (String, Option<i32>) {
         let client = dir.join("client.properties");
         let text = format!(
@@ -118,18 +113,18 @@ impl Node {
             .arg(&client)
             .env("RUST_LOG", "trace");
         let output = status.output().unwrap();
-        (said(&output), output.status.code())
+        (output_text(&output), output.status.code())
     }
 }
 
-/// Everything that a program printed.
-fn said(output: &std::process::Output) -> String {
+/// Returns stdout and stderr of a process.
+fn output_text(output: &std::process::Output) -> String {
     [&output.stdout, &output.stderr]
         .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
         .join("\n")
 }
 
-/// Configs of all brokers that are secrets, by name or by what they are.
+/// Builds a request that sets cluster-wide configs that are sensitive by name or by type.
 fn alter_configs() -> AnyRequest {
     let configs = [
         "ssl.keystore.password",
@@ -151,7 +146,7 @@ fn alter_configs() -> AnyRequest {
     })
 }
 
-/// A user with this password and so many rounds.
+/// Builds a SCRAM credential upsertion with this iteration count.
 fn alter_user(iterations: i32) -> AnyRequest {
     AnyRequest::AlterUserScramCredentials(AlterUserScramCredentialsRequest {
         upsertions: vec![ScramUpsertion {
@@ -167,22 +162,22 @@ fn alter_user(iterations: i32) -> AnyRequest {
 }
 
 #[test]
-fn secrets_are_told_nowhere() {
+fn secrets_do_not_leak() {
     let dir = tempfile::tempdir().unwrap();
     let node = start(dir.path());
-    let mut told = Vec::new();
+    let mut outputs = Vec::new();
 
-    // What it takes.
-    let answer = node.ask(1, &alter_configs());
-    let AnyResponse::IncrementalAlterConfigs(altered) = &answer else {
-        panic!("{answer:?}");
+    // Accepted requests.
+    let response = node.call(1, &alter_configs());
+    let AnyResponse::IncrementalAlterConfigs(altered) = &response else {
+        panic!("{response:?}");
     };
     assert_eq!(altered.responses[0].error_code, ErrorCode::None);
-    told.push(format!("{answer:?}"));
+    outputs.push(format!("{response:?}"));
     for iterations in [4096, 1] {
-        told.push(format!("{:?}", node.ask(0, &alter_user(iterations))));
+        outputs.push(format!("{:?}", node.call(0, &alter_user(iterations))));
     }
-    // What it refuses, or cannot read.
+    // Rejected and malformed requests.
     let hmac = Blob(b"canary-hmac".to_vec());
     for request in [
         AnyRequest::CreateDelegationToken(CreateDelegationTokenRequest::default()),
@@ -191,26 +186,26 @@ fn secrets_are_told_nowhere() {
             ..Default::default()
         }),
     ] {
-        told.push(format!("{:?}", node.ask(2, &request)));
+        outputs.push(format!("{:?}", node.call(2, &request)));
     }
     let frame = alter_configs().frame(1, 1, Some("test")).unwrap();
-    let cut = frame.len() - 8;
-    let length = u32::try_from(cut - 4).unwrap().to_be_bytes();
-    assert_eq!(node.exchange(&[&length, &frame[4..cut]].concat()), None);
+    let truncated_len = frame.len() - 8;
+    let length = u32::try_from(truncated_len - 4).unwrap().to_be_bytes();
+    assert_eq!(node.exchange(&[&length, &frame[4..truncated_len]].concat()), None);
     let (text, code) = node.status(dir.path(), "canary-wrong");
     assert_eq!(code, Some(2), "{text}");
-    told.push(text);
+    outputs.push(text);
 
-    // What it tells of all this.
+    // Every output that could contain the secrets.
     let (text, code) = node.status(dir.path(), "canary-alice");
     assert_eq!(code, Some(0), "{text}");
-    told.push(text);
+    outputs.push(text);
     let describe = [String::new(), "1".to_owned()].map(|resource_name| DescribableResource {
         resource_type: BROKER,
         resource_name,
         ..Default::default()
     });
-    let described = node.ask(
+    let described = node.call(
         4,
         &AnyRequest::DescribeConfigs(DescribeConfigsRequest {
             resources: describe.into(),
@@ -218,39 +213,41 @@ fn secrets_are_told_nowhere() {
             ..Default::default()
         }),
     );
-    told.push(format!("{described:?}"));
-    told.push(get(node.metrics, "/metrics").unwrap());
+    outputs.push(format!("{described:?}"));
+    outputs.push(get(node.metrics, "/metrics").unwrap());
     let live = kraft_bridge()
         .arg("dump")
         .arg(format!("kafka://{}", node.plain))
         .output()
         .unwrap();
     assert!(live.status.success(), "{live:?}");
-    told.push(said(&live));
+    outputs.push(output_text(&live));
     node.process.stop().unwrap();
 
     let data = dir.path().join("data");
     let files = tree(&data);
-    let is_planted = files.values().any(|bytes| has(bytes, b"canary-sasl.jaas.config"));
-    assert!(is_planted, "the log holds what was asked for");
+    let is_planted = files
+        .values()
+        .any(|bytes| contains(bytes, b"canary-sasl.jaas.config"));
+    assert!(is_planted, "the secret must have reached the metadata log");
     for name in files.keys().filter(|name| {
         name.extension()
-            .is_some_and(|it| it == "log" || it == "checkpoint")
+            .is_some_and(|extension| extension == "log" || extension == "checkpoint")
     }) {
         let dump = kraft_bridge().arg("dump").arg(data.join(name)).output().unwrap();
         assert!(dump.status.success(), "{dump:?}");
-        told.push(said(&dump));
+        outputs.push(output_text(&dump));
     }
-    told.push(fs::read_to_string(dir.path().join("out")).unwrap());
-    for text in &told {
-        let sung = FORMS.iter().find_map(|form| Some((form, text.find(form)?)));
-        if let Some((form, at)) = sung {
-            let before = text[..at].lines().next_back().unwrap_or_default();
+    outputs.push(fs::read_to_string(dir.path().join("out")).unwrap());
+    for text in &outputs {
+        let leak = ENCODINGS.iter().find_map(|form| Some((form, text.find(form)?)));
+        if let Some((form, position)) = leak {
+            let before = text[..position].lines().next_back().unwrap_or_default();
             panic!("{form} after {before:?}");
         }
     }
 }
 
-fn has(bytes: &[u8], part: &[u8]) -> bool {
+fn contains(bytes: &[u8], part: &[u8]) -> bool {
     bytes.windows(part.len()).any(|window| window == part)
 }

@@ -97,7 +97,7 @@ fn printed(assert: &Assert) -> String {
 }
 
 #[test]
-fn directory_id_is_the_voters_when_migrate_runs_first() {
+fn directory_id_matches_voter_when_migrate_runs_first() {
     for directory_id in ["", OWN_ID] {
         let hosts = Hosts::new(directory_id);
         hosts.migrate_elsewhere_and_copy();
@@ -107,7 +107,7 @@ fn directory_id_is_the_voters_when_migrate_runs_first() {
 }
 
 #[test]
-fn directory_id_is_the_voters_when_prepare_broker_runs_first() {
+fn directory_id_matches_voter_when_prepare_runs_first() {
     for directory_id in ["", OWN_ID] {
         let hosts = Hosts::new(directory_id);
         assert!(printed(&hosts.prepare().success()).contains("[voter-not-checked]"));
@@ -117,7 +117,7 @@ fn directory_id_is_the_voters_when_prepare_broker_runs_first() {
 }
 
 #[test]
-fn directory_id_is_the_voters_when_migrate_writes_in_place() {
+fn directory_id_matches_voter_when_migrating_in_place() {
     let hosts = Hosts::new(OWN_ID);
     hosts.migrate("data");
     hosts.prepare().success();

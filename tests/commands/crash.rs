@@ -1,4 +1,4 @@
-//! SIGKILL at any moment, or a disk that takes no more: the target is absent or whole.
+//! `migrate` is atomic: after SIGKILL or a full disk, the target directory is either absent or complete.
 
 use std::fs;
 use std::path::Path;
@@ -14,27 +14,27 @@ use crate::support::{PROGRAM, controller, names};
 
 const PARTITIONS: u32 = 20_000;
 
-/// Number of records if the directory is whole; `None` if it is absent. Anything between fails.
-fn whole_or_absent(directory: &Path) -> Option<u64> {
+/// Returns the record count, or `None` if the directory is absent. Panics if it is incomplete.
+fn complete_or_absent(directory: &Path) -> Option<u64> {
     if !directory.exists() {
         return None;
     }
-    let holds = |name: &str| assert!(directory.join(name).exists(), "{name} is missing");
-    holds("meta.properties");
-    holds("bootstrap.checkpoint");
+    let assert_exists = |name: &str| assert!(directory.join(name).exists(), "{name} is missing");
+    assert_exists("meta.properties");
+    assert_exists("bootstrap.checkpoint");
     let partition = directory.join("__cluster_metadata-0");
-    let mut checkpoints = fs::read_dir(&partition)
+    let mut snapshots = fs::read_dir(&partition)
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| {
             path.extension()
                 .is_some_and(|extension| extension == "checkpoint")
         });
-    let checkpoint = checkpoints.next().expect("a whole directory has a checkpoint");
+    let snapshot = snapshots.next().expect("a complete directory has a snapshot");
     let mut records = 0;
-    BatchFile::open(&checkpoint)
+    BatchFile::open(&snapshot)
         .unwrap()
-        .for_each_of_checkpoint(|_, entry| {
+        .for_each_in_snapshot(|_, entry| {
             if let Entry::Data(bytes) = entry {
                 MetadataRecord::decode(bytes).unwrap();
                 records += 1;
@@ -46,7 +46,7 @@ fn whole_or_absent(directory: &Path) -> Option<u64> {
 }
 
 #[test]
-fn a_killed_migration_leaves_nothing_or_everything_and_the_next_one_succeeds() {
+fn killed_migrate_is_atomic_and_can_be_retried() {
     let dir = tempfile::tempdir().unwrap();
     let source = dir.path().join("zookeeper");
     write_synthetic(&source, PARTITIONS).unwrap();
@@ -64,40 +64,43 @@ fn a_killed_migration_leaves_nothing_or_everything_and_the_next_one_succeeds() {
         command
     };
     assert!(migrate().status().unwrap().success());
-    let expected = whole_or_absent(&target).expect("it was written");
+    let expected = complete_or_absent(&target).expect("migrate succeeded");
     fs::remove_dir_all(&target).unwrap();
 
-    let (mut absent, mut whole) = (0, 0);
+    let (mut absent, mut complete) = (0, 0);
     let mut delay = Duration::from_millis(1);
-    // Later and later, until an attempt is through before it is killed.
-    while whole < 2 {
-        let mut running = migrate().spawn().unwrap();
+    // Increase the delay until an attempt finishes before it is killed.
+    while complete < 2 {
+        let mut child = migrate().spawn().unwrap();
         pause(delay);
-        running.kill().unwrap();
-        running.wait().unwrap();
-        match whole_or_absent(&target) {
+        child.kill().unwrap();
+        child.wait().unwrap();
+        match complete_or_absent(&target) {
             None => absent += 1,
             Some(records) => {
                 assert_eq!(records, expected);
-                whole += 1;
+                complete += 1;
                 fs::remove_dir_all(&target).unwrap();
             }
         }
         delay = delay.mul_f64(1.3);
     }
-    assert!(absent > 5, "only {absent} attempts were killed before the end");
+    assert!(
+        absent > 5,
+        "only {absent} attempts were killed before they finished"
+    );
     assert!(migrate().status().unwrap().success());
-    assert_eq!(whole_or_absent(&target), Some(expected));
+    assert_eq!(complete_or_absent(&target), Some(expected));
     assert_eq!(names(dir.path()), ["3000", "3000.properties", "zookeeper"]);
 }
 
 #[test]
-fn a_disk_that_takes_no_more_leaves_nothing() {
+fn write_failure_leaves_no_directory() {
     let dir = tempfile::tempdir().unwrap();
     let source = dir.path().join("zookeeper");
     write_synthetic(&source, PARTITIONS).unwrap();
     let config = controller(dir.path(), 3000, &[3000]);
-    // A bound on the size of files stands for the full disk: the write fails in the middle of the checkpoint.
+    // A file size limit simulates a full disk: the write fails in the middle of the snapshot.
     for kibibytes in [0, 1, 64, 1024] {
         let script = format!("trap '' XFSZ; ulimit -f {kibibytes}; exec \"$@\"",);
         let output = Command::new("bash")
@@ -125,7 +128,7 @@ fn a_disk_that_takes_no_more_leaves_nothing() {
         assert!(!dir.path().join("3000").exists());
         assert!(
             !dir.path().join("3000.kraft-bridge-partial").exists(),
-            "what was begun is removed"
+            "partial output must be removed"
         );
     }
 }

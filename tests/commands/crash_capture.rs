@@ -1,4 +1,4 @@
-//! SIGKILL at any moment, or a disk that takes no more: the capture is absent or whole.
+//! `capture` is atomic: after SIGKILL or a full disk, the file is either absent or complete.
 
 use std::fs;
 use std::path::Path;
@@ -14,8 +14,8 @@ use crate::support::{PROGRAM, names};
 
 const PARTITIONS: u32 = 20_000;
 
-/// Number of znodes if the capture is whole; `None` if it is absent. Anything between fails.
-fn whole_or_absent(file: &Path) -> Option<u64> {
+/// Returns the znode count, or `None` if the capture is absent. Panics if it is incomplete.
+fn complete_or_absent(file: &Path) -> Option<u64> {
     if !file.exists() {
         return None;
     }
@@ -24,7 +24,7 @@ fn whole_or_absent(file: &Path) -> Option<u64> {
 }
 
 #[test]
-fn a_killed_capture_leaves_nothing_or_everything_and_the_next_one_succeeds() {
+fn killed_capture_is_atomic_and_can_be_retried() {
     let dir = tempfile::tempdir().unwrap();
     let (source, file) = (dir.path().join("zookeeper"), dir.path().join("cluster.capture"));
     write_synthetic(&source, PARTITIONS).unwrap();
@@ -39,39 +39,42 @@ fn a_killed_capture_leaves_nothing_or_everything_and_the_next_one_succeeds() {
         command
     };
     assert!(capture().status().unwrap().success());
-    let expected = whole_or_absent(&file).expect("it was written");
+    let expected = complete_or_absent(&file).expect("capture succeeded");
     fs::remove_file(&file).unwrap();
 
-    let (mut absent, mut whole) = (0, 0);
+    let (mut absent, mut complete) = (0, 0);
     let mut delay = Duration::from_millis(1);
-    // Later and later, until an attempt is through before it is killed.
-    while whole < 2 {
-        let mut running = capture().spawn().unwrap();
+    // Increase the delay until an attempt finishes before it is killed.
+    while complete < 2 {
+        let mut child = capture().spawn().unwrap();
         pause(delay);
-        running.kill().unwrap();
-        running.wait().unwrap();
-        match whole_or_absent(&file) {
+        child.kill().unwrap();
+        child.wait().unwrap();
+        match complete_or_absent(&file) {
             None => absent += 1,
             Some(znodes) => {
                 assert_eq!(znodes, expected);
-                whole += 1;
+                complete += 1;
                 fs::remove_file(&file).unwrap();
             }
         }
         delay = delay.mul_f64(1.3);
     }
-    assert!(absent > 5, "only {absent} attempts were killed before the end");
+    assert!(
+        absent > 5,
+        "only {absent} attempts were killed before they finished"
+    );
     assert!(capture().status().unwrap().success());
-    assert_eq!(whole_or_absent(&file), Some(expected));
+    assert_eq!(complete_or_absent(&file), Some(expected));
     assert_eq!(names(dir.path()), ["cluster.capture", "zookeeper"]);
 }
 
 #[test]
-fn a_disk_that_takes_no_more_leaves_no_capture() {
+fn write_failure_leaves_no_capture() {
     let dir = tempfile::tempdir().unwrap();
     let (source, file) = (dir.path().join("zookeeper"), dir.path().join("cluster.capture"));
     write_synthetic(&source, PARTITIONS).unwrap();
-    // A bound on the size of files stands for the full disk: the write fails in the middle of the capture.
+    // A file size limit simulates a full disk: the write fails in the middle of the capture.
     for kibibytes in [0, 1, 16, 64] {
         let script = format!("trap '' XFSZ; ulimit -f {kibibytes}; exec \"$@\"");
         let output = Command::new("bash")
@@ -84,6 +87,6 @@ fn a_disk_that_takes_no_more_leaves_no_capture() {
         let error = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{error}");
         assert!(error.contains("cluster.capture.partial"), "{error}");
-        assert_eq!(names(dir.path()), ["zookeeper"], "what was begun is removed");
+        assert_eq!(names(dir.path()), ["zookeeper"], "partial output must be removed");
     }
 }

@@ -1,4 +1,4 @@
-//! `dump`: what real nodes and servers wrote is read whole, and what is damaged up to the damage.
+//! Tests `dump` on files written by Kafka and ZooKeeper. Corrupt files are printed up to the corruption.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,10 +8,10 @@ use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use serde_json::Value;
 
-use crate::support::{data_directory, kraft_bridge, sealed_capture};
+use crate::support::{data_directory, encrypted_capture, kraft_bridge};
 
-/// Files below a fixture that these endings select.
-fn fixtures(directory: &str, endings: &[&str]) -> Vec<PathBuf> {
+/// Lists the files in a fixture directory that have one of these suffixes.
+fn fixtures(directory: &str, suffixes: &[&str]) -> Vec<PathBuf> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("fixtures")
         .join(directory);
@@ -19,16 +19,16 @@ fn fixtures(directory: &str, endings: &[&str]) -> Vec<PathBuf> {
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| {
-            endings
+            suffixes
                 .iter()
-                .any(|ending| path.to_string_lossy().ends_with(ending))
+                .any(|suffix| path.to_string_lossy().ends_with(suffix))
         })
         .collect();
     paths.sort();
     paths
 }
 
-/// Logs and checkpoints that real nodes wrote.
+/// Lists the segments and snapshots written by Apache Kafka.
 fn logs() -> Vec<PathBuf> {
     ["logs/3.9.2", "logs/4.3.1"]
         .iter()
@@ -58,8 +58,8 @@ fn dump_json(path: &Path) -> Vec<Value> {
         .collect()
 }
 
-/// What a command that must fail prints, and why it failed.
-fn dump_damaged(path: &Path) -> (String, String) {
+/// Runs `dump`, which must fail. Returns stdout and stderr.
+fn dump_failure(path: &Path) -> (String, String) {
     let output = kraft_bridge().arg("dump").arg(path).assert().code(2);
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     (
@@ -69,18 +69,18 @@ fn dump_damaged(path: &Path) -> (String, String) {
 }
 
 #[test]
-fn every_record_of_a_real_log_is_a_line_and_encodes_to_the_bytes_it_was_read_from() {
+fn every_record_is_printed_and_round_trips() {
     for path in logs() {
         let mut offsets = Vec::new();
         BatchFile::open(&path)
             .unwrap()
-            .for_each(|place, entry| {
-                offsets.push(place.offset.0);
+            .for_each(|position, entry| {
+                offsets.push(position.offset.0);
                 if let Entry::Data(bytes) = entry {
                     let (record, version) = MetadataRecord::decode(bytes).unwrap();
-                    let mut again = Vec::new();
-                    record.encode(version, &mut again).unwrap();
-                    assert_eq!(again, bytes, "{}: {record:?}", path.display());
+                    let mut encoded = Vec::new();
+                    record.encode(version, &mut encoded).unwrap();
+                    assert_eq!(encoded, bytes, "{}: {record:?}", path.display());
                 }
                 Ok::<(), ReadError>(())
             })
@@ -96,7 +96,7 @@ fn every_record_of_a_real_log_is_a_line_and_encodes_to_the_bytes_it_was_read_fro
 }
 
 #[test]
-fn a_real_node_wrote_every_kind_of_record_that_an_administrator_can_cause() {
+fn kafka_logs_contain_every_admin_record_type() {
     for (version, partition_version) in [("3.9.2", 1), ("4.3.1", 2)] {
         let partition = format!("logs/{version}/__cluster_metadata-0");
         let [segment] = fixtures(&partition, &[".log"]).try_into().unwrap();
@@ -133,7 +133,7 @@ fn a_real_node_wrote_every_kind_of_record_that_an_administrator_can_cause() {
 }
 
 #[test]
-fn a_checkpoint_reads_as_its_golden_text() {
+fn snapshot_matches_golden_text() {
     let partition = "logs/4.3.1/__cluster_metadata-0";
     let newest = fixtures(partition, &[".checkpoint"]).pop().unwrap();
     let text = dump(&newest);
@@ -141,7 +141,7 @@ fn a_checkpoint_reads_as_its_golden_text() {
 }
 
 #[test]
-fn no_secret_is_shown_whatever_the_file() {
+fn secrets_are_redacted_in_every_file() {
     for path in logs() {
         let text = dump(&path);
         assert!(!text.contains("made-up"), "{}", path.display());
@@ -168,7 +168,7 @@ fn no_secret_is_shown_whatever_the_file() {
 }
 
 #[test]
-fn identity_and_election_state_are_one_line_each() {
+fn meta_properties_and_quorum_state_print_one_line() {
     let files = fixtures("logs/3.9.2/__cluster_metadata-0", &["quorum-state"]);
     assert_eq!(
         dump(&files[0]),
@@ -182,31 +182,31 @@ fn identity_and_election_state_are_one_line_each() {
 }
 
 #[test]
-fn a_damaged_segment_is_printed_up_to_the_batch_that_is_damaged() {
+fn corrupt_segment_is_printed_up_to_the_bad_batch() {
     let dir = tempfile::tempdir().unwrap();
     let [segment] = fixtures("logs/4.3.1/__cluster_metadata-0", &[".log"])
         .try_into()
         .unwrap();
-    let whole = dump(&segment);
+    let intact = dump(&segment);
     let bytes = fs::read(&segment).unwrap();
-    let damaged = dir.path().join("00000000000000000000.log");
+    let corrupt = dir.path().join("00000000000000000000.log");
     let positions: Vec<usize> = dump_json(&segment)
         .iter()
         .filter_map(|line| usize::try_from(line["position"].as_u64()?).ok())
         .collect();
     for position in [positions[0], positions[10], *positions.last().unwrap()] {
-        let sound = whole
+        let valid_prefix = intact
             .split_once(&format!("batch at byte {position}: "))
             .unwrap()
             .0;
         let mut flipped = bytes.clone();
         flipped[position + 40] ^= 1;
         for content in [&bytes[..position + 70], &flipped] {
-            fs::write(&damaged, content).unwrap();
-            let (printed, error) = dump_damaged(&damaged);
-            assert_eq!(printed, sound);
+            fs::write(&corrupt, content).unwrap();
+            let (printed, error) = dump_failure(&corrupt);
+            assert_eq!(printed, valid_prefix);
             assert!(
-                error.contains(&format!("{}, byte {position}: ", damaged.display())),
+                error.contains(&format!("{}, byte {position}: ", corrupt.display())),
                 "{error}"
             );
         }
@@ -214,18 +214,18 @@ fn a_damaged_segment_is_printed_up_to_the_batch_that_is_damaged() {
 }
 
 #[test]
-fn a_checkpoint_without_its_footer_is_printed_and_refused() {
+fn snapshot_without_footer_is_printed_then_fails() {
     let dir = tempfile::tempdir().unwrap();
-    let whole = fixtures("logs/3.9.2", &["bootstrap.checkpoint"]).pop().unwrap();
-    let cut = dir.path().join("bootstrap.checkpoint");
-    fs::write(&cut, &fs::read(whole).unwrap()[..290]).unwrap();
-    let (printed, error) = dump_damaged(&cut);
+    let intact = fixtures("logs/3.9.2", &["bootstrap.checkpoint"]).pop().unwrap();
+    let truncated = dir.path().join("bootstrap.checkpoint");
+    fs::write(&truncated, &fs::read(intact).unwrap()[..290]).unwrap();
+    let (printed, error) = dump_failure(&truncated);
     assert!(printed.contains("UserScramCredentialRecord"), "{printed}");
     assert!(error.contains("the footer is missing"), "{error}");
 }
 
 #[test]
-fn zookeepers_own_files_are_read_whole_compressed_or_not() {
+fn zookeeper_files_are_read_with_any_compression() {
     for version in ["3.4.14", "3.5.9", "3.8.4", "3.9.4", "3.9.4-gz", "3.9.4-snappy"] {
         let directory = format!("zookeeper/{version}/version-2");
         let newest = fixtures(&directory, &[""])
@@ -254,36 +254,36 @@ fn zookeepers_own_files_are_read_whole_compressed_or_not() {
 }
 
 #[test]
-fn a_damaged_file_of_zookeepers_is_printed_up_to_the_damage() {
+fn corrupt_zookeeper_file_is_printed_up_to_the_error() {
     let dir = tempfile::tempdir().unwrap();
     for name in ["snapshot.52", "log.54"] {
         let path = data_directory().join("version-2").join(name);
-        let (whole, mut bytes) = (dump(&path), fs::read(&path).unwrap());
-        let damaged = dir.path().join(name);
+        let (intact, mut bytes) = (dump(&path), fs::read(&path).unwrap());
+        let corrupt = dir.path().join(name);
         if name.starts_with("log") {
-            // A log that is cut off is what a server leaves that was killed.
+            // Flip a bit instead: a truncated log is normal after a server was killed.
             bytes[2000] ^= 1;
         } else {
             bytes.truncate(2000);
         }
-        fs::write(&damaged, &bytes).unwrap();
-        let (printed, error) = dump_damaged(&damaged);
+        fs::write(&corrupt, &bytes).unwrap();
+        let (printed, error) = dump_failure(&corrupt);
         assert!(
-            !printed.is_empty() && whole.starts_with(&printed),
+            !printed.is_empty() && intact.starts_with(&printed),
             "{name}: {printed}"
         );
         assert!(
-            error.contains(&format!("{}, offset ", damaged.display())),
+            error.contains(&format!("{}, offset ", corrupt.display())),
             "{error}"
         );
     }
 }
 
 #[test]
-fn a_sealed_capture_opens_with_its_passphrase_and_still_hides_secrets() {
+fn encrypted_capture_needs_its_passphrase() {
     let dir = tempfile::tempdir().unwrap();
-    let (capture, passphrase) = sealed_capture(dir.path());
-    let (printed, error) = dump_damaged(&capture);
+    let (capture, passphrase) = encrypted_capture(dir.path());
+    let (printed, error) = dump_failure(&capture);
     assert!(printed.is_empty() && error.contains("sealed"), "{error}");
     let output = kraft_bridge()
         .args(["dump", "--json"])
@@ -302,13 +302,13 @@ fn a_sealed_capture_opens_with_its_passphrase_and_still_hides_secrets() {
 }
 
 #[test]
-fn a_directory_and_a_stranger_are_told_what_to_name() {
+fn directory_or_unknown_file_is_rejected_with_a_hint() {
     let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/logs/4.3.1");
-    let (_, error) = dump_damaged(&logs);
+    let (_, error) = dump_failure(&logs);
     assert!(
         error.contains("__cluster_metadata-0/quorum-state, bootstrap.checkpoint, meta.properties"),
         "{error}"
     );
-    let (_, error) = dump_damaged(Path::new("Cargo.toml"));
+    let (_, error) = dump_failure(Path::new("Cargo.toml"));
     assert!(error.contains("Cargo.toml: neither name nor content"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! `finalize` and `rollback`, asked of a controller that does not speak to ZooKeeper.
+//! Tests `finalize` and `rollback` against a controller that does not have migration enabled.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use kraft_bridge_harness::{Process, free_port};
 use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage};
-use kraft_bridge_metadata::records::{FeatureLevelRecord, MigrationState, ZkMigrationStateRecord};
+use kraft_bridge_metadata::records::{FeatureLevelRecord, ZkMigrationState, ZkMigrationStateRecord};
 use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_with_snapshot};
 
 use crate::support::{PROGRAM, controller, kraft_bridge};
 
-/// Longest wait for the node to lead itself.
-const START: Duration = Duration::from_secs(30);
+/// Timeout for the controller to become active.
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A controller whose log says that the cluster is copied, and its migration not ended.
-fn migrating(dir: &Path, own: u16) -> PathBuf {
+/// Formats a controller whose log is in the `Migration` state. Returns its configuration file.
+fn format_in_migration(dir: &Path, node_id: u16) -> PathBuf {
     let mut image = MetadataImage::default();
     let level = FeatureLevelRecord {
         name: METADATA_VERSION.to_owned(),
@@ -29,63 +29,63 @@ fn migrating(dir: &Path, own: u16) -> PathBuf {
         records.unwrap()
     };
     let bootstrap = records(&image);
-    let copied = ZkMigrationStateRecord {
-        zk_migration_state: MigrationState::Migration,
+    let state = ZkMigrationStateRecord {
+        zk_migration_state: ZkMigrationState::Migration,
         ..Default::default()
     };
-    image.replay(copied.into()).unwrap();
-    let log_dir = dir.join(own.to_string());
+    image.replay(state.into()).unwrap();
+    let log_dir = dir.join(node_id.to_string());
     let node = NodeFormat {
-        node_id: NodeId(own.into()),
+        node_id: NodeId(node_id.into()),
         cluster_id: "cluster".to_owned(),
         metadata_log_dir: log_dir.clone(),
         log_dirs: vec![(log_dir, Uuid::from_u128(0x4000_8000_0000_0000_0007))],
-        beside_topics: false,
-        voters: VoterSet::Static(vec![NodeId(own.into())]),
+        allow_topic_data: false,
+        voters: VoterSet::Static(vec![NodeId(node_id.into())]),
         timestamp: Timestamp(0),
         bootstrap,
     };
     format_with_snapshot(&node, &mut records(&image).into_iter()).unwrap();
-    controller(dir, own, &[own])
+    controller(dir, node_id, &[node_id])
 }
 
 #[test]
-fn a_migration_whose_zookeeper_is_gone_is_ended_by_controllers_that_do_not_speak_to_it() {
+fn finalize_works_without_zookeeper() {
     let dir = tempfile::tempdir().unwrap();
-    let own = free_port().unwrap();
+    let node_id = free_port().unwrap();
     let mut serve = Command::new(PROGRAM);
     serve
         .args(["serve", "--json", "--config"])
-        .arg(migrating(dir.path(), own));
+        .arg(format_in_migration(dir.path(), node_id));
     serve.env("RUST_LOG", "info");
     let mut node = Process::start("serve", serve, &dir.path().join("out")).unwrap();
-    let leads = |output: &str| Ok(output.contains("decides for brokers"));
-    node.wait_until(START, leads).unwrap();
-    let quorum = format!("kafka://localhost:{own}");
-    let ask = |arguments: &[&str], status: i32| {
-        let asked = kraft_bridge()
+    let is_active = |output: &str| Ok(output.contains("decides for brokers"));
+    node.wait_until(START_TIMEOUT, is_active).unwrap();
+    let quorum = format!("kafka://localhost:{node_id}");
+    let run = |arguments: &[&str], status: i32| {
+        let assert = kraft_bridge()
             .arg(arguments[0])
             .arg(&quorum)
             .args(&arguments[1..])
             .assert();
-        String::from_utf8(asked.code(status).get_output().stdout.clone()).unwrap()
+        String::from_utf8(assert.code(status).get_output().stdout.clone()).unwrap()
     };
 
-    for order in [&["rollback"][..], &["rollback", "--apply"]] {
-        let refused = ask(order, 1);
+    for rollback in [&["rollback"][..], &["rollback", "--apply"]] {
+        let rejection = run(rollback, 1);
         let missing = "set zookeeper.metadata.migration.enable=true";
-        assert!(refused.contains(missing), "{refused}");
+        assert!(rejection.contains(missing), "{rejection}");
     }
 
-    let told = ask(&["finalize"], 0);
-    let word = told.trim_end().rsplit(' ').next().unwrap();
-    ask(&["finalize", "--apply", "--confirm", "another"], 1);
-    let ended = ask(&["finalize", "--apply", "--confirm", word], 0);
+    let preview = run(&["finalize"], 0);
+    let token = preview.trim_end().rsplit(' ').next().unwrap();
+    run(&["finalize", "--apply", "--confirm", "another"], 1);
+    let finalized = run(&["finalize", "--apply", "--confirm", token], 0);
     assert!(
-        ended.starts_with("state                      PostMigration\n"),
-        "{ended}"
+        finalized.starts_with("state                      PostMigration\n"),
+        "{finalized}"
     );
-    assert!(ended.contains("\nThe migration is finalized"), "{ended}");
-    let tells_of_it = |output: &str| Ok(output.contains(r#""event":"finalized""#));
-    node.wait_until(START, tells_of_it).unwrap();
+    assert!(finalized.contains("\nThe migration is finalized"), "{finalized}");
+    let is_logged = |output: &str| Ok(output.contains(r#""event":"finalized""#));
+    node.wait_until(START_TIMEOUT, is_logged).unwrap();
 }

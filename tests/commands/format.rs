@@ -1,4 +1,4 @@
-//! `format`, beside what `kafka-storage format` is known to write.
+//! Compares `format` with the known output of `kafka-storage format`.
 
 use std::path::Path;
 
@@ -6,11 +6,11 @@ use crate::support::{controller, controller_with, kraft_bridge, tree};
 
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
 
-fn format(config: &Path, more: &[&str]) -> assert_cmd::assert::Assert {
+fn format(config: &Path, arguments: &[&str]) -> assert_cmd::assert::Assert {
     kraft_bridge()
         .args(["format", "--cluster-id", CLUSTER_ID, "--config"])
         .arg(config)
-        .args(more)
+        .args(arguments)
         .assert()
 }
 
@@ -19,17 +19,17 @@ fn files(dir: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_controller_of_a_static_quorum_gets_identity_and_bootstrap_records() {
+fn static_voter_gets_meta_properties_and_bootstrap() {
     let dir = tempfile::tempdir().unwrap();
     format(&controller(dir.path(), 3000, &[3000]), &[]).success();
     let data = dir.path().join("3000");
     assert_eq!(files(&data), ["bootstrap.checkpoint", "meta.properties"]);
-    // The lengths of the files that Kafka's own formatter writes.
+    // Expected sizes are those of the files that Kafka's formatter writes.
     assert_eq!(tree(&data)[Path::new("bootstrap.checkpoint")].len(), 411);
 }
 
 #[test]
-fn for_3_9_the_bootstrap_records_are_those_of_3_9() {
+fn release_3_9_gets_its_own_bootstrap_records() {
     let dir = tempfile::tempdir().unwrap();
     format(
         &controller(dir.path(), 3000, &[3000]),
@@ -43,7 +43,7 @@ fn for_3_9_the_bootstrap_records_are_those_of_3_9() {
 }
 
 #[test]
-fn a_standalone_controller_is_the_only_voter_in_its_log() {
+fn standalone_controller_is_the_only_voter() {
     let dir = tempfile::tempdir().unwrap();
     let config = controller_with(
         dir.path(),
@@ -62,7 +62,7 @@ fn a_standalone_controller_is_the_only_voter_in_its_log() {
 }
 
 #[test]
-fn the_directory_of_an_initial_controller_is_the_one_it_is_named_with() {
+fn initial_controller_uses_its_listed_directory_id() {
     let dir = tempfile::tempdir().unwrap();
     let config = controller_with(
         dir.path(),
@@ -80,26 +80,26 @@ fn the_directory_of_an_initial_controller_is_the_one_it_is_named_with() {
 }
 
 #[test]
-fn who_votes_must_be_said_once_and_only_once() {
+fn voters_must_be_specified_exactly_once() {
     let dir = tempfile::tempdir().unwrap();
-    let of_static_quorum = controller(dir.path(), 3000, &[3000]);
-    let of_dynamic_quorum = controller_with(
+    let static_config = controller(dir.path(), 3000, &[3000]);
+    let dynamic_config = controller_with(
         dir.path(),
         3001,
         "controller.quorum.bootstrap.servers=localhost:3001",
     );
-    format(&of_static_quorum, &["--standalone"]).code(2);
-    format(&of_dynamic_quorum, &[]).code(2);
-    format(&of_dynamic_quorum, &["--standalone", "--no-initial-controllers"]).code(2);
-    format(&of_dynamic_quorum, &["--standalone", "--release-version", "3.8"]).code(2);
+    format(&static_config, &["--standalone"]).code(2);
+    format(&dynamic_config, &[]).code(2);
+    format(&dynamic_config, &["--standalone", "--no-initial-controllers"]).code(2);
+    format(&dynamic_config, &["--standalone", "--release-version", "3.8"]).code(2);
     let others = "3000@localhost:3000:AAAAAAAAAAAAAAAAAAAB8g";
-    format(&of_dynamic_quorum, &["--initial-controllers", others]).code(2);
+    format(&dynamic_config, &["--initial-controllers", others]).code(2);
     assert_eq!(files(&dir.path().join("3001")), [""; 0]);
-    format(&of_dynamic_quorum, &["--no-initial-controllers"]).success();
+    format(&dynamic_config, &["--no-initial-controllers"]).success();
 }
 
 #[test]
-fn a_formatted_directory_is_refused() {
+fn formatted_directory_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let config = controller(dir.path(), 3000, &[3000]);
     format(&config, &[]).success();

@@ -1,4 +1,4 @@
-//! The commands, as a user types them.
+//! End-to-end tests of the command line.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

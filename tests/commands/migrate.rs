@@ -1,12 +1,12 @@
-//! `migrate`, `capture` and their common ground.
+//! Tests `migrate`, `capture` and the source options they share.
 
 use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{controller, controller_with, data_directory, kraft_bridge, sealed_capture, tree};
+use crate::support::{controller, controller_with, data_directory, encrypted_capture, kraft_bridge, tree};
 
-/// What stands in the way in the data directory.
+/// Arguments that accept the blockers in the fixture's data directory.
 const ACCEPT: [&str; 4] = [
     "--accept",
     "undecodable@/brokers/topics/topic-9",
@@ -14,7 +14,7 @@ const ACCEPT: [&str; 4] = [
     "brokers-running",
 ];
 
-/// `migrate` from the data directory, its damaged topic and its running broker accepted.
+/// Builds a `migrate` command for the fixture, accepting its corrupt topic and its running broker.
 fn migrate() -> assert_cmd::Command {
     let mut command = kraft_bridge();
     command
@@ -26,7 +26,7 @@ fn migrate() -> assert_cmd::Command {
 }
 
 #[test]
-fn a_damaged_topic_and_a_running_broker_stand_in_the_way_until_they_are_accepted() {
+fn corrupt_topic_and_running_broker_are_blockers() {
     let dir = tempfile::tempdir().unwrap();
     let output = kraft_bridge()
         .args(["migrate", "--json", "--from"])
@@ -35,13 +35,13 @@ fn a_damaged_topic_and_a_running_broker_stand_in_the_way_until_they_are_accepted
         .arg(dir.path().join("out"))
         .assert()
         .code(1);
-    let answer: Value = serde_json::from_slice(&output.get_output().stdout).unwrap();
-    assert_eq!(answer["blockers"], 2);
+    let result: Value = serde_json::from_slice(&output.get_output().stdout).unwrap();
+    assert_eq!(result["blockers"], 2);
     assert!(tree(dir.path()).is_empty());
 }
 
 #[test]
-fn a_dry_run_says_everything_and_writes_nothing() {
+fn dry_run_reports_records_and_writes_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let config = controller(dir.path(), 3000, &[3000]);
     let before = tree(dir.path());
@@ -50,13 +50,13 @@ fn a_dry_run_says_everything_and_writes_nothing() {
         .arg(&config)
         .assert()
         .success();
-    let answer: Value = serde_json::from_slice(&output.get_output().stdout).unwrap();
-    assert_eq!(answer["records"]["TopicRecord"], 10);
+    let result: Value = serde_json::from_slice(&output.get_output().stdout).unwrap();
+    assert_eq!(result["records"]["TopicRecord"], 10);
     assert_eq!(tree(dir.path()), before);
 }
 
 #[test]
-fn each_controller_gets_the_same_log_in_one_run_or_in_several() {
+fn controllers_get_identical_logs_across_runs() {
     let dir = tempfile::tempdir().unwrap();
     let voters = [3000, 3001, 3002];
     let configs = voters.map(|node| controller(dir.path(), node, &voters));
@@ -75,7 +75,7 @@ fn each_controller_gets_the_same_log_in_one_run_or_in_several() {
 }
 
 #[test]
-fn one_occupied_directory_keeps_every_other_one_from_being_written() {
+fn non_empty_directory_blocks_all_writes() {
     let dir = tempfile::tempdir().unwrap();
     let voters = [3000, 3001];
     let configs = voters.map(|node| controller(dir.path(), node, &voters));
@@ -98,7 +98,7 @@ fn one_occupied_directory_keeps_every_other_one_from_being_written() {
 }
 
 #[test]
-fn a_capture_gives_the_bytes_that_its_source_gives() {
+fn capture_and_its_source_migrate_identically() {
     let dir = tempfile::tempdir().unwrap();
     let capture = dir.path().join("cluster.capture");
     kraft_bridge()
@@ -121,9 +121,9 @@ fn a_capture_gives_the_bytes_that_its_source_gives() {
 }
 
 #[test]
-fn a_sealed_capture_opens_with_its_passphrase_only() {
+fn encrypted_capture_requires_its_passphrase() {
     let dir = tempfile::tempdir().unwrap();
-    let (capture, passphrase) = sealed_capture(dir.path());
+    let (capture, passphrase) = encrypted_capture(dir.path());
     let offsets = || {
         let mut command = kraft_bridge();
         command.args(["offsets", "--from"]).arg(&capture);
@@ -138,7 +138,7 @@ fn a_sealed_capture_opens_with_its_passphrase_only() {
 }
 
 #[test]
-fn voters_that_the_log_lists_are_in_its_first_batch_with_their_directories() {
+fn dynamic_voter_directory_id_is_in_the_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let quorum = "controller.quorum.bootstrap.servers=localhost:3000";
     let config = controller_with(dir.path(), 3000, quorum);
@@ -150,24 +150,27 @@ fn voters_that_the_log_lists_are_in_its_first_batch_with_their_directories() {
         .find_map(|line| line.strip_prefix("directory.id="))
         .unwrap();
     let id: kraft_bridge_protocol::Uuid = directory_id.parse().unwrap();
-    let (_, checkpoint) = written
+    let (_, snapshot) = written
         .iter()
         .find(|(path, _)| {
-            path.starts_with("__cluster_metadata-0") && path.extension().is_some_and(|it| it == "checkpoint")
+            path.starts_with("__cluster_metadata-0")
+                && path
+                    .extension()
+                    .is_some_and(|extension| extension == "checkpoint")
         })
         .unwrap();
-    assert!(checkpoint.windows(16).any(|bytes| bytes == id.0));
+    assert!(snapshot.windows(16).any(|bytes| bytes == id.0));
 }
 
-/// Each would elect itself, and brokers would spread over several clusters.
+/// Otherwise each would elect itself, and brokers would be split across several clusters.
 #[test]
-fn controllers_that_the_log_shall_list_are_migrated_together() {
+fn dynamic_voters_must_be_migrated_together() {
     let dir = tempfile::tempdir().unwrap();
     let quorum = "controller.quorum.bootstrap.servers=localhost:3000,localhost:3001";
     let config = controller_with(dir.path(), 3000, quorum);
     let output = migrate().arg("--config").arg(&config).assert().code(1);
-    let answer = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
-    assert!(answer.contains("[voters-missing]"), "{answer}");
+    let result = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
+    assert!(result.contains("[voters-missing]"), "{result}");
     let accepted = migrate()
         .args(["--accept", "voters-missing"])
         .arg("--config")
@@ -177,7 +180,7 @@ fn controllers_that_the_log_shall_list_are_migrated_together() {
 }
 
 #[test]
-fn a_brokers_file_is_no_controllers_file() {
+fn broker_config_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("broker.properties");
     fs::write(
@@ -192,7 +195,7 @@ fn a_brokers_file_is_no_controllers_file() {
 }
 
 #[test]
-fn what_is_no_source_is_told_so() {
+fn invalid_source_is_rejected() {
     let output = kraft_bridge()
         .args(["offsets", "--from", "Cargo.toml"])
         .assert()

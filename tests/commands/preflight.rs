@@ -1,13 +1,13 @@
-//! `preflight`: what an operator reads before anything is written.
+//! Tests the output and exit codes of `preflight`.
 
 use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
 
-use crate::support::{PROGRAM, capture, data_directory, kraft_bridge, run_unread};
+use crate::support::{PROGRAM, capture, data_directory, kraft_bridge, run_with_closed_stdout};
 
-/// A password that Kafka encoded, with its secret and its clear text.
+/// Returns a password encoded by Kafka: the secret, the plaintext and the encoded value.
 fn encoded_password() -> [&'static str; 3] {
     let line = include_str!("../../fixtures/passwords/kafka-3.9.2.tsv")
         .lines()
@@ -15,7 +15,7 @@ fn encoded_password() -> [&'static str; 3] {
     line.unwrap().split('\t').collect::<Vec<_>>().try_into().unwrap()
 }
 
-/// Exit status and output of `preflight` from a source, with these further arguments.
+/// Runs `preflight` on a source with extra arguments. Returns the exit code and stdout.
 fn preflight(from: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = kraft_bridge();
     command.arg("preflight").arg("--from").arg(from).args(arguments);
@@ -26,15 +26,15 @@ fn preflight(from: &Path, arguments: &[&str]) -> (Option<i32>, String) {
 }
 
 #[test]
-fn whoever_has_read_enough_may_leave_and_the_exit_status_still_says_what_was_found() {
+fn closed_stdout_preserves_the_exit_code() {
     let mut command = std::process::Command::new(PROGRAM);
     command.arg("preflight").arg("--from").arg(data_directory());
-    let output = run_unread(&mut command);
+    let output = run_with_closed_stdout(&mut command);
     assert_eq!((output.status.code(), output.stderr), (Some(1), Vec::new()));
 }
 
 #[test]
-fn blockers_come_first_and_the_last_line_says_what_is_next() {
+fn blockers_come_first_and_next_step_last() {
     let (code, text) = preflight(&data_directory(), &[]);
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!(code, Some(1));
@@ -46,21 +46,21 @@ fn blockers_come_first_and_the_last_line_says_what_is_next() {
 }
 
 #[test]
-fn json_has_every_finding_and_the_brokers_that_must_return() {
+fn json_lists_all_findings_and_required_brokers() {
     let (code, text) = preflight(&data_directory(), &["--json"]);
-    let answer: Value = serde_json::from_str(&text).unwrap();
+    let json: Value = serde_json::from_str(&text).unwrap();
     assert_eq!(code, Some(1));
-    assert_eq!(answer["blockers"], 1);
-    assert_eq!(answer["mustReturn"][0]["broker"], 2);
-    assert_eq!(answer["mustReturn"][0]["partitions"], 8);
-    assert_eq!(answer["totals"]["topics"], 11);
-    let without_id = answer["findings"].as_array().unwrap().iter();
+    assert_eq!(json["blockers"], 1);
+    assert_eq!(json["mustReturn"][0]["broker"], 2);
+    assert_eq!(json["mustReturn"][0]["partitions"], 8);
+    assert_eq!(json["totals"]["topics"], 11);
+    let without_id = json["findings"].as_array().unwrap().iter();
     let without_id = without_id.filter(|finding| finding["code"] == "topic-without-id");
     assert_eq!(without_id.count(), 10);
 }
 
 #[test]
-fn ten_thousand_topics_without_id_are_a_handful_of_lines() {
+fn many_topics_without_id_are_summarized() {
     let dir = tempfile::tempdir().unwrap();
     let paths: Vec<String> = (0..10_000)
         .map(|topic| format!("/brokers/topics/topic-{topic}"))
@@ -86,7 +86,7 @@ fn ten_thousand_topics_without_id_are_a_handful_of_lines() {
 }
 
 #[test]
-fn running_brokers_alone_mean_stop_them_and_go_on() {
+fn running_brokers_alone_are_not_a_blocker() {
     let dir = tempfile::tempdir().unwrap();
     let broker = r#"{"version":1,"host":"h","port":9092,"jmx_port":-1,"timestamp":"1"}"#;
     let file = capture(dir.path(), &[("/brokers/ids/1", broker)]);
@@ -128,9 +128,9 @@ fn unknown_code_is_an_error_in_every_command() {
 }
 
 #[test]
-fn the_old_configuration_opens_passwords_that_are_never_shown() {
+fn old_config_decrypts_passwords_without_printing_them() {
     let dir = tempfile::tempdir().unwrap();
-    let [secret, clear, encoded] = encoded_password();
+    let [secret, plaintext, encoded] = encoded_password();
     let configs = format!(r#"{{"version":1,"config":{{"ssl.key.password":"{encoded}"}}}}"#);
     let file = capture(dir.path(), &[("/config/brokers/<default>", &configs)]);
     let (code, text) = preflight(&file, &[]);
@@ -147,7 +147,7 @@ fn the_old_configuration_opens_passwords_that_are_never_shown() {
 
     assert_eq!(code, Some(0));
     assert!(text.contains("[password-in-clear]"), "{text}");
-    assert!(!text.contains(clear) && !text.contains(secret), "{text}");
+    assert!(!text.contains(plaintext) && !text.contains(secret), "{text}");
 }
 
 #[test]

@@ -1,11 +1,11 @@
-//! `prepare-broker`, on directories as a ZooKeeper-mode broker leaves them.
+//! Tests `prepare-broker` on the log directories of a ZooKeeper-mode broker.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
-use kraft_bridge_migration::capture::Summary;
-use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use serde_json::Value;
@@ -34,49 +34,50 @@ const ZNODES: [(&str, &str); 6] = [
     ),
     ("/admin/delete_topics/doomed", ""),
 ];
-const RUNNING: (&str, &str) = (
+const RUNNING_BROKER: (&str, &str) = (
     "/brokers/ids/2",
     r#"{"version":5,"host":"localhost","port":9092,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://localhost:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"features":{}}"#,
 );
 
-/// A broker's machine: two log directories, its new configuration, and a capture of its cluster.
-struct Machine {
+/// A broker host: two log directories, the KRaft configuration file, and a capture of the cluster.
+struct BrokerHost {
     root: TempDir,
 }
 
-impl Machine {
-    fn new() -> Machine {
-        let machine = Machine {
+impl BrokerHost {
+    fn new() -> BrokerHost {
+        let host = BrokerHost {
             root: tempfile::tempdir().unwrap(),
         };
-        machine.capture(&[], None);
-        machine.write(
+        host.capture(&[], None);
+        host.write(
             "server.properties",
             &format!(
                 "node.id=1\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n\
                  controller.quorum.voters=3000@localhost:9093\nlisteners=PLAINTEXT://localhost:9092\n\
                  log.dirs={0}/a,{0}/b\n",
-                machine.root.path().display()
+                host.root.path().display()
             ),
         );
         for directory in ["a", "b"] {
             let file = |name: &str| format!("{directory}/{name}");
-            machine.write(
+            host.write(
                 &file("meta.properties"),
                 "#\nversion=0\nbroker.id=1\ncluster.id=cluster\n",
             );
-            machine.write(&file(".kafka_cleanshutdown"), "");
+            host.write(&file(".kafka_cleanshutdown"), "");
         }
         for replica in ["a/orders-0", "b/orders-1", "b/old-topic-0", "b/doomed-0"] {
-            machine.write(&format!("{replica}/00000000000000000000.log"), "messages");
+            host.write(&format!("{replica}/00000000000000000000.log"), "messages");
         }
-        machine
+        host
     }
 
-    /// With other znodes besides, and one that the login may not read.
-    fn capture(&self, others: &[(&str, &str)], unreadable: Option<&str>) {
-        let mut writer = CaptureFileWriter::create(&self.path("cluster.capture"), Secrets::Included).unwrap();
-        for (path, data) in ZNODES.iter().chain(others) {
+    /// Writes the capture with additional znodes, and optionally one that is unreadable.
+    fn capture(&self, extra: &[(&str, &str)], unreadable: Option<&str>) {
+        let mut writer =
+            CaptureFileWriter::create(&self.path("cluster.capture"), SecretsMode::Included).unwrap();
+        for (path, data) in ZNODES.iter().chain(extra) {
             let stat = Stat::default();
             let data = data.as_bytes();
             writer.znode(&Znode { path, data, stat }).unwrap();
@@ -84,11 +85,11 @@ impl Machine {
         if let Some(path) = unreadable {
             writer.unreadable(path, "access is denied").unwrap();
         }
-        let summary = Summary {
+        let summary = CaptureSummary {
             source: "localhost:2181".to_owned(),
             chroot: "/".to_owned(),
             consistent_cut: true,
-            ..Summary::default()
+            ..CaptureSummary::default()
         };
         writer.finish(&summary).unwrap();
     }
@@ -121,7 +122,7 @@ impl Machine {
     }
 }
 
-/// What a command that ends so prints on stdout, and what on stderr.
+/// Asserts the exit code of a command. Returns stdout and stderr.
 fn printed(mut command: Command, code: i32) -> (String, String) {
     let assert = command.assert().code(code);
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
@@ -132,11 +133,11 @@ fn printed(mut command: Command, code: i32) -> (String, String) {
 }
 
 #[test]
-fn the_plan_is_shown_and_nothing_is_touched() {
-    let machine = Machine::new();
-    let before = tree(machine.root.path());
+fn preview_prints_the_plan_and_modifies_nothing() {
+    let host = BrokerHost::new();
+    let before = tree(host.root.path());
 
-    let (plan, _) = printed(machine.prepare(&[]), 0);
+    let (plan, _) = printed(host.prepare(&[]), 0);
 
     for line in [
         "broker 1 of cluster cluster",
@@ -147,16 +148,16 @@ fn the_plan_is_shown_and_nothing_is_touched() {
     ] {
         assert!(plan.contains(line), "{line} is missing in {plan}");
     }
-    assert_eq!(tree(machine.root.path()), before);
+    assert_eq!(tree(host.root.path()), before);
 }
 
 #[test]
 fn file_that_enforces_no_acls_blocks_apply() {
-    let machine = Machine::new();
+    let host = BrokerHost::new();
     let acl = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read","host":"*"}]}"#;
-    fs::remove_file(machine.path("cluster.capture")).unwrap();
-    machine.capture(&[("/kafka-acl/Topic/orders", acl)], None);
-    let config = machine.text("server.properties");
+    fs::remove_file(host.path("cluster.capture")).unwrap();
+    host.capture(&[("/kafka-acl/Topic/orders", acl)], None);
+    let config = host.text("server.properties");
     for (line, code) in [
         ("", "[broker-without-authorizer]"),
         (
@@ -164,169 +165,165 @@ fn file_that_enforces_no_acls_blocks_apply() {
             "[zookeeper-authorizer]",
         ),
     ] {
-        machine.write("server.properties", &format!("{config}{line}"));
-        let before = tree(machine.root.path());
+        host.write("server.properties", &format!("{config}{line}"));
+        let before = tree(host.root.path());
 
-        let (plan, _) = printed(machine.prepare(&["--apply"]), 1);
+        let (plan, _) = printed(host.prepare(&["--apply"]), 1);
 
         assert!(plan.contains(code), "{plan}");
-        assert_eq!(tree(machine.root.path()), before);
+        assert_eq!(tree(host.root.path()), before);
     }
 }
 
 #[test]
-fn apply_makes_what_kraft_mode_needs_and_undo_restores_every_byte() {
-    let machine = Machine::new();
-    let before = tree(machine.root.path());
+fn apply_prepares_directories_and_undo_restores_them() {
+    let host = BrokerHost::new();
+    let before = tree(host.root.path());
 
-    printed(machine.prepare(&["--apply"]), 0);
+    printed(host.prepare(&["--apply"]), 0);
 
     assert!(
-        machine
-            .text("a/meta.properties")
+        host.text("a/meta.properties")
             .starts_with("version=1\ncluster.id=cluster\nnode.id=1\ndirectory.id=")
     );
-    assert_ne!(
-        machine.text("a/meta.properties"),
-        machine.text("b/meta.properties")
-    );
+    assert_ne!(host.text("a/meta.properties"), host.text("b/meta.properties"));
     for replica in ["a/orders-0", "b/orders-1"] {
         assert_eq!(
-            machine.text(&format!("{replica}/partition.metadata")),
+            host.text(&format!("{replica}/partition.metadata")),
             format!("version: 0\ntopic_id: {ORDERS_ID}")
         );
     }
-    assert!(machine.path("b/old-topic-0/partition.metadata").exists());
-    assert!(!machine.path("b/doomed-0/partition.metadata").exists());
+    assert!(host.path("b/old-topic-0/partition.metadata").exists());
+    assert!(!host.path("b/doomed-0/partition.metadata").exists());
 
-    let prepared = tree(machine.root.path());
-    let (again, _) = printed(machine.prepare(&["--apply"]), 0);
+    let prepared = tree(host.root.path());
+    let (again, _) = printed(host.prepare(&["--apply"]), 0);
     assert!(again.ends_with("nothing to do\n"), "{again}");
-    assert_eq!(tree(machine.root.path()), prepared);
+    assert_eq!(tree(host.root.path()), prepared);
 
-    printed(machine.command(&["--undo"]), 0);
-    assert_eq!(tree(machine.root.path()), before);
+    printed(host.command(&["--undo"]), 0);
+    assert_eq!(tree(host.root.path()), before);
 
-    let (_, error) = printed(machine.command(&["--undo"]), 2);
+    let (_, error) = printed(host.command(&["--undo"]), 2);
     assert!(error.contains("nothing to undo"), "{error}");
 }
 
 #[test]
-fn machines_get_every_step_and_every_finding() {
-    let machine = Machine::new();
+fn json_lists_every_step_and_finding() {
+    let host = BrokerHost::new();
 
-    let (answer, _) = printed(machine.prepare(&["--json"]), 0);
+    let (output, _) = printed(host.prepare(&["--json"]), 0);
 
-    let answer: Value = serde_json::from_str(&answer).unwrap();
-    assert_eq!(answer["nodeId"], 1);
-    assert_eq!(answer["applied"], false);
+    let output: Value = serde_json::from_str(&output).unwrap();
+    assert_eq!(output["nodeId"], 1);
+    assert_eq!(output["applied"], false);
     assert_eq!(
-        answer["directories"][0]["steps"][0]["file"],
+        output["directories"][0]["steps"][0]["file"],
         "orders-0/partition.metadata"
     );
-    assert_eq!(answer["directories"][0]["steps"][0]["action"], "write");
-    assert_eq!(answer["findings"][0]["code"], "topic-pending-deletion");
+    assert_eq!(output["directories"][0]["steps"][0]["action"], "write");
+    assert_eq!(output["findings"][0]["code"], "topic-pending-deletion");
 }
 
 #[test]
-fn a_blocker_keeps_every_directory_from_being_touched() {
-    let machine = Machine::new();
-    machine.write(
+fn blocker_prevents_changes_to_all_directories() {
+    let host = BrokerHost::new();
+    host.write(
         "b/meta.properties",
         "version=0\nbroker.id=1\ncluster.id=another\n",
     );
-    let before = tree(machine.root.path());
+    let before = tree(host.root.path());
 
-    let (answer, _) = printed(machine.prepare(&["--apply"]), 1);
+    let (output, _) = printed(host.prepare(&["--apply"]), 1);
 
     assert!(
-        answer.contains("[other-cluster] the directory is of cluster another"),
-        "{answer}"
+        output.contains("[other-cluster] the directory is of cluster another"),
+        "{output}"
     );
-    assert_eq!(tree(machine.root.path()), before);
+    assert_eq!(tree(host.root.path()), before);
 }
 
 #[test]
-fn a_missing_replica_that_was_in_sync_must_be_accepted() {
-    let machine = Machine::new();
-    fs::remove_dir_all(machine.path("a/orders-0")).unwrap();
+fn missing_in_sync_replica_must_be_accepted() {
+    let host = BrokerHost::new();
+    fs::remove_dir_all(host.path("a/orders-0")).unwrap();
 
-    let (answer, _) = printed(machine.prepare(&["--apply"]), 1);
+    let (output, _) = printed(host.prepare(&["--apply"]), 1);
     assert!(
-        answer.contains("BLOCKER: orders-0 [replica-in-sync-missing]"),
-        "{answer}"
+        output.contains("BLOCKER: orders-0 [replica-in-sync-missing]"),
+        "{output}"
     );
 
     printed(
-        machine.prepare(&["--apply", "--accept", "replica-in-sync-missing"]),
+        host.prepare(&["--apply", "--accept", "replica-in-sync-missing"]),
         0,
     );
 }
 
 #[test]
-fn a_source_that_is_older_than_the_last_leader_is_refused() {
-    let machine = Machine::new();
+fn source_older_than_last_leader_epoch_is_a_blocker() {
+    let host = BrokerHost::new();
     let leader_epochs = "a/orders-0/leader-epoch-checkpoint";
-    // The source knows of leaders up to epoch 3.
-    machine.write(leader_epochs, "0\n2\n0 0\n3 17\n");
-    printed(machine.prepare(&[]), 0);
+    // The source has leader epoch 3.
+    host.write(leader_epochs, "0\n2\n0 0\n3 17\n");
+    printed(host.prepare(&[]), 0);
 
-    machine.write(leader_epochs, "0\n3\n0 0\n3 17\n5 40\n");
-    let (answer, _) = printed(machine.prepare(&["--apply"]), 1);
+    host.write(leader_epochs, "0\n3\n0 0\n3 17\n5 40\n");
+    let (output, _) = printed(host.prepare(&["--apply"]), 1);
     assert!(
-        answer.contains("[source-out-of-date] the replica had a leader in epoch 5"),
-        "{answer}"
+        output.contains("[source-out-of-date] the replica had a leader in epoch 5"),
+        "{output}"
     );
 
-    printed(machine.prepare(&["--apply", "--accept", "source-out-of-date"]), 0);
+    printed(host.prepare(&["--apply", "--accept", "source-out-of-date"]), 0);
 }
 
 #[test]
-fn directories_of_a_running_broker_are_left_alone() {
-    let machine = Machine::new();
-    machine.write("b/.lock", "");
+fn running_broker_directories_are_not_modified() {
+    let host = BrokerHost::new();
+    host.write("b/.lock", "");
     let lock = File::options()
         .read(true)
         .write(true)
-        .open(machine.path("b/.lock"))
+        .open(host.path("b/.lock"))
         .unwrap();
     fcntl_lock(&lock, FlockOperation::NonBlockingLockExclusive).unwrap();
 
     for (arguments, code) in [([].as_slice(), 0), (&["--apply"], 1)] {
-        let (answer, _) = printed(machine.prepare(arguments), code);
-        assert!(answer.contains("[broker-running]"), "{answer}");
+        let (output, _) = printed(host.prepare(arguments), code);
+        assert!(output.contains("[broker-running]"), "{output}");
     }
-    let (_, error) = printed(machine.command(&["--undo"]), 2);
+    let (_, error) = printed(host.command(&["--undo"]), 2);
     assert!(error.contains("stop the broker first"), "{error}");
 
     drop(lock);
-    printed(machine.prepare(&["--apply"]), 0);
-    assert!(machine.path("b/.lock").exists());
-    assert!(!machine.path("a/.lock").exists());
+    printed(host.prepare(&["--apply"]), 0);
+    assert!(host.path("b/.lock").exists());
+    assert!(!host.path("a/.lock").exists());
 }
 
 #[test]
-fn preview_of_a_running_cluster_reports_old_formats_without_a_blocker() {
-    let machine = Machine::new();
+fn live_preview_reports_old_formats_as_warnings() {
+    let host = BrokerHost::new();
     let compacted = r#"{"version":1,"config":{"cleanup.policy":"compact"}}"#;
     let running = [
-        ("/brokers/ids/1", RUNNING.1),
+        ("/brokers/ids/1", RUNNING_BROKER.1),
         ("/config/topics/orders", compacted),
     ];
-    fs::remove_file(machine.path("cluster.capture")).unwrap();
-    machine.capture(&running, None);
+    fs::remove_file(host.path("cluster.capture")).unwrap();
+    host.capture(&running, None);
     // Offset 0, 14 bytes, a checksum, magic 0, no attributes, no key, no value.
     let v0 = [&[0; 11][..], &[14], &[0; 6], &[0xff; 8]].concat();
     for replica in ["b/orders-1", "b/old-topic-0"] {
-        fs::write(machine.path(&format!("{replica}/00000000000000000000.log")), &v0).unwrap();
+        fs::write(host.path(&format!("{replica}/00000000000000000000.log")), &v0).unwrap();
     }
     // The broker has stopped, so the source is out of date.
-    printed(machine.prepare(&[]), 1);
+    printed(host.prepare(&[]), 1);
     for directory in ["a", "b"] {
-        fs::remove_file(machine.path(&format!("{directory}/.kafka_cleanshutdown"))).unwrap();
+        fs::remove_file(host.path(&format!("{directory}/.kafka_cleanshutdown"))).unwrap();
     }
 
-    let (preview, _) = printed(machine.prepare(&[]), 0);
+    let (preview, _) = printed(host.prepare(&[]), 0);
 
     for line in [
         "warning: orders-1 [old-format-compacted]",
@@ -336,122 +333,122 @@ fn preview_of_a_running_cluster_reports_old_formats_without_a_blocker() {
     ] {
         assert!(preview.contains(line), "{line} is missing in {preview}");
     }
-    printed(machine.prepare(&["--apply"]), 1);
-    let (online, _) = printed(machine.prepare(&["--online"]), 1);
+    printed(host.prepare(&["--apply"]), 1);
+    let (online, _) = printed(host.prepare(&["--online"]), 1);
     assert!(
         online.contains("[dual-write-not-started]") && online.contains("[old-config-missing]"),
         "{online}"
     );
 
     // A broker in migration mode has a metadata log, and must not restart in KRaft mode yet.
-    machine.write("a/__cluster_metadata-0/quorum-state", "{}");
-    printed(machine.prepare(&[]), 1);
+    host.write("a/__cluster_metadata-0/quorum-state", "{}");
+    printed(host.prepare(&[]), 1);
 }
 
-/// It would take all that it hosts for strays.
+/// The broker would treat all its replicas as strays.
 #[test]
-fn no_broker_is_to_start_in_kraft_mode_while_the_cluster_is_in_zookeeper_alone() {
+fn running_brokers_are_a_blocker_before_dual_write() {
     let migration = |offset: i32| {
         format!(
             r#"{{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":{offset},"kraft_metadata_epoch":4}}"#
         )
     };
-    let machine = Machine::new();
+    let host = BrokerHost::new();
     for (offset, code) in [(None, 1), (Some(-1), 1), (Some(700), 0)] {
         let migration = offset.map(migration);
         let migration = migration.iter().map(|migration| ("/migration", &**migration));
-        let others: Vec<_> = [RUNNING].into_iter().chain(migration).collect();
-        fs::remove_file(machine.path("cluster.capture")).unwrap();
-        machine.capture(&others, None);
-        let (answer, _) = printed(machine.prepare(&[]), code);
-        assert_eq!(answer.contains("[brokers-running]"), code == 1, "{answer}");
+        let extra: Vec<_> = [RUNNING_BROKER].into_iter().chain(migration).collect();
+        fs::remove_file(host.path("cluster.capture")).unwrap();
+        host.capture(&extra, None);
+        let (output, _) = printed(host.prepare(&[]), code);
+        assert_eq!(output.contains("[brokers-running]"), code == 1, "{output}");
     }
 }
 
 #[test]
 fn stopped_broker_is_not_modified_during_dual_write() {
-    let machine = Machine::new();
+    let host = BrokerHost::new();
     let migration = r#"{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":700,"kraft_metadata_epoch":4}"#;
     let controller = r#"{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":4}"#;
-    fs::remove_file(machine.path("cluster.capture")).unwrap();
-    machine.capture(&[("/controller", controller), ("/migration", migration)], None);
-    let before = tree(machine.root.path());
+    fs::remove_file(host.path("cluster.capture")).unwrap();
+    host.capture(&[("/controller", controller), ("/migration", migration)], None);
+    let before = tree(host.root.path());
 
-    let (preview, _) = printed(machine.prepare(&["--online"]), 0);
-    let (blocked, _) = printed(machine.prepare(&["--apply"]), 1);
+    let (preview, _) = printed(host.prepare(&["--online"]), 0);
+    let (blocked, _) = printed(host.prepare(&["--apply"]), 1);
 
     assert!(preview.contains("--apply is not needed"), "{preview}");
     assert!(blocked.contains("[kafka-migration-under-way]"), "{blocked}");
-    assert_eq!(tree(machine.root.path()), before);
+    assert_eq!(tree(host.root.path()), before);
     printed(
-        machine.prepare(&["--apply", "--accept=kafka-migration-under-way"]),
+        host.prepare(&["--apply", "--accept=kafka-migration-under-way"]),
         0,
     );
-    assert!(machine.text("a/meta.properties").contains("version=1"));
+    assert!(host.text("a/meta.properties").contains("version=1"));
 }
 
 #[test]
 fn tiered_topic_needs_remote_storage_in_the_new_file() {
-    let machine = Machine::new();
+    let host = BrokerHost::new();
     let tiered = r#"{"version":1,"config":{"remote.storage.enable":"true"}}"#;
-    fs::remove_file(machine.path("cluster.capture")).unwrap();
-    machine.capture(&[("/config/topics/orders", tiered)], None);
+    fs::remove_file(host.path("cluster.capture")).unwrap();
+    host.capture(&[("/config/topics/orders", tiered)], None);
 
-    let (blocked, _) = printed(machine.prepare(&[]), 1);
+    let (blocked, _) = printed(host.prepare(&[]), 1);
 
     assert!(
         blocked.contains("[remote-storage-disabled] topic orders"),
         "{blocked}"
     );
-    let enabled = machine.text("server.properties") + "remote.log.storage.system.enable=true";
-    machine.write("server.properties", &enabled);
-    printed(machine.prepare(&[]), 0);
+    let enabled = host.text("server.properties") + "remote.log.storage.system.enable=true";
+    host.write("server.properties", &enabled);
+    printed(host.prepare(&[]), 0);
 }
 
 #[test]
 fn shorter_retention_than_in_the_old_file_is_a_blocker() {
-    let machine = Machine::new();
-    machine.write("old.properties", "zookeeper.connect=zk\nlog.retention.hours=-1");
-    let old = format!("--old-config={}", machine.path("old.properties").display());
+    let host = BrokerHost::new();
+    host.write("old.properties", "zookeeper.connect=zk\nlog.retention.hours=-1");
+    let old = format!("--old-config={}", host.path("old.properties").display());
 
-    let (blocked, _) = printed(machine.prepare(&[&old]), 1);
+    let (blocked, _) = printed(host.prepare(&[&old]), 1);
 
     assert!(blocked.contains("[retention-reduced]"), "{blocked}");
-    printed(machine.prepare(&[&old, "--accept=retention-reduced"]), 0);
+    printed(host.prepare(&[&old, "--accept=retention-reduced"]), 0);
 }
 
-/// Nobody could tell whether the broker would refuse them. Passwords are no matter.
+/// Unreadable configs cannot be validated for the broker. Encrypted passwords are not a blocker.
 #[test]
-fn dynamic_configs_that_cannot_be_read_are_in_the_way() {
+fn unreadable_dynamic_configs_are_a_blocker() {
     let passwords = fs::read_to_string("fixtures/passwords/kafka-3.9.2.tsv").unwrap();
     let encoded = passwords.lines().next().unwrap().split('\t').next_back().unwrap();
     let configs = format!(r#"{{"version":1,"config":{{"ssl.keystore.password":"{encoded}"}}}}"#);
-    let machine = Machine::new();
+    let host = BrokerHost::new();
     for (unreadable, code) in [(Some("/config/brokers"), 1), (None, 0)] {
-        fs::remove_file(machine.path("cluster.capture")).unwrap();
-        machine.capture(&[("/config/brokers/2", &configs)], unreadable);
-        let (answer, _) = printed(machine.prepare(&[]), code);
-        assert_eq!(answer.contains("[unreadable]"), code == 1, "{answer}");
+        fs::remove_file(host.path("cluster.capture")).unwrap();
+        host.capture(&[("/config/brokers/2", &configs)], unreadable);
+        let (output, _) = printed(host.prepare(&[]), code);
+        assert_eq!(output.contains("[unreadable]"), code == 1, "{output}");
     }
 }
 
 #[test]
-fn a_directory_that_is_not_there_is_named_with_its_key() {
-    let machine = Machine::new();
-    let config = machine.text("server.properties");
-    machine.write(
+fn missing_directory_error_names_the_config_key() {
+    let host = BrokerHost::new();
+    let config = host.text("server.properties");
+    host.write(
         "server.properties",
         &format!("{config}metadata.log.dir=/nowhere/at/all\n"),
     );
 
-    let (_, error) = printed(machine.prepare(&[]), 2);
+    let (_, error) = printed(host.prepare(&[]), 2);
     assert!(
         error.contains("metadata.log.dir: /nowhere/at/all is no directory"),
         "{error}"
     );
 
-    fs::remove_dir_all(machine.path("a")).unwrap();
-    let (_, error) = printed(machine.prepare(&[]), 2);
+    fs::remove_dir_all(host.path("a")).unwrap();
+    let (_, error) = printed(host.prepare(&[]), 2);
     assert!(
         error.contains("log.dirs: ") && error.contains("a is no directory"),
         "{error}"
@@ -459,9 +456,9 @@ fn a_directory_that_is_not_there_is_named_with_its_key() {
 }
 
 #[test]
-fn a_controllers_configuration_is_refused() {
-    let machine = Machine::new();
-    let config = crate::support::controller(Path::new(machine.root.path()), 3000, &[3000]);
+fn controller_config_is_rejected() {
+    let host = BrokerHost::new();
+    let config = crate::support::controller(Path::new(host.root.path()), 3000, &[3000]);
 
     let mut command = kraft_bridge();
     command.args(["prepare-broker", "--undo", "--config"]).arg(config);
@@ -471,8 +468,8 @@ fn a_controllers_configuration_is_refused() {
 }
 
 #[test]
-fn apply_and_undo_exclude_each_other() {
-    let (_, error) = printed(Machine::new().command(&["--apply", "--undo"]), 2);
+fn apply_conflicts_with_undo() {
+    let (_, error) = printed(BrokerHost::new().command(&["--apply", "--undo"]), 2);
 
     assert!(error.contains("cannot be used with"), "{error}");
 }

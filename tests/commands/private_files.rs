@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::support::{
-    PROGRAM, assert_private, controller, controller_with, data_directory, kraft_bridge, sealed_capture,
+    PROGRAM, assert_private, controller, controller_with, data_directory, encrypted_capture, kraft_bridge,
 };
 
 const FORMAT: [&str; 3] = ["format", "--cluster-id", "Yk3vWq1xTLa0hM6tPz8sCg"];
@@ -64,7 +64,7 @@ fn output_directory_is_private_and_reachable_by_the_parent_owner() {
 #[test]
 fn encrypted_capture_is_private() {
     let dir = tempfile::tempdir().unwrap();
-    assert_private(&sealed_capture(dir.path()).0);
+    assert_private(&encrypted_capture(dir.path()).0);
 }
 
 #[test]

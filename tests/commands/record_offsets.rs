@@ -29,7 +29,8 @@ fn write(dir: &TempDir, path: &str, content: impl AsRef<[u8]>) {
     fs::write(path, content).unwrap();
 }
 
-/// Returns a stopped broker with offsets 20 to 22 of `orders-0`, and a commit of group `g` before a torn batch.
+/// Returns a stopped broker with offsets 20 to 22 of `orders-0`, and a commit of group `g` before a torn
+/// batch.
 fn broker() -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let commit = batch(
@@ -119,7 +120,7 @@ fn unusable_directory_is_an_error_and_writes_nothing() {
 }
 
 #[test]
-fn verify_rejects_offsets_that_do_not_belong_to_the_cluster() {
+fn verify_rejects_offsets_from_another_cluster() {
     let dir = broker();
     record(&dir).success();
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captures");

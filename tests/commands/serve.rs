@@ -1,4 +1,4 @@
-//! `serve`: one node, or two.
+//! Tests `serve` with one or two controllers.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,11 +11,11 @@ use kraft_bridge_harness::{free_port, pause};
 use crate::support::{PROGRAM, assert_private, controller, controller_with, get, kraft_bridge};
 
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
-/// Longest wait for the node to lead itself.
-const LEADS: Duration = Duration::from_secs(60);
-const LOOK: Duration = Duration::from_millis(50);
+/// Timeout for a leader election, and the poll interval.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Killed when dropped.
+/// A controller process, killed on drop.
 struct Node(Child);
 
 impl Drop for Node {
@@ -25,9 +25,9 @@ impl Drop for Node {
     }
 }
 
-/// The configuration file of a node that is alone and formatted; its id is the port that it listens on.
-fn formatted(dir: &Path, own: u16) -> PathBuf {
-    let config = controller(dir, own, &[own]);
+/// Formats a single voter whose node id is also its port. Returns its configuration file.
+fn formatted(dir: &Path, node_id: u16) -> PathBuf {
+    let config = controller(dir, node_id, &[node_id]);
     format(&config);
     config
 }
@@ -40,57 +40,61 @@ fn format(config: &Path) {
         .success();
 }
 
-fn serve(config: &Path, more: &[&str]) -> Node {
+fn serve(config: &Path, arguments: &[&str]) -> Node {
     let mut serve = Command::new(PROGRAM);
-    serve.arg("serve").arg("--config").arg(config).args(more);
+    serve.arg("serve").arg("--config").arg(config).args(arguments);
     Node(serve.stderr(Stdio::inherit()).spawn().unwrap())
 }
 
-/// Puts a certificate there that no other vouches for, and its key.
-fn certify(store: &Path) {
-    let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    fs::write(store, made.cert.pem() + &made.signing_key.serialize_pem()).unwrap();
+/// Writes a new self-signed certificate and its key to `store`.
+fn write_certificate(store: &Path) {
+    let generated = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+    fs::write(
+        store,
+        generated.cert.pem() + &generated.signing_key.serialize_pem(),
+    )
+    .unwrap();
 }
 
 #[test]
-fn metrics_tell_how_the_node_stands() {
+fn metrics_and_status_report_the_leader() {
     let dir = tempfile::tempdir().unwrap();
-    let [own, port] = [free_port().unwrap(), free_port().unwrap()];
-    let config = formatted(dir.path(), own);
+    let [node_id, port] = [free_port().unwrap(), free_port().unwrap()];
+    let config = formatted(dir.path(), node_id);
 
     let metrics = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let _node = serve(&config, &["--metrics", &metrics.to_string()]);
     let active = "kafka_controller_kafkacontroller_activecontrollercount 1\n";
-    for _ in 0..LEADS.as_millis() / LOOK.as_millis() {
-        let Some(answer) = get(metrics, "/metrics").filter(|answer| answer.contains(active)) else {
-            pause(LOOK);
+    for _ in 0..ELECTION_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
+        let Some(response) = get(metrics, "/metrics").filter(|response| response.contains(active)) else {
+            pause(POLL_INTERVAL);
             continue;
         };
-        assert!(answer.starts_with("HTTP/1.1 200 OK\r\n"), "{answer}");
-        assert!(answer.contains("application/openmetrics-text"), "{answer}");
-        let leader = format!("kafka_server_raftmetrics_current_leader {own}\n");
-        assert!(answer.contains(&leader), "{answer}");
+        assert!(response.starts_with("HTTP/1.1 200 OK\r\n"), "{response}");
+        assert!(response.contains("application/openmetrics-text"), "{response}");
+        let leader = format!("kafka_server_raftmetrics_current_leader {node_id}\n");
+        assert!(response.contains(&leader), "{response}");
         let status = get(metrics, "/status").unwrap();
-        let leads = format!(r#"{{"node":{own},"leader":{own},"epoch":1,"#);
+        let expected = format!(r#"{{"node":{node_id},"leader":{node_id},"epoch":1,"#);
         assert!(
-            status.contains(&leads) && status.contains(r#""finalize":{"state":"None""#),
+            status.contains(&expected) && status.contains(r#""finalize":{"state":"None""#),
             "{status}"
         );
-        let elsewhere = get(metrics, "/elsewhere").unwrap();
-        assert!(elsewhere.starts_with("HTTP/1.1 404 "), "{elsewhere}");
-        assert_private(&dir.path().join(own.to_string()).join("__cluster_metadata-0"));
+        let not_found = get(metrics, "/elsewhere").unwrap();
+        assert!(not_found.starts_with("HTTP/1.1 404 "), "{not_found}");
+        assert_private(&dir.path().join(node_id.to_string()).join("__cluster_metadata-0"));
         return;
     }
-    panic!("it does not lead within {LEADS:?}");
+    panic!("the controller did not become leader within {ELECTION_TIMEOUT:?}");
 }
 
 #[test]
-fn a_node_goes_on_with_a_certificate_that_was_renewed_while_it_ran() {
+fn renewed_certificate_is_reloaded_without_restart() {
     let dir = tempfile::tempdir().unwrap();
     let nodes = [free_port().unwrap(), free_port().unwrap()];
-    // Of both nodes and of who asks them: each shows what is in it, and trusts that alone.
+    // Both nodes and the client use this file as key store and as trust store.
     let store = dir.path().join("all.pem");
-    certify(&store);
+    write_certificate(&store);
     let stores = ["keystore", "truststore"]
         .map(|kind| format!("ssl.{kind}.location={}\nssl.{kind}.type=PEM\n", store.display()))
         .concat();
@@ -109,50 +113,50 @@ fn a_node_goes_on_with_a_certificate_that_was_renewed_while_it_ran() {
             .arg("status")
             .arg(format!("kafka://localhost:{}", nodes[1]));
         status.arg("--command-config").arg(&client);
-        for _ in 0..LEADS.as_secs() {
+        for _ in 0..ELECTION_TIMEOUT.as_secs() {
             if status.ok().is_ok() {
                 return;
             }
             pause(Duration::from_secs(1));
         }
-        panic!("nobody leads within {LEADS:?}");
+        panic!("no leader was elected within {ELECTION_TIMEOUT:?}");
     };
 
     let _first = serve(&first, &[]);
     let other = serve(&second, &[]);
     wait_for_a_leader();
-    certify(&store);
+    write_certificate(&store);
     drop(other);
-    // Neither leads without the other, and this one knows the new certificate alone.
+    // An election needs both nodes, and the restarted one trusts only the new certificate.
     let _other = serve(&second, &[]);
     wait_for_a_leader();
 }
 
 #[test]
-fn an_address_for_metrics_that_is_taken_is_named() {
+fn metrics_bind_error_names_the_address() {
     let dir = tempfile::tempdir().unwrap();
     let config = formatted(dir.path(), free_port().unwrap());
-    let taken = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-    let address = taken.local_addr().unwrap().to_string();
+    let occupied = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let address = occupied.local_addr().unwrap().to_string();
     let output = kraft_bridge()
         .args(["serve", "--json", "--metrics", &address, "--config"])
         .arg(&config)
         .env("RUST_LOG", "info")
         .assert()
         .code(2);
-    let told = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
-    assert!(told.contains(&address), "{told}");
-    // Before that it logs, an object a line.
-    let first: serde_json::Value = serde_json::from_str(told.lines().next().unwrap()).unwrap();
-    assert_eq!(first["level"], "INFO", "{told}");
+    let stderr = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
+    assert!(stderr.contains(&address), "{stderr}");
+    // The log lines before the error are JSON objects.
+    let first: serde_json::Value = serde_json::from_str(stderr.lines().next().unwrap()).unwrap();
+    assert_eq!(first["level"], "INFO", "{stderr}");
 }
 
 #[test]
-fn a_directory_that_is_damaged_is_named() {
+fn corrupt_quorum_state_error_names_the_file() {
     let dir = tempfile::tempdir().unwrap();
-    let own = free_port().unwrap();
-    let config = formatted(dir.path(), own);
-    let log = dir.path().join(own.to_string()).join("__cluster_metadata-0");
+    let node_id = free_port().unwrap();
+    let config = formatted(dir.path(), node_id);
+    let log = dir.path().join(node_id.to_string()).join("__cluster_metadata-0");
     fs::create_dir_all(&log).unwrap();
     fs::write(log.join("quorum-state"), "damaged").unwrap();
 
@@ -162,26 +166,26 @@ fn a_directory_that_is_damaged_is_named() {
         .assert()
         .code(2);
 
-    let told = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
-    assert!(told.contains("quorum-state: not one line of JSON"), "{told}");
+    let stderr = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
+    assert!(stderr.contains("quorum-state: not one line of JSON"), "{stderr}");
 }
 
 #[test]
-fn a_log_that_goes_into_a_file_has_no_colors() {
+fn redirected_log_has_no_colors() {
     let dir = tempfile::tempdir().unwrap();
     let config = formatted(dir.path(), free_port().unwrap());
-    let taken = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let occupied = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let output = kraft_bridge()
         .args([
             "serve",
             "--metrics",
-            &taken.local_addr().unwrap().to_string(),
+            &occupied.local_addr().unwrap().to_string(),
             "--config",
         ])
         .arg(&config)
         .env("RUST_LOG", "info")
         .assert()
         .code(2);
-    let told = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
-    assert!(told.contains("INFO") && !told.contains('\x1b'), "{told:?}");
+    let stderr = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
+    assert!(stderr.contains("INFO") && !stderr.contains('\x1b'), "{stderr:?}");
 }

@@ -1,4 +1,4 @@
-//! What the tests of the commands share.
+//! Shared helpers for the command-line tests.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,52 +9,52 @@ use std::path::{Path, PathBuf};
 use std::process::{self, Stdio};
 
 use assert_cmd::Command;
-use kraft_bridge_migration::capture::file::Secrets;
-use kraft_bridge_migration::capture::{CaptureFileWriter, Summary};
+use kraft_bridge_migration::capture::file::SecretsMode;
+use kraft_bridge_migration::capture::{CaptureFileWriter, CaptureSummary};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 
-/// Where the program is, for those that kill it.
+/// Path of the binary, for tests that manage the process themselves.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
-/// The program.
+/// Returns a command that runs the binary.
 pub(crate) fn kraft_bridge() -> Command {
     Command::cargo_bin("kraft-bridge").unwrap()
 }
 
-/// Runs it with nobody who reads what it prints, as behind `| head`.
-pub(crate) fn run_unread(command: &mut process::Command) -> process::Output {
+/// Runs a command with its stdout pipe closed, as with `| head`.
+pub(crate) fn run_with_closed_stdout(command: &mut process::Command) -> process::Output {
     let piped = command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut running = piped.spawn().unwrap();
-    drop(running.stdout.take());
-    running.wait_with_output().unwrap()
+    let mut child = piped.spawn().unwrap();
+    drop(child.stdout.take());
+    child.wait_with_output().unwrap()
 }
 
-/// A real ZooKeeper's data directory with a small cluster of Kafka's in it, and one topic that is damaged.
+/// Returns a real ZooKeeper data directory with a small Kafka cluster and one corrupt topic.
 pub(crate) fn data_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/zookeeper/3.9.4")
 }
 
-/// A capture of a cluster with an id and these znodes.
+/// Writes a capture with a cluster id and these znodes.
 pub(crate) fn capture(dir: &Path, znodes: &[(&str, &str)]) -> PathBuf {
     let file = dir.join("cluster.capture");
-    let mut writer = CaptureFileWriter::create(&file, Secrets::Included).unwrap();
+    let mut writer = CaptureFileWriter::create(&file, SecretsMode::Included).unwrap();
     let id = ("/cluster/id", r#"{"version":"1","id":"my-cluster"}"#);
     for (path, data) in std::iter::once(&id).chain(znodes) {
         let (data, stat) = (data.as_bytes(), Stat::default());
         writer.znode(&Znode { path, data, stat }).unwrap();
     }
-    let summary = Summary {
+    let summary = CaptureSummary {
         source: "made up".to_owned(),
         chroot: "/".to_owned(),
         consistent_cut: true,
-        ..Summary::default()
+        ..CaptureSummary::default()
     };
     writer.finish(&summary).unwrap();
     file
 }
 
-/// A sealed capture of [`data_directory`], and the file with its passphrase.
-pub(crate) fn sealed_capture(dir: &Path) -> (PathBuf, PathBuf) {
+/// Writes an encrypted capture of [`data_directory`]. Returns its path and the passphrase file.
+pub(crate) fn encrypted_capture(dir: &Path) -> (PathBuf, PathBuf) {
     let (capture, passphrase) = (dir.join("cluster.capture"), dir.join("passphrase"));
     fs::write(&passphrase, "correct horse\n").unwrap();
     kraft_bridge()
@@ -69,7 +69,7 @@ pub(crate) fn sealed_capture(dir: &Path) -> (PathBuf, PathBuf) {
     (capture, passphrase)
 }
 
-/// The configuration file of one of several controllers that know each other by their configuration.
+/// Writes the configuration file of a controller in a static quorum.
 pub(crate) fn controller(dir: &Path, node: u16, voters: &[u16]) -> PathBuf {
     let voters: Vec<String> = voters
         .iter()
@@ -79,7 +79,7 @@ pub(crate) fn controller(dir: &Path, node: u16, voters: &[u16]) -> PathBuf {
     controller_with(dir, node, &quorum)
 }
 
-/// The configuration file of a controller with these further lines.
+/// Writes a controller's configuration file with additional lines.
 pub(crate) fn controller_with(dir: &Path, node: u16, lines: &str) -> PathBuf {
     let file = dir.join(format!("{node}.properties"));
     let text = format!(
@@ -92,38 +92,38 @@ pub(crate) fn controller_with(dir: &Path, node: u16, lines: &str) -> PathBuf {
     file
 }
 
-/// The answer to `GET` of this path, headers and all; nothing while nobody listens.
+/// Sends an HTTP GET. Returns the raw response, or `None` if the connection fails.
 pub(crate) fn get(address: SocketAddr, path: &str) -> Option<String> {
     let mut stream = TcpStream::connect(address).ok()?;
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    Some(answer)
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    Some(response)
 }
 
-/// Every file below a directory with its content, by its path below it.
+/// Reads every file under `dir`, keyed by relative path.
 pub(crate) fn tree(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
-    let mut open = vec![dir.to_owned()];
-    while let Some(next) = open.pop() {
+    let mut pending = vec![dir.to_owned()];
+    while let Some(next) = pending.pop() {
         let Ok(entries) = fs::read_dir(&next) else {
             continue;
         };
         for entry in entries {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                open.push(path);
+                pending.push(path);
             } else {
-                let below = path.strip_prefix(dir).unwrap().to_owned();
-                files.insert(below, fs::read(&path).unwrap());
+                let relative = path.strip_prefix(dir).unwrap().to_owned();
+                files.insert(relative, fs::read(&path).unwrap());
             }
         }
     }
     files
 }
 
-/// Names of what lies in a directory, sorted.
+/// Returns the sorted names of a directory's entries.
 pub(crate) fn names(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir).unwrap();
     let mut names: Vec<String> = entries
@@ -133,7 +133,8 @@ pub(crate) fn names(dir: &Path) -> Vec<String> {
     names
 }
 
-/// Asserts that a file has mode 0600, or that a directory has mode 0700 and everything in it is private and has the same owner.
+/// Asserts that a file has mode 0600, or that a directory has mode 0700 and everything in it is private and
+/// has the same owner.
 pub(crate) fn assert_private(path: &Path) {
     let metadata = fs::metadata(path).unwrap();
     let expected = if metadata.is_dir() { 0o700 } else { 0o600 };

@@ -1,30 +1,30 @@
-//! `verify`: what it says of a directory that `migrate` has written, of parts of it, and of what is no match.
+//! Tests `verify` on the output of `migrate`, on single files, and on mismatched sources.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_metadata::records::{
-    BeginTransactionRecord, MetadataRecord, MigrationState, ZkMigrationStateRecord,
+    BeginTransactionRecord, MetadataRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::{PROGRAM, kraft_bridge, run_unread};
+use crate::support::{PROGRAM, kraft_bridge, run_with_closed_stdout};
 
-fn fixture(below: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(below)
+fn fixture(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(path)
 }
 
-/// A command with the capture of a real cluster of that release as its source.
+/// Builds a command whose source is the capture of a real cluster of this release.
 fn with_source(command: &str, release: &str) -> assert_cmd::Command {
-    let mut built = kraft_bridge();
-    built.args([command, "--from"]);
-    built.arg(fixture(&format!("captures/kafka-{release}.capture")));
-    built.arg("--old-config");
-    built.arg(fixture(&format!("captures/kafka-{release}.properties")));
-    built
+    let mut process = kraft_bridge();
+    process.args([command, "--from"]);
+    process.arg(fixture(&format!("captures/kafka-{release}.capture")));
+    process.arg("--old-config");
+    process.arg(fixture(&format!("captures/kafka-{release}.properties")));
+    process
 }
 
 fn migrated() -> TempDir {
@@ -42,7 +42,7 @@ fn verify(release: &str, target: &Path) -> assert_cmd::Command {
     command
 }
 
-/// The report, and how the command ended.
+/// Returns the JSON report and the exit code.
 fn report(mut command: assert_cmd::Command) -> (Value, i32) {
     let output = command.arg("--json").output().unwrap();
     let report = serde_json::from_slice(&output.stdout).unwrap();
@@ -56,7 +56,7 @@ fn codes(report: &Value, list: &str) -> Vec<String> {
         .collect()
 }
 
-/// A segment that holds these records and nothing else.
+/// Writes a segment that contains only these records.
 fn segment(dir: &TempDir, records: &[MetadataRecord]) -> PathBuf {
     let mut batch = BatchBuilder::default();
     for record in records {
@@ -76,7 +76,7 @@ fn segment(dir: &TempDir, records: &[MetadataRecord]) -> PathBuf {
 }
 
 #[test]
-fn what_migrate_wrote_is_equal_and_the_report_says_what_was_compared() {
+fn migrated_directory_is_equal_and_report_is_complete() {
     let dir = migrated();
     let out = dir.path().join("out");
     let (report, code) = report(verify("3.9.2", &out));
@@ -86,7 +86,7 @@ fn what_migrate_wrote_is_equal_and_the_report_says_what_was_compared() {
     assert_eq!(report["differences"], Value::Array(Vec::new()));
     assert_eq!(report["zookeeper"]["clusterId"], report["kraft"]["clusterId"]);
     assert!(report["kraft"]["endOffset"].as_i64().unwrap() > 0);
-    // When the capture's youngest znode was written: an older capture is told by it.
+    // The last modification time identifies an outdated capture.
     assert!(report["zookeeper"]["youngest"].is_string());
     for side in ["zookeeper", "kraft"] {
         assert_eq!(report[side]["digest"].as_str().unwrap().len(), 64);
@@ -95,7 +95,7 @@ fn what_migrate_wrote_is_equal_and_the_report_says_what_was_compared() {
 }
 
 #[test]
-fn watching_ends_when_nobody_reads_any_more() {
+fn watch_exits_when_stdout_is_closed() {
     let dir = migrated();
     let mut command = std::process::Command::new(PROGRAM);
     command.args(["verify", "--watch", "--every", "1s", "--from"]);
@@ -104,24 +104,28 @@ fn watching_ends_when_nobody_reads_any_more() {
         .arg("--old-config")
         .arg(fixture("captures/kafka-3.9.2.properties"));
     command.arg("--with").arg(dir.path().join("out"));
-    let output = run_unread(&mut command);
+    let output = run_with_closed_stdout(&mut command);
     assert_eq!((output.status.code(), output.stderr), (Some(0), Vec::new()));
 }
 
 #[test]
-fn a_directory_of_another_cluster_is_different() {
+fn directory_of_another_cluster_is_different() {
     let dir = migrated();
     let (report, code) = report(verify("2.8.2", &dir.path().join("out")));
     assert_eq!((report["verdict"].as_str(), code), (Some("different"), 1));
     let kinds = report["differences"].as_array().unwrap().iter();
-    assert!(kinds.map(|it| &it["kind"]).any(|kind| kind == "cluster-id"));
+    assert!(
+        kinds
+            .map(|difference| &difference["kind"])
+            .any(|kind| kind == "cluster-id")
+    );
 }
 
 #[test]
-fn a_checkpoint_alone_is_equal_and_tells_no_cluster_id() {
+fn single_snapshot_is_equal_with_unknown_cluster_id() {
     let dir = migrated();
     let log = dir.path().join("out/data/__cluster_metadata-0");
-    let checkpoint = fs::read_dir(log)
+    let snapshot = fs::read_dir(log)
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| {
@@ -129,43 +133,46 @@ fn a_checkpoint_alone_is_equal_and_tells_no_cluster_id() {
                 .is_some_and(|extension| extension == "checkpoint")
         })
         .max();
-    let (report, code) = report(verify("3.9.2", &checkpoint.unwrap()));
+    let (report, code) = report(verify("3.9.2", &snapshot.unwrap()));
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));
     assert!(codes(&report, "notices").contains(&"cluster-id-unknown".to_owned()));
 }
 
 #[test]
-fn a_segment_alone_is_compared_and_one_that_is_cut_off_is_not() {
-    let whole = fixture("logs/3.9.2/__cluster_metadata-0/00000000000000000000.log");
-    let (report, code) = report(verify("3.9.2", &whole));
+fn single_segment_is_compared_unless_truncated() {
+    let complete = fixture("logs/3.9.2/__cluster_metadata-0/00000000000000000000.log");
+    let (report, code) = report(verify("3.9.2", &complete));
     assert_eq!((report["verdict"].as_str(), code), (Some("different"), 1));
     let dir = tempfile::tempdir().unwrap();
-    let cut = dir.path().join("00000000000000000000.log");
-    let bytes = fs::read(&whole).unwrap();
-    fs::write(&cut, &bytes[..bytes.len() - 10]).unwrap();
-    let output = verify("3.9.2", &cut).assert().code(2);
+    let truncated = dir.path().join("00000000000000000000.log");
+    let bytes = fs::read(&complete).unwrap();
+    fs::write(&truncated, &bytes[..bytes.len() - 10]).unwrap();
+    let output = verify("3.9.2", &truncated).assert().code(2);
     let error = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
     assert!(error.contains("00000000000000000000.log"), "{error}");
 }
 
 #[test]
-fn a_log_that_ends_in_a_transaction_or_before_a_migration_is_not_compared_as_if_it_were_whole() {
+fn open_transaction_or_pre_migration_is_not_compared() {
     let dir = tempfile::tempdir().unwrap();
-    let begun = segment(&dir, &[BeginTransactionRecord::default().into()]);
-    let (of_begun, code) = report(verify("3.9.2", &begun));
-    assert_eq!(codes(&of_begun, "notCompared"), ["open-transaction"]);
+    let in_transaction = segment(&dir, &[BeginTransactionRecord::default().into()]);
+    let (transaction_report, code) = report(verify("3.9.2", &in_transaction));
+    assert_eq!(codes(&transaction_report, "notCompared"), ["open-transaction"]);
     assert_eq!(code, 1);
-    let prepared = ZkMigrationStateRecord {
-        zk_migration_state: MigrationState::PreMigration,
+    let pre_migration = ZkMigrationStateRecord {
+        zk_migration_state: ZkMigrationState::PreMigration,
         ..Default::default()
     };
-    let (of_prepared, code) = report(verify("3.9.2", &segment(&dir, &[prepared.into()])));
-    assert_eq!(codes(&of_prepared, "notCompared"), ["migration-not-begun"]);
+    let (pre_migration_report, code) = report(verify("3.9.2", &segment(&dir, &[pre_migration.into()])));
+    assert_eq!(
+        codes(&pre_migration_report, "notCompared"),
+        ["migration-not-begun"]
+    );
     assert_eq!(code, 1);
 }
 
 #[test]
-fn only_what_is_asked_for_is_compared_and_what_is_known_may_be_ignored() {
+fn only_and_ignore_restrict_the_comparison() {
     let segment = fixture("logs/3.9.2/__cluster_metadata-0/00000000000000000000.log");
     let compare = |arguments: &[&str]| {
         let mut command = verify("3.9.2", &segment);
@@ -192,7 +199,7 @@ fn only_what_is_asked_for_is_compared_and_what_is_known_may_be_ignored() {
 }
 
 #[test]
-fn a_source_without_a_cluster_cannot_be_compared() {
+fn missing_chroot_is_an_error() {
     let dir = migrated();
     let mut command = kraft_bridge();
     command.args(["verify", "--chroot", "/nothing", "--from"]);
@@ -204,7 +211,7 @@ fn a_source_without_a_cluster_cannot_be_compared() {
 }
 
 #[test]
-fn what_is_no_log_is_told_so() {
+fn invalid_target_is_rejected() {
     let output = verify("3.9.2", Path::new("Cargo.toml")).assert().code(2);
     let error = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
     assert!(error.contains("Cargo.toml"), "{error}");

@@ -1,4 +1,4 @@
-//! `verify-report`: what was signed is told from what was changed afterwards.
+//! Tests that `verify-report` distinguishes signed reports from modified ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ fn fixture(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// What the command says of a file, and the status it ends with.
+/// Runs `verify-report` on a file. Returns the exit code and the output.
 fn verify_report(file: &Path, arguments: &[&str]) -> (i32, String) {
     let output = kraft_bridge()
         .arg("verify-report")
@@ -21,15 +21,15 @@ fn verify_report(file: &Path, arguments: &[&str]) -> (i32, String) {
         .args(arguments)
         .output()
         .unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    (output.status.code().unwrap(), String::from_utf8(said).unwrap())
+    let bytes = [output.stdout, output.stderr].concat();
+    (output.status.code().unwrap(), String::from_utf8(bytes).unwrap())
 }
 
 fn public_key() -> String {
     fixture("signer.pub.pem").display().to_string()
 }
 
-/// The page of the signed report.
+/// Renders the signed report as HTML.
 fn signed_page(dir: &Path) -> PathBuf {
     let page = dir.join("page.html");
     let arguments = ["--html", page.to_str().unwrap()];
@@ -38,32 +38,35 @@ fn signed_page(dir: &Path) -> PathBuf {
 }
 
 #[test]
-fn a_signed_report_is_valid_for_the_key_that_signed_it() {
-    let (status, said) = verify_report(&fixture("small.signed.json"), &["--key", &public_key()]);
-    assert_eq!(status, 0, "{said}");
-    assert!(said.contains("valid, signed by the key given\nkey: "), "{said}");
+fn signed_report_is_valid_with_the_signing_key() {
+    let (status, output) = verify_report(&fixture("small.signed.json"), &["--key", &public_key()]);
+    assert_eq!(status, 0, "{output}");
     assert!(
-        said.contains("different: 7 differences need an operator"),
-        "{said}"
+        output.contains("valid, signed by the key given\nkey: "),
+        "{output}"
     );
-    assert!(said.contains("zxid 0x100000041 to 0x100000052"), "{said}");
+    assert!(
+        output.contains("different: 7 differences need an operator"),
+        "{output}"
+    );
+    assert!(output.contains("zxid 0x100000041 to 0x100000052"), "{output}");
 }
 
 #[test]
-fn without_a_key_the_fingerprint_is_what_is_left_to_compare() {
-    let (status, said) = verify_report(&fixture("small.signed.json"), &[]);
-    assert_eq!(status, 0, "{said}");
-    assert!(said.contains("nothing says whose key it is"), "{said}");
+fn fingerprint_is_printed_when_no_key_is_given() {
+    let (status, output) = verify_report(&fixture("small.signed.json"), &[]);
+    assert_eq!(status, 0, "{output}");
+    assert!(output.contains("nothing says whose key it is"), "{output}");
     let (_, json) = verify_report(&fixture("small.signed.json"), &["--json"]);
     let json: Value = serde_json::from_str(&json).unwrap();
     let fingerprint = json["signature"]["fingerprint"].as_str().unwrap();
-    assert!(said.contains(&format!("key: {fingerprint}\n")), "{said}");
+    assert!(output.contains(&format!("key: {fingerprint}\n")), "{output}");
     assert_eq!(json["signature"]["result"], "unknown-key");
     assert_eq!(json["report"]["verdict"], "different");
 }
 
 #[test]
-fn a_changed_report_another_key_and_no_signature_are_told_apart() {
+fn modified_wrong_key_and_unsigned_are_distinguished() {
     let dir = tempfile::tempdir().unwrap();
     let changed = dir.path().join("changed.json");
     let text = fs::read_to_string(fixture("small.signed.json")).unwrap();
@@ -74,10 +77,11 @@ fn a_changed_report_another_key_and_no_signature_are_told_apart() {
     .unwrap();
     let other = dir.path().join("other.pem");
     // The public key of the first test vector of RFC 8032, 7.1.
-    let pem = "-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VwAyEA11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo=\n-----END PUBLIC KEY-----\n";
+    let pem = "-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VwAyEA11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo=\n-----END \
+         PUBLIC KEY-----\n";
     fs::write(&other, pem).unwrap();
 
-    for (file, arguments, says) in [
+    for (file, arguments, expected) in [
         (&changed, vec![], "NOT VALID: the signature does not match"),
         (
             &fixture("small.signed.json"),
@@ -86,24 +90,24 @@ fn a_changed_report_another_key_and_no_signature_are_told_apart() {
         ),
         (&fixture("small.json"), vec![], "not signed: nothing proves"),
     ] {
-        let (status, said) = verify_report(file, &arguments);
-        assert_eq!(status, 1, "{said}");
-        assert!(said.contains(says), "{said}");
+        let (status, output) = verify_report(file, &arguments);
+        assert_eq!(status, 1, "{output}");
+        assert!(output.contains(expected), "{output}");
     }
 }
 
 #[test]
-fn a_page_carries_the_signature_and_shows_what_was_signed() {
+fn html_report_carries_a_valid_signature() {
     let dir = tempfile::tempdir().unwrap();
     let page = signed_page(dir.path());
-    let (status, said) = verify_report(&page, &["--key", &public_key()]);
-    assert_eq!(status, 0, "{said}");
-    assert!(said.contains("valid, signed by the key given"), "{said}");
-    assert!(said.contains("page: shows what its data says"), "{said}");
+    let (status, output) = verify_report(&page, &["--key", &public_key()]);
+    assert_eq!(status, 0, "{output}");
+    assert!(output.contains("valid, signed by the key given"), "{output}");
+    assert!(output.contains("page: shows what its data says"), "{output}");
 }
 
 #[test]
-fn a_page_whose_text_was_changed_is_not_valid_although_its_data_is() {
+fn html_report_with_modified_text_is_invalid() {
     let dir = tempfile::tempdir().unwrap();
     let page = signed_page(dir.path());
     let text = fs::read_to_string(&page).unwrap();
@@ -115,13 +119,13 @@ fn a_page_whose_text_was_changed_is_not_valid_although_its_data_is() {
         ),
     )
     .unwrap();
-    let (status, said) = verify_report(&page, &["--key", &public_key()]);
-    assert_eq!(status, 1, "{said}");
-    assert!(said.contains("page: NOT what its data makes"), "{said}");
+    let (status, output) = verify_report(&page, &["--key", &public_key()]);
+    assert_eq!(status, 1, "{output}");
+    assert!(output.contains("page: NOT what its data makes"), "{output}");
 }
 
 #[test]
-fn no_page_is_made_of_a_report_that_was_changed() {
+fn modified_report_is_not_rendered() {
     let dir = tempfile::tempdir().unwrap();
     let (changed, page) = (dir.path().join("changed.json"), dir.path().join("page.html"));
     let text = fs::read_to_string(fixture("small.signed.json")).unwrap();
@@ -131,10 +135,10 @@ fn no_page_is_made_of_a_report_that_was_changed() {
 }
 
 #[test]
-fn what_is_no_report_or_of_another_schema_cannot_be_verified() {
+fn non_report_or_unknown_schema_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("file");
-    for (content, says) in [
+    for (content, expected) in [
         ("", "is no parity report"),
         ("<!DOCTYPE html><p>hello", "is a page, but holds no parity report"),
         (
@@ -143,10 +147,10 @@ fn what_is_no_report_or_of_another_schema_cannot_be_verified() {
         ),
     ] {
         fs::write(&file, content).unwrap();
-        let (status, said) = verify_report(&file, &[]);
-        assert_eq!(status, 2, "{said}");
-        assert!(said.contains(says), "{said}");
+        let (status, output) = verify_report(&file, &[]);
+        assert_eq!(status, 2, "{output}");
+        assert!(output.contains(expected), "{output}");
     }
-    let (status, said) = verify_report(&dir.path().join("missing"), &[]);
-    assert_eq!((status, said.contains("missing")), (2, true), "{said}");
+    let (status, output) = verify_report(&dir.path().join("missing"), &[]);
+    assert_eq!((status, output.contains("missing")), (2, true), "{output}");
 }

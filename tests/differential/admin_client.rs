@@ -6,7 +6,8 @@
 //!  admin client ─▶ relay ─▶ controller
 //! ```
 //!
-//! Such a principal cannot bootstrap from a controller. The relay therefore responds to Metadata as a broker would, and
+//! Such a principal cannot bootstrap from a controller. The relay therefore responds to Metadata as a broker
+//! would, and
 //! forwards every other request unchanged.
 
 use std::io::{self, Read, Write};
@@ -28,26 +29,26 @@ const RELAY_ID: i32 = 1;
 const HOST: &str = "127.0.0.1";
 
 /// Runs the admin client of the release against both controllers and compares the exception of each call.
-pub(crate) fn compare(release: &Release, both: [&Side; 2]) {
-    let calls = both.map(|side| Call::new(Tool::AdminCalls, &format!("{HOST}:{}", start_relay(side.port))));
-    let printed = Tools::of(release.version).unwrap().run(&calls).unwrap();
-    let (ours, kafkas) = (&printed[0], &printed[1]);
+pub(crate) fn compare(release: &Release, sides: [&Side; 2]) {
+    let calls = sides.map(|side| Call::new(Tool::AdminCalls, &format!("{HOST}:{}", start_relay(side.port))));
+    let printed = Tools::new(release.version).unwrap().run(&calls).unwrap();
+    let (bridge, kafka) = (&printed[0], &printed[1]);
     assert!(
-        kafkas.contains("alterPartitionReassignments ClusterAuthorizationException\n"),
-        "{kafkas}"
+        kafka.contains("alterPartitionReassignments ClusterAuthorizationException\n"),
+        "{kafka}"
     );
     assert!(
-        !kafkas.contains("succeeded") && !kafkas.contains("TimeoutException"),
-        "{kafkas}"
+        !kafka.contains("succeeded") && !kafka.contains("TimeoutException"),
+        "{kafka}"
     );
-    assert_eq!(ours.lines().count(), kafkas.lines().count(), "{ours}\n{kafkas}");
-    let differences: Vec<_> = ours
+    assert_eq!(bridge.lines().count(), kafka.lines().count(), "{bridge}\n{kafka}");
+    let differences: Vec<_> = bridge
         .lines()
-        .zip(kafkas.lines())
-        .filter(|(ours, kafkas)| ours != kafkas)
+        .zip(kafka.lines())
+        .filter(|(bridge, kafka)| bridge != kafka)
         .collect();
     assert_eq!(differences, [], "kraft-bridge and Kafka {}", release.version);
-    println!("Kafka {}:\n{kafkas}", release.version);
+    println!("Kafka {}:\n{kafka}", release.version);
 }
 
 /// Starts a relay to the controller on this port, for the rest of the process, and returns the relay's port.
@@ -95,7 +96,7 @@ fn framed(content: &[u8]) -> Vec<u8> {
 
 /// Returns the frame of the controller's ApiVersions response, with Metadata added.
 fn with_metadata_api(request: &Bytes, response: &Bytes) -> Vec<u8> {
-    let mut reader = Reader::of_frame(request);
+    let mut reader = Reader::for_frame(request);
     let header = RequestHeader::decode(&mut reader).unwrap();
     let request = AnyRequest::decode(&header, &mut reader).unwrap();
     let (version, id) = (header.api_version, header.correlation_id);

@@ -1,4 +1,4 @@
-//! What administrators ask of configs, users, ACLs and features.
+//! Generates admin requests for configs, SCRAM users, quotas, ACLs and features.
 
 use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest,
@@ -8,21 +8,23 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::wire::Blob;
 
-use crate::asking::{Ask, Choice};
+use crate::generator::{Generator, RequestBuilder};
 
-pub(crate) fn ask(choice: &mut Choice<'_>) -> Ask {
-    let request = match choice.random.u32(0..40) {
-        0..12 => AnyRequest::IncrementalAlterConfigs(alter_configs(choice)),
-        12..16 => AnyRequest::AlterConfigs(replace_configs(choice)),
-        16..21 => AnyRequest::CreateAcls(create_acls(choice)),
+pub(crate) fn generate(generator: &mut Generator<'_>) -> RequestBuilder {
+    let request = match generator.rng.u32(0..40) {
+        0..12 => AnyRequest::IncrementalAlterConfigs(alter_configs(generator)),
+        12..16 => AnyRequest::AlterConfigs(replace_configs(generator)),
+        16..21 => AnyRequest::CreateAcls(create_acls(generator)),
         21..24 => AnyRequest::DeleteAcls(DeleteAclsRequest {
-            filters: (0..choice.random.usize(1..=2)).map(|_| filter(choice)).collect(),
+            filters: (0..generator.rng.usize(1..=2))
+                .map(|_| filter(generator))
+                .collect(),
             ..Default::default()
         }),
-        24 => AnyRequest::DescribeAcls(describe_acls(choice)),
-        25..30 => AnyRequest::AlterUserScramCredentials(credentials(choice)),
-        30..37 => AnyRequest::AlterClientQuotas(quotas(choice)),
-        _ => AnyRequest::UpdateFeatures(features(choice)),
+        24 => AnyRequest::DescribeAcls(describe_acls(generator)),
+        25..30 => AnyRequest::AlterUserScramCredentials(credentials(generator)),
+        30..37 => AnyRequest::AlterClientQuotas(quotas(generator)),
+        _ => AnyRequest::UpdateFeatures(features(generator)),
     };
     Box::new(move |_| request.clone())
 }
@@ -32,9 +34,9 @@ const BROKER: i8 = 4;
 const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 
-/// A resource and a config that it may have, or may not.
-fn config(choice: &mut Choice<'_>) -> (i8, String, &'static str, &'static str) {
-    let of_topic = [
+/// Picks a resource and a valid or invalid config for it.
+fn config(generator: &mut Generator<'_>) -> (i8, String, &'static str, &'static str) {
+    let topic_configs = [
         ("retention.ms", "1000"),
         ("retention.ms", "-2"),
         ("cleanup.policy", "compact"),
@@ -59,7 +61,7 @@ fn config(choice: &mut Choice<'_>) -> (i8, String, &'static str, &'static str) {
         ("follower.replication.throttled.replicas", "*"),
         ("no.such", "1"),
     ];
-    let mut of_broker = vec![
+    let mut broker_configs = vec![
         ("log.cleaner.threads", "2"),
         ("log.retention.ms", "7200000"),
         ("log.retention.minutes", "90"),
@@ -68,10 +70,10 @@ fn config(choice: &mut Choice<'_>) -> (i8, String, &'static str, &'static str) {
         ("leader.replication.throttled.rate", "1000"),
         ("whatever", "x"),
     ];
-    if choice.release.is_4 {
-        of_broker.extend([("cordoned.log.dirs", "/a"), ("cordoned.log.dirs", "")]);
+    if generator.release.is_4 {
+        broker_configs.extend([("cordoned.log.dirs", "/a"), ("cordoned.log.dirs", "")]);
     }
-    let of_metrics = [
+    let metrics_configs = [
         ("interval.ms", "1000"),
         ("interval.ms", "99"),
         ("metrics", "org.apache."),
@@ -82,7 +84,7 @@ fn config(choice: &mut Choice<'_>) -> (i8, String, &'static str, &'static str) {
         ("match", "client_id"),
         ("no.such", "1"),
     ];
-    let of_group = [
+    let group_configs = [
         ("consumer.session.timeout.ms", "50000"),
         ("consumer.session.timeout.ms", "44999"),
         ("consumer.heartbeat.interval.ms", "6000"),
@@ -97,53 +99,56 @@ fn config(choice: &mut Choice<'_>) -> (i8, String, &'static str, &'static str) {
         ("streams.num.standby.replicas", "3"),
         ("no.such", "1"),
     ];
-    let kinds: &[i8] = match choice.release.is_4 {
+    let kinds: &[i8] = match generator.release.is_4 {
         true => &[TOPIC, TOPIC, TOPIC, BROKER, BROKER, CLIENT_METRICS, GROUP],
         false => &[TOPIC, TOPIC, TOPIC, BROKER, BROKER, CLIENT_METRICS],
     };
-    match choice.one(kinds) {
+    match generator.pick(kinds) {
         TOPIC => {
-            let (key, value) = choice.one(&of_topic);
-            (TOPIC, choice.topic(), key, value)
+            let (key, value) = generator.pick(&topic_configs);
+            (TOPIC, generator.topic(), key, value)
         }
         BROKER => {
-            let (key, value) = choice.one(&of_broker);
+            let (key, value) = generator.pick(&broker_configs);
             (
                 BROKER,
-                choice.one(&["", "1", "2", "3000", "77", "-1", "x"]).to_owned(),
+                generator
+                    .pick(&["", "1", "2", "3000", "77", "-1", "x"])
+                    .to_owned(),
                 key,
                 value,
             )
         }
         CLIENT_METRICS => {
-            let (key, value) = choice.one(&of_metrics);
+            let (key, value) = generator.pick(&metrics_configs);
             (
                 CLIENT_METRICS,
-                choice.one(&["all", "some", ""]).to_owned(),
+                generator.pick(&["all", "some", ""]).to_owned(),
                 key,
                 value,
             )
         }
         kind => {
-            let (key, value) = choice.one(&of_group);
-            (kind, choice.one(&["g1", "g2", ""]).to_owned(), key, value)
+            let (key, value) = generator.pick(&group_configs);
+            (kind, generator.pick(&["g1", "g2", ""]).to_owned(), key, value)
         }
     }
 }
 
-fn alter_configs(choice: &mut Choice<'_>) -> IncrementalAlterConfigsRequest {
-    let resources = (0..choice.random.usize(1..=2)).map(|_| {
-        let (resource_type, resource_name, key, value) = config(choice);
+fn alter_configs(generator: &mut Generator<'_>) -> IncrementalAlterConfigsRequest {
+    let resources = (0..generator.rng.usize(1..=2)).map(|_| {
+        let (resource_type, resource_name, key, value) = config(generator);
         let may_be_null = resource_type != CLIENT_METRICS;
-        let config_operation = choice.one(&[0, 0, 0, 0, 1, 1, 2, 3]);
+        let config_operation = generator.pick(&[0, 0, 0, 0, 1, 1, 2, 3]);
         AlterableResource {
             resource_type,
             resource_name,
             configs: vec![AlterableConfig {
                 name: key.to_owned(),
                 config_operation,
-                value: (config_operation != 1 && !(config_operation == 0 && may_be_null && choice.chance(5)))
-                    .then(|| value.to_owned()),
+                value: (config_operation != 1
+                    && !(config_operation == 0 && may_be_null && generator.chance(5)))
+                .then(|| value.to_owned()),
                 ..Default::default()
             }],
             ..Default::default()
@@ -151,14 +156,14 @@ fn alter_configs(choice: &mut Choice<'_>) -> IncrementalAlterConfigsRequest {
     });
     IncrementalAlterConfigsRequest {
         resources: resources.collect(),
-        validate_only: choice.chance(10),
+        validate_only: generator.chance(10),
         ..Default::default()
     }
 }
 
-fn replace_configs(choice: &mut Choice<'_>) -> AlterConfigsRequest {
-    let (resource_type, resource_name, key, value) = config(choice);
-    let configs = match choice.chance(15) {
+fn replace_configs(generator: &mut Generator<'_>) -> AlterConfigsRequest {
+    let (resource_type, resource_name, key, value) = config(generator);
+    let configs = match generator.chance(15) {
         true => Vec::new(),
         false => vec![ReplacedConfig {
             name: key.to_owned(),
@@ -173,7 +178,7 @@ fn replace_configs(choice: &mut Choice<'_>) -> AlterConfigsRequest {
             configs,
             ..Default::default()
         }],
-        validate_only: choice.chance(10),
+        validate_only: generator.chance(10),
         ..Default::default()
     }
 }
@@ -182,18 +187,18 @@ const USERS: [&str; 3] = ["User:alice", "User:bob", "User:*"];
 const HOSTS: [&str; 2] = ["*", "10.0.0.1"];
 const RESOURCES: [&str; 5] = ["a", "ab", "abc", "*", "kafka-cluster"];
 
-fn create_acls(choice: &mut Choice<'_>) -> CreateAclsRequest {
-    let creations = (0..choice.random.usize(1..=3)).map(|_| AclCreation {
-        resource_type: choice.one(&[2, 2, 2, 3, 4, 5, 6, 7]),
-        resource_name: match choice.chance(5) {
+fn create_acls(generator: &mut Generator<'_>) -> CreateAclsRequest {
+    let creations = (0..generator.rng.usize(1..=3)).map(|_| AclCreation {
+        resource_type: generator.pick(&[2, 2, 2, 3, 4, 5, 6, 7]),
+        resource_name: match generator.chance(5) {
             true => String::new(),
-            false => choice.one(&RESOURCES).to_owned(),
+            false => generator.pick(&RESOURCES).to_owned(),
         },
-        resource_pattern_type: choice.one(&[3, 3, 3, 4, 4]),
-        principal: choice.one(&USERS).to_owned(),
-        host: choice.one(&HOSTS).to_owned(),
-        operation: choice.one(&[2, 3, 4, 8, 8, 13]),
-        permission_type: choice.one(&[3, 3, 3, 2]),
+        resource_pattern_type: generator.pick(&[3, 3, 3, 4, 4]),
+        principal: generator.pick(&USERS).to_owned(),
+        host: generator.pick(&HOSTS).to_owned(),
+        operation: generator.pick(&[2, 3, 4, 8, 8, 13]),
+        permission_type: generator.pick(&[3, 3, 3, 2]),
         ..Default::default()
     });
     CreateAclsRequest {
@@ -202,22 +207,24 @@ fn create_acls(choice: &mut Choice<'_>) -> CreateAclsRequest {
     }
 }
 
-fn filter(choice: &mut Choice<'_>) -> AclFilter {
-    let some = |choice: &mut Choice<'_>, of: &[&str]| choice.chance(50).then(|| choice.one(of).to_owned());
+fn filter(generator: &mut Generator<'_>) -> AclFilter {
+    let maybe = |generator: &mut Generator<'_>, values: &[&str]| {
+        generator.chance(50).then(|| generator.pick(values).to_owned())
+    };
     AclFilter {
-        resource_type_filter: choice.one(&[1, 2, 2, 3, 4]),
-        resource_name_filter: some(choice, &RESOURCES),
-        pattern_type_filter: choice.one(&[1, 2, 3, 4]),
-        principal_filter: some(choice, &USERS),
-        host_filter: some(choice, &HOSTS),
-        operation: choice.one(&[1, 1, 3, 8]),
-        permission_type: choice.one(&[1, 1, 2, 3]),
+        resource_type_filter: generator.pick(&[1, 2, 2, 3, 4]),
+        resource_name_filter: maybe(generator, &RESOURCES),
+        pattern_type_filter: generator.pick(&[1, 2, 3, 4]),
+        principal_filter: maybe(generator, &USERS),
+        host_filter: maybe(generator, &HOSTS),
+        operation: generator.pick(&[1, 1, 3, 8]),
+        permission_type: generator.pick(&[1, 1, 2, 3]),
         ..Default::default()
     }
 }
 
-fn describe_acls(choice: &mut Choice<'_>) -> DescribeAclsRequest {
-    let filter = filter(choice);
+fn describe_acls(generator: &mut Generator<'_>) -> DescribeAclsRequest {
+    let filter = filter(generator);
     DescribeAclsRequest {
         resource_type_filter: filter.resource_type_filter,
         resource_name_filter: filter.resource_name_filter,
@@ -230,20 +237,21 @@ fn describe_acls(choice: &mut Choice<'_>) -> DescribeAclsRequest {
     }
 }
 
-fn credentials(choice: &mut Choice<'_>) -> AlterUserScramCredentialsRequest {
-    let user = |choice: &mut Choice<'_>| choice.one(&["alice", "alice", "bob", "carol", ""]).to_owned();
-    let deletions = (0..choice.random.usize(0..=2)).map(|_| ScramDeletion {
-        name: user(choice),
-        mechanism: choice.one(&[1, 1, 2, 2, 3]),
+fn credentials(generator: &mut Generator<'_>) -> AlterUserScramCredentialsRequest {
+    let user =
+        |generator: &mut Generator<'_>| generator.pick(&["alice", "alice", "bob", "carol", ""]).to_owned();
+    let deletions = (0..generator.rng.usize(0..=2)).map(|_| ScramDeletion {
+        name: user(generator),
+        mechanism: generator.pick(&[1, 1, 2, 2, 3]),
         ..Default::default()
     });
     let deletions = deletions.collect();
-    let upsertions = (0..choice.random.usize(0..=2)).map(|_| ScramUpsertion {
-        name: user(choice),
-        mechanism: choice.one(&[1, 1, 2, 2, 3]),
-        iterations: choice.one(&[4096, 4096, 8192, 16_384, 16_385, 1]),
-        salt: Blob(vec![choice.random.u8(..); 20]),
-        salted_password: Blob(vec![choice.random.u8(..); 64]),
+    let upsertions = (0..generator.rng.usize(0..=2)).map(|_| ScramUpsertion {
+        name: user(generator),
+        mechanism: generator.pick(&[1, 1, 2, 2, 3]),
+        iterations: generator.pick(&[4096, 4096, 8192, 16_384, 16_385, 1]),
+        salt: Blob(vec![generator.rng.u8(..); 20]),
+        salted_password: Blob(vec![generator.rng.u8(..); 64]),
         ..Default::default()
     });
     AlterUserScramCredentialsRequest {
@@ -253,22 +261,28 @@ fn credentials(choice: &mut Choice<'_>) -> AlterUserScramCredentialsRequest {
     }
 }
 
-fn quotas(choice: &mut Choice<'_>) -> AlterClientQuotasRequest {
+fn quotas(generator: &mut Generator<'_>) -> AlterClientQuotasRequest {
     let part = |entity_type: &str, entity_name: Option<&str>| QuotaEntityName {
         entity_type: entity_type.to_owned(),
         entity_name: entity_name.map(str::to_owned),
         ..Default::default()
     };
-    let user = part("user", choice.one(&[None, Some("alice"), Some("bob"), Some("")]));
-    let client = part("client-id", choice.one(&[None, Some("c1"), Some("c2")]));
-    let ip = part("ip", choice.one(&[None, Some("10.0.0.1"), Some("no such host")]));
-    let entity = match choice.random.u32(0..12) {
+    let user = part(
+        "user",
+        generator.pick(&[None, Some("alice"), Some("bob"), Some("")]),
+    );
+    let client = part("client-id", generator.pick(&[None, Some("c1"), Some("c2")]));
+    let ip = part(
+        "ip",
+        generator.pick(&[None, Some("10.0.0.1"), Some("no such host")]),
+    );
+    let entity = match generator.rng.u32(0..12) {
         0..4 => vec![user],
         4..7 => vec![client],
         7..9 => vec![user, client],
         9 => vec![ip],
         10 => vec![user, ip],
-        _ => choice.one(&[Vec::new(), vec![part("group", Some("g"))]]),
+        _ => generator.pick(&[Vec::new(), vec![part("group", Some("g"))]]),
     };
     let keys = [
         "producer_byte_rate",
@@ -278,17 +292,17 @@ fn quotas(choice: &mut Choice<'_>) -> AlterClientQuotasRequest {
         "connection_creation_rate",
         "no.such",
     ];
-    let ops = (0..choice.random.usize(1..=2)).map(|_| {
-        let key = choice.one(&keys);
-        let mut value = choice.one(&[1.0, 1024.0, 12.5, 0.0, -1.0, 1e19]);
-        // Those who ask are not to be held back.
+    let ops = (0..generator.rng.usize(1..=2)).map(|_| {
+        let key = generator.pick(&keys);
+        let mut value = generator.pick(&[1.0, 1024.0, 12.5, 0.0, -1.0, 1e19]);
+        // Keep the quota high enough that the test client is not throttled.
         if key == "controller_mutation_rate" && value > 0.0 {
             value += 1e6;
         }
         QuotaChange {
             key: key.to_owned(),
             value,
-            remove: choice.chance(25),
+            remove: generator.chance(25),
             ..Default::default()
         }
     });
@@ -298,14 +312,14 @@ fn quotas(choice: &mut Choice<'_>) -> AlterClientQuotasRequest {
             ops: ops.collect(),
             ..Default::default()
         }],
-        validate_only: choice.chance(10),
+        validate_only: generator.chance(10),
         ..Default::default()
     }
 }
 
-/// Levels that cannot be, for the most part: the same cluster is asked for more afterwards.
-fn features(choice: &mut Choice<'_>) -> UpdateFeaturesRequest {
-    let (feature, level) = choice.one(&[
+/// Picks mostly invalid feature levels, because later requests go to the same cluster.
+fn features(generator: &mut Generator<'_>) -> UpdateFeaturesRequest {
+    let (feature, level) = generator.pick(&[
         ("metadata.version", 21),
         ("metadata.version", 20),
         ("metadata.version", 99),
@@ -322,10 +336,10 @@ fn features(choice: &mut Choice<'_>) -> UpdateFeaturesRequest {
         feature_updates: vec![FeatureUpdate {
             feature: feature.to_owned(),
             max_version_level: level,
-            upgrade_type: choice.one(&[1, 1, 2, 3, 9]),
+            upgrade_type: generator.pick(&[1, 1, 2, 3, 9]),
             ..Default::default()
         }],
-        validate_only: choice.chance(50),
+        validate_only: generator.chance(50),
         ..Default::default()
     }
 }

@@ -1,4 +1,4 @@
-//! What brokers ask for themselves.
+//! Generates broker lifecycle requests.
 
 use kraft_bridge_protocol::rpc::{
     AllocateProducerIdsRequest, AnyRequest, BrokerHeartbeatRequest, BrokerRegistrationRequest,
@@ -6,30 +6,30 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
-use crate::asking::{Ask, BROKERS, Choice};
+use crate::generator::{BROKERS, Generator, RequestBuilder};
 use crate::side::{CLUSTER_ID, Release, Side};
 
-/// The one that stops where it could not come back.
-const LAST: i32 = *BROKERS.end();
+/// The only broker that shuts down when brokers cannot be re-registered (Kafka 4).
+const LAST_BROKER: i32 = *BROKERS.end();
 
-/// What a broker asks; a change of its registration is followed by a heartbeat, because Kafka's controllers forget at each
-/// how far the broker has come.
-pub(crate) fn ask(choice: &mut Choice<'_>) -> Vec<Ask> {
-    let id = choice.random.i32(BROKERS);
-    let known = choice.image.brokers.get(&NodeId(id));
+/// Generates a broker's requests. A heartbeat follows each registration change, because Kafka's controller
+/// resets the broker's metadata offset on each one.
+pub(crate) fn generate(generator: &mut Generator<'_>) -> Vec<RequestBuilder> {
+    let id = generator.rng.i32(BROKERS);
+    let known = generator.image.brokers.get(&NodeId(id));
     if known.is_some_and(|broker| broker.fenced && broker.in_controlled_shutdown) {
-        return come_back(choice, id);
+        return restart(generator, id);
     }
     if known.is_some_and(|broker| broker.in_controlled_shutdown) {
-        // It only waits until it may stop.
-        let wants_stop = choice.chance(80);
-        return vec![beat(choice, id, wants_stop)];
+        // The broker only waits for permission to shut down.
+        let wants_stop = generator.chance(80);
+        return vec![heartbeat(generator, id, wants_stop)];
     }
-    match choice.random.u32(0..20) {
-        0..3 => vec![register_again(choice, id), serve(id), serve(id)],
-        3 if !choice.release.is_4 => vec![unregister(id)],
+    match generator.rng.u32(0..20) {
+        0..3 => vec![register_again(generator, id), unfence(id), unfence(id)],
+        3 if !generator.release.is_4 => vec![unregister(id)],
         4 => {
-            let is_stale = choice.chance(20);
+            let is_stale = generator.chance(20);
             vec![Box::new(move |side| {
                 AnyRequest::AllocateProducerIds(AllocateProducerIdsRequest {
                     broker_id: NodeId(id),
@@ -38,14 +38,14 @@ pub(crate) fn ask(choice: &mut Choice<'_>) -> Vec<Ask> {
                 })
             })]
         }
-        5..8 if !choice.release.is_4 || id == LAST => vec![beat(choice, id, true)],
-        8..11 => vec![beat(choice, id, false), serve(id), serve(id)],
-        _ => vec![serve(id), serve(id)],
+        5..8 if !generator.release.is_4 || id == LAST_BROKER => vec![heartbeat(generator, id, true)],
+        8..11 => vec![heartbeat(generator, id, false), unfence(id), unfence(id)],
+        _ => vec![unfence(id), unfence(id)],
     }
 }
 
-/// A heartbeat of a broker that has applied everything, and wants to serve.
-pub(crate) fn serve(id: i32) -> Ask {
+/// Builds the heartbeat of a caught-up broker that wants to be unfenced.
+pub(crate) fn unfence(id: i32) -> RequestBuilder {
     Box::new(move |side| {
         AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
             broker_id: NodeId(id),
@@ -56,37 +56,37 @@ pub(crate) fn serve(id: i32) -> Ask {
     })
 }
 
-/// A broker that has stopped comes back as another run, once it is forgotten: how soon it may do so without depends on time.
-/// Kafka 4.3 is not asked to forget one: it cannot where a topic was deleted that the broker was eligible for, and steps
-/// down.
-fn come_back(choice: &mut Choice<'_>, id: i32) -> Vec<Ask> {
-    if choice.release.is_4 {
-        return ask(choice);
+/// Unregisters a stopped broker and registers a new incarnation; without unregistering, the result depends on
+/// timing. Skipped for Kafka 4.3, which resigns when unregistering a broker that was in the ELR of a deleted
+/// topic.
+fn restart(generator: &mut Generator<'_>, id: i32) -> Vec<RequestBuilder> {
+    if generator.release.is_4 {
+        return generate(generator);
     }
-    let run = choice.random.u64(10..1_000_000);
+    let generation = generator.rng.u64(10..1_000_000);
     vec![
         unregister(id),
-        register_run(choice, id, run),
-        serve(id),
-        serve(id),
+        register_incarnation(generator, id, generation),
+        unfence(id),
+        unfence(id),
     ]
 }
 
-/// The epoch of a broker's registration on a side, or one that is not.
+/// Returns the broker's epoch on this side, or a stale epoch.
 pub(crate) fn epoch(side: &Side, id: i32, is_stale: bool) -> BrokerEpoch {
     let broker = side.image().brokers.get(&NodeId(id));
     let epoch = broker.map_or(BrokerEpoch(5), |broker| broker.broker_epoch);
     BrokerEpoch(epoch.0 - i64::from(is_stale))
 }
 
-/// A heartbeat of a broker that may want to stop, or have lost a directory.
-fn beat(choice: &mut Choice<'_>, id: i32, wants_stop: bool) -> Ask {
-    let wants_fence = choice.chance(25);
-    let (lags, is_stale) = (choice.chance(8), choice.chance(4));
-    // Kafka's controllers change a partition twice, and from the same state, for a broker that loses a directory and stops.
-    let offline = !wants_stop && !wants_fence && choice.chance(8);
-    let cordons = choice.release.is_4 && choice.chance(30);
-    let cordoned: Vec<Uuid> = match choice.chance(30) {
+/// Builds a random heartbeat, which may request shutdown or report an offline directory.
+fn heartbeat(generator: &mut Generator<'_>, id: i32, wants_stop: bool) -> RequestBuilder {
+    let wants_fence = generator.chance(25);
+    let (lags, is_stale) = (generator.chance(8), generator.chance(4));
+    // Kafka changes a partition twice from the same state if a broker loses a directory while stopping.
+    let offline = !wants_stop && !wants_fence && generator.chance(8);
+    let cordons = generator.release.is_4 && generator.chance(30);
+    let cordoned: Vec<Uuid> = match generator.chance(30) {
         true => vec![directory(id, 0)],
         false => Vec::new(),
     };
@@ -108,13 +108,13 @@ fn beat(choice: &mut Choice<'_>, id: i32, wants_stop: bool) -> Ask {
     })
 }
 
-/// One of a broker's two directories.
+/// Returns the id of one of a broker's two log directories.
 pub(crate) fn directory(id: i32, number: u128) -> Uuid {
     Uuid::from_u128(1_000_000 + 10 * u128::try_from(id).unwrap() + number)
 }
 
-/// A run of a broker registers.
-pub(crate) fn register(release: &Release, id: i32, run: u64, previous: BrokerEpoch) -> AnyRequest {
+/// Builds the registration of a broker incarnation.
+pub(crate) fn register(release: &Release, id: i32, generation: u64, previous: BrokerEpoch) -> AnyRequest {
     let feature = |name: &str, lowest, highest| SupportedFeature::new(name, lowest, highest);
     let (lowest, highest) = if release.is_4 { (7, 30) } else { (1, 21) };
     let mut features = vec![feature("metadata.version", lowest, highest)];
@@ -128,7 +128,7 @@ pub(crate) fn register(release: &Release, id: i32, run: u64, previous: BrokerEpo
     AnyRequest::BrokerRegistration(BrokerRegistrationRequest {
         broker_id: NodeId(id),
         cluster_id: CLUSTER_ID.to_owned(),
-        incarnation_id: Uuid::from_u128(u128::from(run) * 100 + u128::try_from(id).unwrap()),
+        incarnation_id: Uuid::from_u128(u128::from(generation) * 100 + u128::try_from(id).unwrap()),
         listeners: vec![RegisteredListener {
             name: "PLAINTEXT".to_owned(),
             host: "localhost".to_owned(),
@@ -143,12 +143,12 @@ pub(crate) fn register(release: &Release, id: i32, run: u64, previous: BrokerEpo
     })
 }
 
-/// A broker that was forgotten comes back, or one that is known says the same again: whether another run is let in depends
-/// on when the broker was heard of last.
-fn register_again(choice: &mut Choice<'_>, id: i32) -> Ask {
-    match choice.image.brokers.get(&NodeId(id)) {
+/// Registers an unregistered broker, or repeats an existing registration. Whether a new incarnation is
+/// accepted would depend on the time of the last heartbeat.
+fn register_again(generator: &mut Generator<'_>, id: i32) -> RequestBuilder {
+    match generator.image.brokers.get(&NodeId(id)) {
         Some(broker) => {
-            let (release, incarnation) = (choice.release, broker.incarnation_id);
+            let (release, incarnation) = (generator.release, broker.incarnation_id);
             Box::new(move |side| {
                 let mut request = register(release, id, 0, epoch(side, id, false));
                 if let AnyRequest::BrokerRegistration(request) = &mut request {
@@ -158,25 +158,25 @@ fn register_again(choice: &mut Choice<'_>, id: i32) -> Ask {
             })
         }
         None => {
-            let run = choice.random.u64(10..1_000_000);
-            register_run(choice, id, run)
+            let generation = generator.rng.u64(10..1_000_000);
+            register_incarnation(generator, id, generation)
         }
     }
 }
 
-fn register_run(choice: &mut Choice<'_>, id: i32, run: u64) -> Ask {
-    let (release, is_clean) = (choice.release, choice.chance(50));
+fn register_incarnation(generator: &mut Generator<'_>, id: i32, generation: u64) -> RequestBuilder {
+    let (release, is_clean) = (generator.release, generator.chance(50));
     Box::new(move |side| {
         let previous = if is_clean {
             epoch(side, id, false)
         } else {
             BrokerEpoch(-1)
         };
-        register(release, id, run, previous)
+        register(release, id, generation, previous)
     })
 }
 
-fn unregister(id: i32) -> Ask {
+fn unregister(id: i32) -> RequestBuilder {
     Box::new(move |_| {
         AnyRequest::UnregisterBroker(UnregisterBrokerRequest {
             broker_id: NodeId(id),

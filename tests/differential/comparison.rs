@@ -1,97 +1,99 @@
-//! Both sides, asked one thing after the other.
+//! Sends each generated request to both controllers and compares the results.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fastrand::Rng;
 use kraft_bridge_protocol::BrokerEpoch;
 
-use crate::asking::{BROKERS, Choice};
-use crate::side::{Caller, Release, Side, versions};
+use crate::generator::{BROKERS, Generator};
+use crate::side::{Permissions, Release, Side, versions};
 use crate::{brokers, configs, messages, metadata, outcome, partitions, rejections, tokens};
 
-/// So many are told.
-const DISAGREEMENTS_MAX: usize = 10;
+/// Maximum number of mismatches to report.
+const MISMATCHES_MAX: usize = 10;
 
-/// Asks both so many things, chosen by the seed.
+/// Compares both controllers on `requests` requests generated from `seed`.
 pub(crate) fn compare(release: &'static Release, seed: u64, requests: u32) {
-    let mut both = [true, false].map(|ours| Side::start(release, ours, Caller::WithAllRights));
+    let mut sides = [true, false].map(|bridge| Side::start(release, bridge, Permissions::SuperUser));
     for id in BROKERS {
         let request = brokers::register(release, id, 1, BrokerEpoch(-1));
-        for side in &mut both {
-            side.ask(*versions(release, request.api()).end(), &request);
+        for side in &mut sides {
+            side.call(*versions(release, request.api()).end(), &request);
         }
     }
-    tokens::compare(release, &mut both);
-    let mut random = Rng::with_seed(seed);
-    let mut disagreements = Vec::new();
+    tokens::compare(release, &mut sides);
+    let mut rng = Rng::with_seed(seed);
+    let mut mismatches = Vec::new();
     // A message does not affect later requests, so all that differ are reported.
     let mut wrong_messages = BTreeSet::new();
-    let mut asked: BTreeMap<&str, (u32, u32)> = BTreeMap::new();
-    let mut next = VecDeque::new();
+    let mut counts: BTreeMap<&str, (u32, u32)> = BTreeMap::new();
+    let mut pending = VecDeque::new();
     for number in 0..requests {
-        if next.is_empty() {
-            let image = both[1].image().clone();
-            let mut choice = Choice {
-                random: &mut random,
+        if pending.is_empty() {
+            let image = sides[1].image().clone();
+            let mut generator = Generator {
+                rng: &mut rng,
                 release,
                 image: &image,
             };
-            match metadata::led_by_gone(&image) {
-                Some(topic) => next.push_back(partitions::delete_one(topic.to_owned())),
-                None => next.extend(choice.ask()),
+            match metadata::topic_with_stale_elr(&image) {
+                Some(topic) => pending.push_back(partitions::delete_one(topic.to_owned())),
+                None => pending.extend(generator.generate()),
             }
         }
-        let ask = next.pop_front().expect("something is asked");
-        let said = both.each_mut().map(|side| {
-            let request = ask(side);
+        let build = pending
+            .pop_front()
+            .expect("the generator returns at least one request");
+        let results = sides.each_mut().map(|side| {
+            let request = build(side);
             let version = *versions(release, request.api()).end();
-            let answer = side.ask(version, &request);
-            (request, outcome::of(&answer), answer)
+            let response = side.call(version, &request);
+            (request, outcome::summarize(&response), response)
         });
-        let [(request, ours, our_answer), (_, kafkas, kafkas_answer)] = &said;
-        wrong_messages.extend(messages::differences(release, our_answer, kafkas_answer));
-        let differences = metadata::differences(both[0].image(), both[1].image());
-        if ours != kafkas || !differences.is_empty() {
-            disagreements.push(format!(
-                "request {number}: {request:?}\n  ours:    {ours:?}\n  Kafka's: {kafkas:?}\n    {our_answer:?}\n    \
-                 {kafkas_answer:?}\n  {}",
+        let [(request, bridge, bridge_response), (_, kafka, kafka_response)] = &results;
+        wrong_messages.extend(messages::differences(release, bridge_response, kafka_response));
+        let differences = metadata::differences(sides[0].image(), sides[1].image());
+        if bridge != kafka || !differences.is_empty() {
+            mismatches.push(format!(
+                "request {number}: {request:?}\n  kraft-bridge: {bridge:?}\n  Kafka:        {kafka:?}\n    \
+                 {bridge_response:?}\n    {kafka_response:?}\n  {}",
                 differences.join("\n  ")
             ));
         }
-        // Once the metadata differ, all that follows may.
-        if !differences.is_empty() || disagreements.len() == DISAGREEMENTS_MAX {
+        // Once the metadata differs, later responses are not comparable.
+        if !differences.is_empty() || mismatches.len() == MISMATCHES_MAX {
             break;
         }
-        let counted = asked.entry(request.api().name).or_default();
-        counted.0 += 1;
-        counted.1 += u32::from(ours.iter().all(|said| !is_refusal(said)));
+        let count = counts.entry(request.api().name).or_default();
+        count.0 += 1;
+        count.1 += u32::from(bridge.iter().all(|results| !is_error(results)));
     }
-    disagreements.extend(wrong_messages);
-    disagreements.extend(rejections::differences(release, &mut both));
-    if !disagreements.is_empty() {
-        let kept = both.each_mut().map(Side::keep);
+    mismatches.extend(wrong_messages);
+    mismatches.extend(rejections::differences(release, &mut sides));
+    if !mismatches.is_empty() {
+        let kept = sides.each_mut().map(Side::keep);
         panic!(
             "Kafka {}, seed {seed}, files kept in {kept:?}:\n{}",
             release.version,
-            disagreements.join("\n")
+            mismatches.join("\n")
         );
     }
-    configs::compare(release, &mut both);
+    configs::compare(release, &mut sides);
     println!(
-        "Kafka {}, seed {seed}: {requests} requests, (all, of them without any error): {asked:?}",
+        "Kafka {}, seed {seed}: {requests} requests, (total, successful) by API: {counts:?}",
         release.version
     );
-    assert!(asked.len() >= 15, "{asked:?}");
+    assert!(counts.len() >= 15, "{counts:?}");
 }
 
-/// Whether something is refused: an error stands at the end of what is said of a thing, or is all of it.
-fn is_refusal(said: &str) -> bool {
-    let last = said.rsplit(' ').next().unwrap_or(said);
+/// Returns true if an outcome line starts or ends with the name of an error code.
+fn is_error(line: &str) -> bool {
+    let last = line.rsplit(' ').next().unwrap_or(line);
     let is_name = |word: &str| {
         word.len() > 4
             && word
                 .chars()
                 .all(|letter| letter.is_ascii_uppercase() || letter == '_')
     };
-    is_name(last) || said.split(' ').next().is_some_and(is_name)
+    is_name(last) || line.split(' ').next().is_some_and(is_name)
 }

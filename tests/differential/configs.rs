@@ -1,4 +1,4 @@
-//! What is told of configs, of every resource that has been changed by then.
+//! Compares DescribeConfigs responses after the generated requests have changed the configs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,45 +7,46 @@ use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ConfigSynonym, DescribableResource, DescribeConfigsRequest, DescribedConfig,
 };
 
-use crate::side::{CONTROLLER, POLL, Release, Side, versions};
+use crate::side::{CONTROLLER, POLL_INTERVAL, Release, Side, versions};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
-/// How often Kafka's is asked for the same: it follows changed configs a moment after it has answered.
-const TRIES: u32 = 100;
-/// Where a controller is differs.
-const OF_ONE_SIDE: [&str; 3] = ["controller.quorum.voters", "listeners", "log.dirs"];
-/// Kafka's forgets what its file says of these while `log.retention.ms` is set dynamically, and tells the default.
-const FORGOTTEN: [&str; 2] = ["log.retention.hours", "log.retention.minutes"];
+/// Maximum retries against Kafka, which applies config changes shortly after responding.
+const RETRIES_MAX: u32 = 100;
+/// Configs that differ between the two sides: ports and directories.
+const PER_SIDE_CONFIGS: [&str; 3] = ["controller.quorum.voters", "listeners", "log.dirs"];
+/// Configs for which Kafka reports the default, not the static value, while `log.retention.ms` is dynamic.
+const MASKED_CONFIGS: [&str; 2] = ["log.retention.hours", "log.retention.minutes"];
 
-/// Asks both for the configs of all topics, of all brokers, of the controller itself, and of what there is not.
-pub(crate) fn compare(release: &Release, both: &mut [Side; 2]) {
-    let topics = both[0].image().topics.iter();
+/// Compares the configs of all topics, the broker defaults, the controller itself, and unknown resources.
+pub(crate) fn compare(release: &Release, sides: &mut [Side; 2]) {
+    let topics = sides[0].image().topics.iter();
     let mut resources: Vec<(i8, String)> = topics.map(|(name, _)| (TOPIC, name.to_owned())).collect();
-    let own = CONTROLLER.to_string();
+    let controller_id = CONTROLLER.to_string();
     resources.extend(["none", "", "a b"].map(|name| (TOPIC, name.to_owned())));
-    resources.extend(["", "1", "x", &own].map(|name| (BROKER, name.to_owned())));
-    let mut disagreements = Vec::new();
+    resources.extend(["", "1", "x", &controller_id].map(|name| (BROKER, name.to_owned())));
+    let mut mismatches = Vec::new();
     for (resource_type, resource_name) in resources {
         let resource = DescribableResource {
             resource_type,
             resource_name,
             ..Default::default()
         };
-        let [ours, kafkas] = &mut *both;
-        let wanted = ask(release, ours, &resource);
-        let mut said = ask(release, kafkas, &resource);
-        for _ in 0..TRIES {
-            if said == wanted {
+        let [bridge, kafka] = &mut *sides;
+        let bridge_configs = describe(release, bridge, &resource);
+        let mut kafka_configs = describe(release, kafka, &resource);
+        for _ in 0..RETRIES_MAX {
+            if kafka_configs == bridge_configs {
                 break;
             }
-            pause(POLL);
-            said = ask(release, kafkas, &resource);
+            pause(POLL_INTERVAL);
+            kafka_configs = describe(release, kafka, &resource);
         }
-        let names = wanted.keys().chain(said.keys());
+        let names = bridge_configs.keys().chain(kafka_configs.keys());
         let differences = names.collect::<BTreeSet<_>>().into_iter().filter_map(|name| {
-            let [ours, kafkas] = [wanted.get(name), said.get(name)];
-            (ours != kafkas).then(|| format!("  {name}\n    ours:    {ours:?}\n    Kafka's: {kafkas:?}"))
+            let [bridge, kafka] = [bridge_configs.get(name), kafka_configs.get(name)];
+            (bridge != kafka)
+                .then(|| format!("  {name}\n    kraft-bridge: {bridge:?}\n    Kafka:        {kafka:?}"))
         });
         let differences: Vec<String> = differences.collect();
         if !differences.is_empty() {
@@ -54,40 +55,40 @@ pub(crate) fn compare(release: &Release, both: &mut [Side; 2]) {
                 resource_name,
                 ..
             } = resource;
-            disagreements.push(format!(
+            mismatches.push(format!(
                 "resource {resource_type} {resource_name:?}\n{}",
                 differences.join("\n")
             ));
         }
     }
     assert!(
-        disagreements.is_empty(),
+        mismatches.is_empty(),
         "Kafka {}:\n{}",
         release.version,
-        disagreements.join("\n")
+        mismatches.join("\n")
     );
 }
 
-/// What is said of each config, and the error by an empty name.
-fn ask(release: &Release, side: &mut Side, resource: &DescribableResource) -> BTreeMap<String, String> {
+/// Returns a summary of each config by name, and the error code under the empty name.
+fn describe(release: &Release, side: &mut Side, resource: &DescribableResource) -> BTreeMap<String, String> {
     let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
         resources: vec![resource.clone()],
         include_synonyms: true,
         ..Default::default()
     });
-    let AnyResponse::DescribeConfigs(mut answer) =
-        side.ask(*versions(release, request.api()).end(), &request)
+    let AnyResponse::DescribeConfigs(mut response) =
+        side.call(*versions(release, request.api()).end(), &request)
     else {
-        unreachable!("an answer is of its request's API");
+        unreachable!("a response has the API of its request");
     };
-    let result = answer.results.remove(0);
+    let result = response.results.remove(0);
     let configs = result.configs.into_iter();
-    let configs = configs.filter(|config| !OF_ONE_SIDE.contains(&&*config.name));
+    let configs = configs.filter(|config| !PER_SIDE_CONFIGS.contains(&&*config.name));
     let error = (String::new(), result.error_code.to_string());
-    configs.map(said).chain([error]).collect()
+    configs.map(summarize).chain([error]).collect()
 }
 
-fn said(config: DescribedConfig) -> (String, String) {
+fn summarize(config: DescribedConfig) -> (String, String) {
     let DescribedConfig {
         name,
         value,
@@ -98,7 +99,7 @@ fn said(config: DescribedConfig) -> (String, String) {
         config_type,
         ..
     } = config;
-    let value = value.filter(|_| !FORGOTTEN.contains(&&*name));
+    let value = value.filter(|_| !MASKED_CONFIGS.contains(&&*name));
     let synonyms = synonyms.into_iter().map(|synonym| {
         let ConfigSynonym {
             name, value, source, ..
@@ -106,8 +107,9 @@ fn said(config: DescribedConfig) -> (String, String) {
         format!("{name}={value:?} {source:?}")
     });
     let synonyms: Vec<String> = synonyms.collect();
-    let said = format!(
-        "{value:?} {config_source:?} {config_type:?}, read only {read_only}, secret {is_sensitive}, {synonyms:?}"
+    let summary = format!(
+        "{value:?} {config_source:?} {config_type:?}, read only {read_only}, secret {is_sensitive}, \
+         {synonyms:?}"
     );
-    (name, said)
+    (name, summary)
 }

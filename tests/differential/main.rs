@@ -1,23 +1,24 @@
-//! The active controller, ours and Kafka's, asked the same: a generated sequence of requests, good and bad, goes to both,
-//! and after each the error codes and messages are the same, and the metadata but for what is random.
+//! Differential tests of the kraft-bridge and Apache Kafka controllers. Both receive the same generated
+//! sequence of valid and invalid requests. After each request, the error codes, messages and metadata (except
+//! random values) must match.
 //!
-//! `cargo test --test differential_long` asks more, of more seeds.
+//! `cargo test --test differential_long` runs more requests with more seeds.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(clippy::print_stdout, reason = "what was asked is told with --nocapture")]
+#![expect(clippy::print_stdout, reason = "request counts are shown with --nocapture")]
 
 mod admin_client;
 mod administration;
-mod asking;
+mod authorization;
 mod brokers;
 mod comparison;
 mod configs;
+mod generator;
 mod messages;
 mod metadata;
 mod outcome;
 mod partitions;
 mod rejections;
-mod rights;
 mod side;
 mod tokens;
 
@@ -25,21 +26,21 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 const REQUESTS: u32 = 400;
 
 #[test]
-fn a_controller_of_3_9_decides_the_same() {
+fn responses_and_metadata_match_kafka_3_9() {
     comparison::compare(&side::V3_9, 1, REQUESTS);
 }
 
 #[test]
-fn a_controller_of_4_3_decides_the_same() {
+fn responses_and_metadata_match_kafka_4_3() {
     comparison::compare(&side::V4_3, 2, REQUESTS);
 }
 
 #[test]
-fn a_controller_of_3_9_refuses_the_same_to_who_has_no_rights() {
-    rights::compare(&side::V3_9);
+fn authorization_errors_match_kafka_3_9() {
+    authorization::compare(&side::V3_9);
 }
 
 #[test]
-fn a_controller_of_4_3_refuses_the_same_to_who_has_no_rights() {
-    rights::compare(&side::V4_3);
+fn authorization_errors_match_kafka_4_3() {
+    authorization::compare(&side::V4_3);
 }

@@ -1,4 +1,5 @@
-//! Comparison of error messages: each message in Kafka's response must be part of a message in kraft-bridge's.
+//! Comparison of error messages: each message in Kafka's response must be part of a message in
+//! kraft-bridge's.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -19,26 +20,26 @@ const DEFAULTS: [&str; 7] = [
     "",
 ];
 
-/// Returns one description for each of Kafka's error messages that kraft-bridge's response lacks.
-pub(crate) fn differences(release: &Release, ours: &AnyResponse, kafkas: &AnyResponse) -> Vec<String> {
-    let (ours, kafkas) = (messages(ours), messages(kafkas));
+/// Describes each of Kafka's error messages that is missing from kraft-bridge's response.
+pub(crate) fn differences(release: &Release, bridge: &AnyResponse, kafka: &AnyResponse) -> Vec<String> {
+    let (bridge, kafka) = (messages(bridge), messages(kafka));
     // A kraft-bridge controller supports the feature levels of Kafka 4.3, also in a cluster of 3.9.
     if !release.is_4
-        && ours
+        && bridge
             .iter()
-            .chain(&kafkas)
+            .chain(&kafka)
             .any(|message| message.contains("Local controller"))
     {
         return Vec::new();
     }
-    // kraft-bridge does not repeat a typo of Kafka's.
-    let kafkas = kafkas
+    // kraft-bridge does not reproduce Kafka's typo.
+    let kafka = kafka
         .into_iter()
         .map(|message| message.replace("shouldnot", "should not"));
-    kafkas
+    kafka
         .filter(|message| !DEFAULTS.contains(&message.as_str()))
-        .filter(|message| !ours.iter().any(|our| our.contains(message)))
-        .map(|message| format!("message\n  ours:    {ours:?}\n  Kafka's: {message}"))
+        .filter(|message| !bridge.iter().any(|candidate| candidate.contains(message)))
+        .map(|message| format!("message\n  kraft-bridge: {bridge:?}\n  Kafka:        {message}"))
         .collect()
 }
 

@@ -1,11 +1,11 @@
-//! Metadata, but for what is random or a matter of time: ids, epochs of brokers, and which run of a broker it is.
+//! Compares metadata images, ignoring random and timing-dependent values: ids, broker epochs, incarnations.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::image::{DelegationToken, MetadataImage, Partition};
 use kraft_bridge_protocol::{BrokerEpoch, Uuid};
 
-/// What is said of each thing.
+/// Returns a comparable description of each entity.
 pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
     let mut lines = BTreeMap::new();
     for (name, level) in &image.features.levels {
@@ -15,7 +15,7 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
         let mut broker = broker.clone();
         broker.broker_epoch = BrokerEpoch(0);
         broker.incarnation_id = Uuid::ZERO;
-        broker.features.sort_by(|one, other| one.name.cmp(&other.name));
+        broker.features.sort_by(|a, b| a.name.cmp(&b.name));
         broker.log_dirs.sort();
         lines.insert(format!("broker {id}"), format!("{broker:?}"));
     }
@@ -34,8 +34,8 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
         lines.insert(format!("quotas {entity:?}"), format!("{quotas:?}"));
     }
     for (pattern, acl) in image.acls.by_pattern() {
-        let known = lines.insert(format!("acl {pattern} {acl}"), String::new());
-        assert_eq!(known, None, "an ACL is there twice");
+        let previous = lines.insert(format!("acl {pattern} {acl}"), String::new());
+        assert_eq!(previous, None, "duplicate ACL");
     }
     for ((user, mechanism), credential) in image.scram.0.iter() {
         lines.insert(format!("user {user} {mechanism:?}"), format!("{credential:?}"));
@@ -48,7 +48,7 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
     lines
 }
 
-/// All but its id, and when it ends unless it is renewed.
+/// Describes a token without its id and expiry time.
 fn token(token: &DelegationToken) -> String {
     let lifetime = token.max_timestamp.0 - token.issue_timestamp.0;
     let DelegationToken {
@@ -60,31 +60,31 @@ fn token(token: &DelegationToken) -> String {
     format!("{owner} by {requester}, renewed by {renewers:?}, for {lifetime} ms")
 }
 
-/// A topic of which Kafka says that a replica may lead that it has not any more; ours never says so, and nothing more can
-/// be compared of such a topic.
-pub(crate) fn led_by_gone(kafkas: &MetadataImage) -> Option<&str> {
-    let is_gone = |partition: &Partition| {
+/// Finds a topic whose ELR in Kafka contains a broker that is no longer a replica. kraft-bridge removes such
+/// brokers, so the topic cannot be compared any further.
+pub(crate) fn topic_with_stale_elr(kafka: &MetadataImage) -> Option<&str> {
+    let has_stale_elr = |partition: &Partition| {
         let mut eligible = partition.eligible_leader_replicas().iter();
         eligible.any(|id| !partition.replicas.contains(id))
     };
-    let mut topics = kafkas.topics.iter();
-    let found = topics.find(|(_, topic)| topic.partitions.values().any(is_gone));
+    let mut topics = kafka.topics.iter();
+    let found = topics.find(|(_, topic)| topic.partitions.values().any(has_stale_elr));
     found.map(|(name, _)| name)
 }
 
-/// What differs, ours first.
-pub(crate) fn differences(ours: &MetadataImage, kafkas: &MetadataImage) -> Vec<String> {
-    let left_out = led_by_gone(kafkas).map(|name| format!("partition {name}-"));
-    let (ours, kafkas) = (lines(ours), lines(kafkas));
-    let keys: std::collections::BTreeSet<&String> = ours.keys().chain(kafkas.keys()).collect();
+/// Describes each difference, with kraft-bridge's value first.
+pub(crate) fn differences(bridge: &MetadataImage, kafka: &MetadataImage) -> Vec<String> {
+    let excluded = topic_with_stale_elr(kafka).map(|name| format!("partition {name}-"));
+    let (bridge, kafka) = (lines(bridge), lines(kafka));
+    let keys: std::collections::BTreeSet<&String> = bridge.keys().chain(kafka.keys()).collect();
     keys.into_iter()
-        .filter(|key| ours.get(*key) != kafkas.get(*key))
-        .filter(|key| left_out.as_ref().is_none_or(|prefix| !key.starts_with(prefix)))
+        .filter(|key| bridge.get(*key) != kafka.get(*key))
+        .filter(|key| excluded.as_ref().is_none_or(|prefix| !key.starts_with(prefix)))
         .map(|key| {
             format!(
-                "{key}\n  ours:    {:?}\n  Kafka's: {:?}",
-                ours.get(key),
-                kafkas.get(key)
+                "{key}\n  kraft-bridge: {:?}\n  Kafka:        {:?}",
+                bridge.get(key),
+                kafka.get(key)
             )
         })
         .collect()

@@ -1,24 +1,24 @@
-//! What an answer says, but for words, ids, and the order that means nothing.
+//! Summarizes a response, ignoring messages, ids and insignificant ordering.
 
 use std::fmt::Debug;
 
 use kraft_bridge_protocol::rpc::{AnyResponse, CreatedConfig, ErrorCode};
 
-/// Each thing that is answered, sorted.
-pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
+/// Returns one line per result, sorted where the order is insignificant.
+pub(crate) fn summarize(response: &AnyResponse) -> Vec<String> {
     use AnyResponse as A;
-    match answer {
-        A::BrokerRegistration(answer) => vec![answer.error_code.to_string()],
-        A::BrokerHeartbeat(answer) => vec![format!(
+    match response {
+        A::BrokerRegistration(response) => vec![response.error_code.to_string()],
+        A::BrokerHeartbeat(response) => vec![format!(
             "{} caught up {} fenced {} may stop {}",
-            answer.error_code, answer.is_caught_up, answer.is_fenced, answer.should_shut_down
+            response.error_code, response.is_caught_up, response.is_fenced, response.should_shut_down
         )],
-        A::UnregisterBroker(answer) => vec![answer.error_code.to_string()],
-        A::AllocateProducerIds(answer) => vec![format!(
+        A::UnregisterBroker(response) => vec![response.error_code.to_string()],
+        A::AllocateProducerIds(response) => vec![format!(
             "{} from {} {}",
-            answer.error_code, answer.producer_id_start, answer.producer_id_len
+            response.error_code, response.producer_id_start, response.producer_id_len
         )],
-        A::CreateTopics(answer) => each(&answer.topics, |topic| {
+        A::CreateTopics(response) => each(&response.topics, |topic| {
             let configs = topic.configs.iter().flatten().map(|config| {
                 let CreatedConfig {
                     name,
@@ -31,17 +31,19 @@ pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
                 format!("{name}={value:?} {config_source:?} {read_only} {is_sensitive}")
             });
             let counts = (topic.num_partitions, topic.replication_factor);
-            let told = (counts, topic.topic_config_error_code, configs.collect::<Vec<_>>());
-            ((topic.name.clone(), told), topic.error_code)
+            let details = (counts, topic.topic_config_error_code, configs.collect::<Vec<_>>());
+            ((topic.name.clone(), details), topic.error_code)
         }),
-        A::DeleteTopics(answer) => each(&answer.responses, |topic| {
+        A::DeleteTopics(response) => each(&response.responses, |topic| {
             let name = topic.name.clone().filter(|_| topic.error_code == ErrorCode::None);
             (name, topic.error_code)
         }),
-        A::CreatePartitions(answer) => each(&answer.results, |topic| (topic.name.clone(), topic.error_code)),
-        A::AlterPartition(answer) => {
-            let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
-            let said = partitions.map(|partition| match partition.error_code {
+        A::CreatePartitions(response) => {
+            each(&response.results, |topic| (topic.name.clone(), topic.error_code))
+        }
+        A::AlterPartition(response) => {
+            let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+            let lines = partitions.map(|partition| match partition.error_code {
                 ErrorCode::None => format!(
                     "leader {:?} {} isr {:?} recovery {} epoch {}",
                     partition.leader_id,
@@ -52,24 +54,24 @@ pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
                 ),
                 error => error.to_string(),
             });
-            said.chain([answer.error_code.to_string()]).collect()
+            lines.chain([response.error_code.to_string()]).collect()
         }
-        A::AlterPartitionReassignments(answer) => {
-            let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-            let said = partitions.map(|partition| partition.error_code.to_string());
-            said.chain([answer.error_code.to_string()]).collect()
+        A::AlterPartitionReassignments(response) => {
+            let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+            let lines = partitions.map(|partition| partition.error_code.to_string());
+            lines.chain([response.error_code.to_string()]).collect()
         }
-        A::ListPartitionReassignments(answer) => {
-            let topics = answer.topics.iter();
-            let said = topics.flat_map(|topic| {
+        A::ListPartitionReassignments(response) => {
+            let topics = response.topics.iter();
+            let lines = topics.flat_map(|topic| {
                 let partitions = topic.partitions.iter();
                 partitions.map(|partition| format!("{} {partition:?}", topic.name))
             });
-            sorted(said.chain([answer.error_code.to_string()]).collect())
+            sorted(lines.chain([response.error_code.to_string()]).collect())
         }
-        A::ElectLeaders(answer) => {
-            let topics = answer.replica_election_results.iter();
-            let said = topics.flat_map(|topic| {
+        A::ElectLeaders(response) => {
+            let topics = response.replica_election_results.iter();
+            let lines = topics.flat_map(|topic| {
                 let partitions = topic.partition_result.iter();
                 partitions.map(|partition| {
                     format!(
@@ -78,33 +80,36 @@ pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
                     )
                 })
             });
-            sorted(said.chain([answer.error_code.to_string()]).collect())
+            sorted(lines.chain([response.error_code.to_string()]).collect())
         }
-        A::AssignReplicasToDirs(answer) => {
-            let topics = answer.directories.iter().flat_map(|directory| &directory.topics);
+        A::AssignReplicasToDirs(response) => {
+            let topics = response
+                .directories
+                .iter()
+                .flat_map(|directory| &directory.topics);
             let partitions = topics.flat_map(|topic| &topic.partitions);
-            let said = partitions.map(|partition| partition.error_code.to_string());
-            said.chain([answer.error_code.to_string()]).collect()
+            let lines = partitions.map(|partition| partition.error_code.to_string());
+            lines.chain([response.error_code.to_string()]).collect()
         }
-        A::IncrementalAlterConfigs(answer) => each(&answer.responses, |resource| {
+        A::IncrementalAlterConfigs(response) => each(&response.responses, |resource| {
             (
                 (resource.resource_type, resource.resource_name.clone()),
                 resource.error_code,
             )
         }),
-        A::AlterConfigs(answer) => each(&answer.responses, |resource| {
+        A::AlterConfigs(response) => each(&response.responses, |resource| {
             (
                 (resource.resource_type, resource.resource_name.clone()),
                 resource.error_code,
             )
         }),
-        A::CreateAcls(answer) => answer
+        A::CreateAcls(response) => response
             .results
             .iter()
             .map(|acl| acl.error_code.to_string())
             .collect(),
-        A::DeleteAcls(answer) => {
-            let filters = answer.filter_results.iter();
+        A::DeleteAcls(response) => {
+            let filters = response.filter_results.iter();
             filters
                 .map(|filter| {
                     format!(
@@ -117,22 +122,25 @@ pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
                 })
                 .collect()
         }
-        A::DescribeAcls(answer) => {
-            let resources = answer.resources.iter();
-            let said = resources.flat_map(|resource| {
-                let what = (
+        A::DescribeAcls(response) => {
+            let resources = response.resources.iter();
+            let lines = resources.flat_map(|resource| {
+                let pattern = (
                     resource.resource_type,
                     resource.pattern_type,
                     &resource.resource_name,
                 );
-                resource.acls.iter().map(move |acl| format!("{what:?} {acl:?}"))
+                resource
+                    .acls
+                    .iter()
+                    .map(move |acl| format!("{pattern:?} {acl:?}"))
             });
-            sorted(said.chain([answer.error_code.to_string()]).collect())
+            sorted(lines.chain([response.error_code.to_string()]).collect())
         }
-        A::AlterUserScramCredentials(answer) => {
-            each(&answer.results, |user| (user.user.clone(), user.error_code))
+        A::AlterUserScramCredentials(response) => {
+            each(&response.results, |user| (user.user.clone(), user.error_code))
         }
-        A::AlterClientQuotas(answer) => each(&answer.entries, |entry| {
+        A::AlterClientQuotas(response) => each(&response.entries, |entry| {
             let mut parts: Vec<_> = entry
                 .entity
                 .iter()
@@ -141,35 +149,35 @@ pub(crate) fn of(answer: &AnyResponse) -> Vec<String> {
             parts.sort();
             (parts, entry.error_code)
         }),
-        // Later versions say it of the whole, earlier ones of each feature.
-        A::UpdateFeatures(answer) => {
-            let results = answer.results.iter().map(|result| result.error_code);
+        // Newer versions have a top-level error, older ones an error per feature.
+        A::UpdateFeatures(response) => {
+            let results = response.results.iter().map(|result| result.error_code);
             let mut errors: Vec<ErrorCode> = results
-                .chain([answer.error_code])
+                .chain([response.error_code])
                 .filter(|error| *error != ErrorCode::None)
                 .collect();
             errors.dedup();
             errors.iter().map(ErrorCode::to_string).collect()
         }
-        A::AddRaftVoter(answer) => vec![answer.error_code.to_string()],
-        A::RemoveRaftVoter(answer) => vec![answer.error_code.to_string()],
-        A::DescribeCluster(answer) => vec![answer.error_code.to_string()],
-        A::DescribeConfigs(answer) => each(&answer.results, |resource| {
+        A::AddRaftVoter(response) => vec![response.error_code.to_string()],
+        A::RemoveRaftVoter(response) => vec![response.error_code.to_string()],
+        A::DescribeCluster(response) => vec![response.error_code.to_string()],
+        A::DescribeConfigs(response) => each(&response.results, |resource| {
             (resource.resource_name.clone(), resource.error_code)
         }),
-        answer => panic!("nothing is known of {answer:?}"),
+        response => panic!("unsupported response: {response:?}"),
     }
 }
 
-fn each<T, K: Debug>(things: &[T], said: impl Fn(&T) -> (K, ErrorCode)) -> Vec<String> {
-    let said = things.iter().map(|thing| {
-        let (key, error) = said(thing);
+fn each<T, K: Debug>(items: &[T], describe: impl Fn(&T) -> (K, ErrorCode)) -> Vec<String> {
+    let describe = items.iter().map(|item| {
+        let (key, error) = describe(item);
         format!("{key:?} {error}")
     });
-    sorted(said.collect())
+    sorted(describe.collect())
 }
 
-fn sorted(mut said: Vec<String>) -> Vec<String> {
-    said.sort();
-    said
+fn sorted(mut lines: Vec<String>) -> Vec<String> {
+    lines.sort();
+    lines
 }

@@ -1,4 +1,4 @@
-//! What brokers and administrators ask of topics and partitions.
+//! Generates broker and admin requests for topics and partitions.
 
 use std::collections::BTreeSet;
 
@@ -13,41 +13,41 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId};
 
-use crate::asking::{Ask, Choice, id};
 use crate::brokers::{directory, epoch};
+use crate::generator::{Generator, RequestBuilder, id};
 
-pub(crate) fn ask(choice: &mut Choice<'_>) -> Ask {
-    match choice.random.u32(0..20) {
-        0..5 => create(choice),
-        5 => delete(choice),
-        6 => grow(choice),
-        7..13 => alter(choice),
-        13..16 => reassign(choice),
-        16 => elect(choice),
-        17 => assign(choice),
+pub(crate) fn generate(generator: &mut Generator<'_>) -> RequestBuilder {
+    match generator.rng.u32(0..20) {
+        0..5 => create(generator),
+        5 => delete(generator),
+        6 => create_partitions(generator),
+        7..13 => alter(generator),
+        13..16 => reassign(generator),
+        16 => elect(generator),
+        17 => assign(generator),
         18 => {
             Box::new(|_| AnyRequest::ListPartitionReassignments(ListPartitionReassignmentsRequest::default()))
         }
-        _ => create_by_number(choice),
+        _ => create_by_number(generator),
     }
 }
 
-/// A partition's number, most often one that is there.
-fn number(choice: &mut Choice<'_>, topic: &str) -> PartitionId {
-    let count = choice
+/// Picks a partition id, usually an existing one.
+fn pick_partition(generator: &mut Generator<'_>, topic: &str) -> PartitionId {
+    let count = generator
         .image
         .topics
         .get(topic)
         .map_or(1, |topic| topic.partitions.len());
     let count = i32::try_from(count).unwrap();
-    PartitionId(match choice.chance(4) {
+    PartitionId(match generator.chance(4) {
         true => count,
-        false => choice.random.i32(0..count),
+        false => generator.rng.i32(0..count),
     })
 }
 
-fn config(choice: &mut Choice<'_>) -> (String, Option<String>) {
-    let config = choice.one(&[
+fn config(generator: &mut Generator<'_>) -> (String, Option<String>) {
+    let config = generator.pick(&[
         ("retention.ms", Some("1000")),
         ("cleanup.policy", Some("compact")),
         ("unclean.leader.election.enable", Some("true")),
@@ -63,12 +63,12 @@ fn config(choice: &mut Choice<'_>) -> (String, Option<String>) {
     (config.0.to_owned(), config.1.map(str::to_owned))
 }
 
-/// Topics with replicas where the request says.
-fn create(choice: &mut Choice<'_>) -> Ask {
-    let topics = (0..choice.random.usize(1..=2))
-        .map(|_| creatable(choice))
+/// Creates topics with explicit replica assignments.
+fn create(generator: &mut Generator<'_>) -> RequestBuilder {
+    let topics = (0..generator.rng.usize(1..=2))
+        .map(|_| creatable(generator))
         .collect::<Vec<_>>();
-    let validate_only = choice.chance(10);
+    let validate_only = generator.chance(10);
     Box::new(move |_| {
         AnyRequest::CreateTopics(CreateTopicsRequest {
             topics: topics.clone(),
@@ -78,25 +78,25 @@ fn create(choice: &mut Choice<'_>) -> Ask {
     })
 }
 
-fn creatable(choice: &mut Choice<'_>) -> CreatableTopic {
-    let name = choice.new_topic();
-    let first = choice.some_brokers();
-    let assignments = (0..choice.random.i32(1..=3)).map(|at| {
-        let mut broker_ids = choice.some_brokers();
-        // All have as many, most often.
-        if !choice.chance(10) {
+fn creatable(generator: &mut Generator<'_>) -> CreatableTopic {
+    let name = generator.new_topic();
+    let first = generator.some_brokers();
+    let assignments = (0..generator.rng.i32(1..=3)).map(|index| {
+        let mut broker_ids = generator.some_brokers();
+        // Usually all partitions have the same replication factor.
+        if !generator.chance(10) {
             broker_ids = first.clone();
-            choice.random.shuffle(&mut broker_ids);
+            generator.rng.shuffle(&mut broker_ids);
         }
         CreatablePartition {
-            partition_index: PartitionId(if choice.chance(3) { at + 1 } else { at }),
+            partition_index: PartitionId(if generator.chance(3) { index + 1 } else { index }),
             broker_ids,
             ..Default::default()
         }
     });
     let assignments = assignments.collect();
-    let configs = match choice.chance(30) {
-        true => vec![config(choice)],
+    let configs = match generator.chance(30) {
+        true => vec![config(generator)],
         false => Vec::new(),
     };
     let configs = configs.into_iter().map(|(name, value)| CreatableConfig {
@@ -106,7 +106,7 @@ fn creatable(choice: &mut Choice<'_>) -> CreatableTopic {
     });
     CreatableTopic {
         name,
-        num_partitions: if choice.chance(4) { 1 } else { -1 },
+        num_partitions: if generator.chance(4) { 1 } else { -1 },
         replication_factor: -1,
         assignments,
         configs: configs.collect(),
@@ -114,12 +114,12 @@ fn creatable(choice: &mut Choice<'_>) -> CreatableTopic {
     }
 }
 
-/// Topics whose replicas the controller chooses; what it chooses is random, so that it is only asked whether it would.
-fn create_by_number(choice: &mut Choice<'_>) -> Ask {
+/// Creates a topic without assignments. Placement is random, so the request only validates.
+fn create_by_number(generator: &mut Generator<'_>) -> RequestBuilder {
     let topic = CreatableTopic {
-        name: choice.new_topic(),
-        num_partitions: choice.one(&[-1, 1, 3, 0, -2]),
-        replication_factor: choice.one(&[-1, 1, 3, 9, 0, -2]),
+        name: generator.new_topic(),
+        num_partitions: generator.pick(&[-1, 1, 3, 0, -2]),
+        replication_factor: generator.pick(&[-1, 1, 3, 9, 0, -2]),
         ..Default::default()
     };
     Box::new(move |_| {
@@ -131,22 +131,22 @@ fn create_by_number(choice: &mut Choice<'_>) -> Ask {
     })
 }
 
-/// Deletes a topic that there is.
-pub(crate) fn delete_one(name: String) -> Ask {
+/// Deletes an existing topic.
+pub(crate) fn delete_one(name: String) -> RequestBuilder {
     delete_all(vec![(name, false)])
 }
 
-fn delete(choice: &mut Choice<'_>) -> Ask {
-    let named: Vec<(String, bool)> = (0..choice.random.usize(1..=2))
-        .map(|_| (choice.topic(), choice.chance(50)))
+fn delete(generator: &mut Generator<'_>) -> RequestBuilder {
+    let targets: Vec<(String, bool)> = (0..generator.rng.usize(1..=2))
+        .map(|_| (generator.topic(), generator.chance(50)))
         .collect();
-    delete_all(named)
+    delete_all(targets)
 }
 
-/// Deletes topics by name, or by id.
-fn delete_all(named: Vec<(String, bool)>) -> Ask {
+/// Deletes topics by name or by id.
+fn delete_all(targets: Vec<(String, bool)>) -> RequestBuilder {
     Box::new(move |side| {
-        let topics = named.iter().map(|(name, by_id)| match by_id {
+        let topics = targets.iter().map(|(name, by_id)| match by_id {
             true => DeletableTopic {
                 topic_id: id(side, name),
                 ..Default::default()
@@ -164,36 +164,36 @@ fn delete_all(named: Vec<(String, bool)>) -> Ask {
     })
 }
 
-fn grow(choice: &mut Choice<'_>) -> Ask {
-    let name = choice.topic();
-    let topic = choice.image.topics.get(&name);
+fn create_partitions(generator: &mut Generator<'_>) -> RequestBuilder {
+    let name = generator.topic();
+    let topic = generator.image.topics.get(&name);
     let count = topic.map_or(1, |topic| topic.partitions.len());
     let partitions = topic.into_iter().flat_map(|topic| topic.partitions.values());
-    // While some of them move, Kafka's count those that go as well.
-    let are_moved = partitions
+    // During a reassignment, Kafka also counts the replicas that are being removed.
+    let is_reassigning = partitions
         .clone()
         .any(|partition| partition.reassignment.is_some());
     let widths: BTreeSet<usize> = partitions.map(|partition| partition.replicas.len()).collect();
-    // Which partition's replicas count is a matter of chance with Kafka's, if they are not as many everywhere.
-    if are_moved || widths.len() > 1 {
-        return alter(choice);
+    // If replication factors differ, Kafka validates against an arbitrary partition.
+    if is_reassigning || widths.len() > 1 {
+        return alter(generator);
     }
     let width = widths.first().copied().unwrap_or(1);
-    let mut broker_ids = choice.some_brokers();
-    if !choice.chance(20) {
+    let mut broker_ids = generator.some_brokers();
+    if !generator.chance(20) {
         broker_ids.truncate(width);
     }
-    let more = choice.one(&[1, 1, 1, 1, 2, 0, -1]);
+    let added = generator.pick(&[1, 1, 1, 1, 2, 0, -1]);
     let growing = GrowingTopic {
         name,
-        count: i32::try_from(count).unwrap() + more,
+        count: i32::try_from(count).unwrap() + added,
         assignments: Some(vec![NewPartition {
             broker_ids,
             ..Default::default()
         }]),
         ..Default::default()
     };
-    let validate_only = choice.chance(20);
+    let validate_only = generator.chance(20);
     Box::new(move |_| {
         AnyRequest::CreatePartitions(CreatePartitionsRequest {
             topics: vec![growing.clone()],
@@ -204,12 +204,12 @@ fn grow(choice: &mut Choice<'_>) -> Ask {
     })
 }
 
-/// A leader, or somebody else, asks for another ISR.
-fn alter(choice: &mut Choice<'_>) -> Ask {
-    let name = choice.topic();
-    let partition_index = number(choice, &name);
-    let of = |choice: &Choice<'_>| -> Option<Partition> {
-        choice
+/// Builds an AlterPartition request, usually from the leader.
+fn alter(generator: &mut Generator<'_>) -> RequestBuilder {
+    let name = generator.topic();
+    let partition_index = pick_partition(generator, &name);
+    let lookup = |generator: &Generator<'_>| -> Option<Partition> {
+        generator
             .image
             .topics
             .get(&name)?
@@ -217,38 +217,43 @@ fn alter(choice: &mut Choice<'_>) -> Ask {
             .get(&partition_index)
             .cloned()
     };
-    let now = of(choice);
-    let leader = now.as_ref().and_then(|now| now.leader).unwrap_or(NodeId(1));
-    let asking = if choice.chance(5) {
-        choice.random.i32(crate::asking::BROKERS)
+    let current = lookup(generator);
+    let leader = current
+        .as_ref()
+        .and_then(|current| current.leader)
+        .unwrap_or(NodeId(1));
+    let sender = if generator.chance(5) {
+        generator.rng.i32(crate::generator::BROKERS)
     } else {
         leader.0
     };
-    let mut isr: Vec<NodeId> = now.as_ref().map_or_else(Vec::new, |now| now.replicas.to_vec());
-    choice.random.shuffle(&mut isr);
-    isr.truncate(choice.random.usize(1..=3));
-    if !isr.contains(&leader) && !choice.chance(10) {
+    let mut isr: Vec<NodeId> = current
+        .as_ref()
+        .map_or_else(Vec::new, |current| current.replicas.to_vec());
+    generator.rng.shuffle(&mut isr);
+    isr.truncate(generator.rng.usize(1..=3));
+    if !isr.contains(&leader) && !generator.chance(10) {
         isr.push(leader);
     }
-    if choice.chance(3) {
-        isr = choice.some_brokers();
+    if generator.chance(3) {
+        isr = generator.some_brokers();
     }
-    let (old_leader_epoch, old_epoch) = (choice.chance(4), choice.chance(4));
-    let (is_stale, of_old_run) = (choice.chance(3), choice.chance(5));
-    let leader_recovery_state = choice.one(&[0, 0, 0, 0, 0, 0, 0, 1]);
+    let (old_leader_epoch, old_epoch) = (generator.chance(4), generator.chance(4));
+    let (is_stale, stale_isr_epochs) = (generator.chance(3), generator.chance(5));
+    let leader_recovery_state = generator.pick(&[0, 0, 0, 0, 0, 0, 0, 1]);
     Box::new(move |side| {
         let topic = side.image().topics.get(&name);
-        let now = topic.and_then(|topic| topic.partitions.get(&partition_index));
-        let leader_epoch = now.map_or(0, |now| now.leader_epoch.0);
-        let partition_epoch = now.map_or(0, |now| now.partition_epoch.0);
+        let current = topic.and_then(|topic| topic.partitions.get(&partition_index));
+        let leader_epoch = current.map_or(0, |current| current.leader_epoch.0);
+        let partition_epoch = current.map_or(0, |current| current.partition_epoch.0);
         let members = isr.iter().map(|id| InSyncReplica {
             broker_id: *id,
-            broker_epoch: epoch(side, id.0, of_old_run),
+            broker_epoch: epoch(side, id.0, stale_isr_epochs),
             ..Default::default()
         });
         AnyRequest::AlterPartition(AlterPartitionRequest {
-            broker_id: NodeId(asking),
-            broker_epoch: epoch(side, asking, is_stale),
+            broker_id: NodeId(sender),
+            broker_epoch: epoch(side, sender, is_stale),
             topics: vec![AlterPartitionTopic {
                 topic_id: id(side, &name),
                 partitions: vec![AlterPartition {
@@ -266,30 +271,30 @@ fn alter(choice: &mut Choice<'_>) -> Ask {
     })
 }
 
-fn reassign(choice: &mut Choice<'_>) -> Ask {
-    let name = choice.topic();
-    let partition_index = number(choice, &name);
-    let partition = choice
+fn reassign(generator: &mut Generator<'_>) -> RequestBuilder {
+    let name = generator.topic();
+    let partition_index = pick_partition(generator, &name);
+    let partition = generator
         .image
         .topics
         .get(&name)
         .and_then(|topic| topic.partitions.get(&partition_index));
-    let lists = partition.and_then(|partition| partition.reassignment.clone());
-    let replicas = match (lists, partition) {
-        // Another one on top adds nobody, and drops one of the first: Kafka's controllers forget part of the first else.
-        (Some(lists), Some(partition)) if choice.chance(40) => {
+    let reassignment = partition.and_then(|partition| partition.reassignment.clone());
+    let replicas = match (reassignment, partition) {
+        // A second reassignment only drops an original replica; otherwise Kafka loses part of the first.
+        (Some(reassignment), Some(partition)) if generator.chance(40) => {
             let mut replicas = partition.replicas.to_vec();
-            let first = replicas.iter().position(|id| !lists.adding.contains(id));
+            let first = replicas.iter().position(|id| !reassignment.adding.contains(id));
             first
-                .map(|at| replicas.remove(at))
+                .map(|index| replicas.remove(index))
                 .filter(|_| !replicas.is_empty())
                 .map(|_| replicas)
         }
         (Some(_), _) => None,
-        (None, _) if choice.chance(10) => None,
-        (None, _) => Some(choice.some_brokers()),
+        (None, _) if generator.chance(10) => None,
+        (None, _) => Some(generator.some_brokers()),
     };
-    let allow_replication_factor_change = !choice.release.is_4 || choice.chance(80);
+    let allow_replication_factor_change = !generator.release.is_4 || generator.chance(80);
     Box::new(move |_| {
         AnyRequest::AlterPartitionReassignments(AlterPartitionReassignmentsRequest {
             allow_replication_factor_change,
@@ -307,44 +312,44 @@ fn reassign(choice: &mut Choice<'_>) -> Ask {
     })
 }
 
-fn elect(choice: &mut Choice<'_>) -> Ask {
-    let election_type = choice.one(&[0, 0, 0, 1]);
-    let topic = choice.topic();
-    let partition = number(choice, &topic);
-    let of_all = choice.chance(30);
+fn elect(generator: &mut Generator<'_>) -> RequestBuilder {
+    let election_type = generator.pick(&[0, 0, 0, 1]);
+    let topic = generator.topic();
+    let partition = pick_partition(generator, &topic);
+    let all_partitions = generator.chance(30);
     Box::new(move |_| {
-        let one = TopicPartitions {
+        let selected = TopicPartitions {
             topic: topic.clone(),
             partitions: vec![partition],
             ..Default::default()
         };
         AnyRequest::ElectLeaders(ElectLeadersRequest {
             election_type,
-            topic_partitions: (!of_all).then(|| vec![one]),
+            topic_partitions: (!all_partitions).then(|| vec![selected]),
             ..Default::default()
         })
     })
 }
 
-/// A broker says in which of its directories a replica lies.
-fn assign(choice: &mut Choice<'_>) -> Ask {
-    let broker = choice.random.i32(crate::asking::BROKERS);
-    let name = choice.topic();
-    let partition_index = number(choice, &name);
-    let known = choice.image.brokers.get(&NodeId(broker));
-    // For a directory that has failed Kafka's controllers change the partition twice, and from the same state.
+/// Builds a request that assigns a replica to one of the broker's log directories.
+fn assign(generator: &mut Generator<'_>) -> RequestBuilder {
+    let broker = generator.rng.i32(crate::generator::BROKERS);
+    let name = generator.topic();
+    let partition_index = pick_partition(generator, &name);
+    let known = generator.image.brokers.get(&NodeId(broker));
+    // For a failed directory, Kafka changes the partition twice from the same state.
     let directories = known
         .map(|broker| broker.log_dirs.clone())
         .filter(|list| !list.is_empty());
     let directories = directories.unwrap_or_else(|| vec![directory(broker, 0)]);
-    let at = choice.one(&directories);
-    let is_stale = choice.chance(5);
+    let directory_id = generator.pick(&directories);
+    let is_stale = generator.chance(5);
     Box::new(move |side| {
         AnyRequest::AssignReplicasToDirs(AssignReplicasToDirsRequest {
             broker_id: NodeId(broker),
             broker_epoch: epoch(side, broker, is_stale),
             directories: vec![AssignedDirectory {
-                id: at,
+                id: directory_id,
                 topics: vec![AssignedTopic {
                     topic_id: id(side, &name),
                     partitions: vec![AssignedPartition {

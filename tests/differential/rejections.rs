@@ -44,15 +44,17 @@ const GROUP_CONFIGS: [&str; 9] = [
 ];
 
 /// Sends each request to both controllers and describes every difference in error codes or messages.
-pub(crate) fn differences(release: &Release, both: &mut [Side; 2]) -> Vec<String> {
+pub(crate) fn differences(release: &Release, sides: &mut [Side; 2]) -> Vec<String> {
     let mut differences = Vec::new();
     for request in [topics(), configs(release), others(), voters()].concat() {
         let version = *versions(release, request.api()).end();
-        let [ours, kafkas] = both.each_mut().map(|side| side.ask(version, &request));
-        if outcome::of(&ours) != outcome::of(&kafkas) {
-            differences.push(format!("{request:?}\n  ours:    {ours:?}\n  Kafka's: {kafkas:?}"));
+        let [bridge, kafka] = sides.each_mut().map(|side| side.call(version, &request));
+        if outcome::summarize(&bridge) != outcome::summarize(&kafka) {
+            differences.push(format!(
+                "{request:?}\n  kraft-bridge: {bridge:?}\n  Kafka:        {kafka:?}"
+            ));
         }
-        differences.extend(messages::differences(release, &ours, &kafkas));
+        differences.extend(messages::differences(release, &bridge, &kafka));
     }
     differences
 }
@@ -274,7 +276,7 @@ fn others() -> Vec<AnyRequest> {
     .concat()
 }
 
-/// Returns changes of the voters, which a static quorum rejects.
+/// Returns voter changes, which a static quorum rejects.
 fn voters() -> Vec<AnyRequest> {
     let directory = Uuid::from_u128(77);
     let cases = [

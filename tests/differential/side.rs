@@ -1,4 +1,5 @@
-//! One controller, ours or Kafka's, alone in its quorum: it is asked on one connection, and its log is read from its file.
+//! One side of the comparison: a single-voter controller, called over one connection. Its metadata is read
+//! from its log segment.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -20,15 +21,15 @@ use tempfile::TempDir;
 use crate::PROGRAM;
 
 pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
-/// The controller.
+/// Node id of the controller.
 pub(crate) const CONTROLLER: NodeId = NodeId(3000);
-const START: Duration = Duration::from_secs(90);
-pub(crate) const POLL: Duration = Duration::from_millis(50);
-const ANSWER: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(90);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A release of Kafka.
+/// A Kafka release.
 pub(crate) struct Release {
-    /// Of its jars.
+    /// Version of the jars.
     pub(crate) version: &'static str,
     /// `--release-version`
     pub(crate) name: &'static str,
@@ -46,38 +47,38 @@ pub(crate) const V4_3: Release = Release {
     is_4: true,
 };
 
-/// What whoever asks may do.
+/// Permissions of the test client.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Caller {
-    WithAllRights,
-    WithoutRights,
+pub(crate) enum Permissions {
+    SuperUser,
+    Unauthorized,
 }
 
-/// A controller that runs.
+/// A running controller, kraft-bridge or Apache Kafka.
 pub(crate) struct Side {
     pub(crate) name: &'static str,
     /// Port of the controller listener on the loopback interface.
     pub(crate) port: u16,
     connection: TcpStream,
     log: File,
-    /// Bytes of the log that are read.
+    /// Number of bytes of the log read so far.
     position: u64,
     replay: Replay,
-    /// Where the log ends.
+    /// Log end offset.
     pub(crate) end: Offset,
     process: Process,
     dir: TempDir,
 }
 
 impl Side {
-    /// Formats a directory as of a release and starts Kafka on it, or ours.
-    pub(crate) fn start(release: &Release, ours: bool, caller: Caller) -> Side {
-        let name = if ours { "ours" } else { "Kafka's" };
+    /// Formats a directory for `release` and starts kraft-bridge (if `is_bridge`) or Kafka on it.
+    pub(crate) fn start(release: &Release, is_bridge: bool, permissions: Permissions) -> Side {
+        let name = if is_bridge { "ours" } else { "Kafka's" };
         let dir = tempfile::tempdir().unwrap();
         let port = free_port().unwrap();
         let config = dir.path().join("controller.properties");
         let data = dir.path().join("data");
-        settings(port, &data, caller).write(&config).unwrap();
+        settings(port, &data, permissions).write(&config).unwrap();
         let mut format = Command::new(PROGRAM);
         format.args([
             "format",
@@ -88,17 +89,17 @@ impl Side {
         ]);
         let formatted = format.arg("--config").arg(&config).output().unwrap();
         assert!(formatted.status.success(), "{formatted:?}");
-        let command = match ours {
-            true => ours_command(&config),
+        let command = match is_bridge {
+            true => bridge_command(&config),
             false => kafka::command(release.version, &config, &[]).unwrap(),
         };
         let mut process = Process::start(name, command, &dir.path().join("out")).unwrap();
         let listens = |_: &str| Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok());
-        process.wait_until(START, listens).unwrap();
+        process.wait_until(START_TIMEOUT, listens).unwrap();
         let segment = data.join("__cluster_metadata-0/00000000000000000000.log");
         let connection = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).unwrap();
         connection.set_nodelay(true).unwrap();
-        connection.set_read_timeout(Some(ANSWER)).unwrap();
+        connection.set_read_timeout(Some(RESPONSE_TIMEOUT)).unwrap();
         let mut side = Side {
             name,
             port,
@@ -110,32 +111,32 @@ impl Side {
             process,
             dir,
         };
-        for _ in 0..START.as_millis() / POLL.as_millis() {
+        for _ in 0..START_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
             side.read_log();
-            if side.is_ready(caller) {
+            if side.is_ready(permissions) {
                 return side;
             }
-            pause(POLL);
+            pause(POLL_INTERVAL);
         }
         panic!("{name} has not registered:\n{}", side.output());
     }
 
-    /// Whether it has written all that it writes by itself. Where callers have no rights, Kafka's has none to register.
-    fn is_ready(&self, caller: Caller) -> bool {
+    /// Returns true once the startup records are written. Without permissions, Kafka cannot register itself.
+    fn is_ready(&self, permissions: Permissions) -> bool {
         let image = self.image();
-        match caller {
-            Caller::WithAllRights => image.controllers.contains_key(&CONTROLLER),
-            Caller::WithoutRights => !image.features.levels.is_empty(),
+        match permissions {
+            Permissions::SuperUser => image.controllers.contains_key(&CONTROLLER),
+            Permissions::Unauthorized => !image.features.levels.is_empty(),
         }
     }
 
-    /// Asks, and takes in what the controller has written by the time that it answers.
-    pub(crate) fn ask(&mut self, version: i16, request: &AnyRequest) -> AnyResponse {
-        let answer = request.decode_response(&self.exchange(version, request).into(), version, 7);
-        answer.unwrap_or_else(|error| panic!("{}: {error}: {request:?}", self.name))
+    /// Sends a request, then replays the records that were written before the response.
+    pub(crate) fn call(&mut self, version: i16, request: &AnyRequest) -> AnyResponse {
+        let response = request.decode_response(&self.exchange(version, request).into(), version, 7);
+        response.unwrap_or_else(|error| panic!("{}: {error}: {request:?}", self.name))
     }
 
-    /// Like [`Side::ask`], but returns the content of the response frame without decoding it.
+    /// Like [`Side::call`], but returns the content of the response frame without decoding it.
     pub(crate) fn exchange(&mut self, version: i16, request: &AnyRequest) -> Vec<u8> {
         let frame = request.frame(version, 7, Some("differential")).unwrap();
         self.connection.write_all(&frame).unwrap();
@@ -148,30 +149,30 @@ impl Side {
         content
     }
 
-    /// The metadata that the log holds.
+    /// Returns the metadata replayed from the log.
     pub(crate) fn image(&self) -> &MetadataImage {
         self.replay.image()
     }
 
-    /// What it has logged.
+    /// Returns the tail of the process output.
     pub(crate) fn output(&self) -> String {
         tail(&self.process.output().unwrap())
     }
 
-    /// Keeps the files, for whoever wants to know why.
+    /// Keeps the directory for debugging and returns its path.
     pub(crate) fn keep(&mut self) -> PathBuf {
         self.dir.disable_cleanup(true);
         self.dir.path().to_owned()
     }
 
-    /// Takes in whole batches behind what was read; the log of a voter that is alone holds nothing that is not committed
-    /// by the time that an answer rests on it.
+    /// Replays the complete batches appended since the last call. With a single voter, every record that a
+    /// response depends on is committed.
     fn read_log(&mut self) {
         let length = self.log.metadata().unwrap().len() - self.position;
         let mut bytes = vec![0; usize::try_from(length).unwrap()];
         self.log.read_exact_at(&mut bytes, self.position).unwrap();
         let mut rest = bytes.as_slice();
-        // What is preallocated is no batch, nor is what is just being written.
+        // Decoding stops at preallocated space or a partially written batch.
         while let Ok((batch, length)) = Batch::decode(rest) {
             if !batch.header.control {
                 for record in batch.records() {
@@ -187,10 +188,10 @@ impl Side {
     }
 }
 
-fn settings(port: u16, data: &std::path::Path, caller: Caller) -> Properties {
-    let super_user = match caller {
-        Caller::WithAllRights => "User:ANONYMOUS",
-        Caller::WithoutRights => "User:somebody-else",
+fn settings(port: u16, data: &std::path::Path, permissions: Permissions) -> Properties {
+    let super_user = match permissions {
+        Permissions::SuperUser => "User:ANONYMOUS",
+        Permissions::Unauthorized => "User:somebody-else",
     };
     Properties::new()
         .with("process.roles", "controller")
@@ -214,26 +215,26 @@ fn settings(port: u16, data: &std::path::Path, caller: Caller) -> Properties {
         .with("log.retention.hours", 9)
         .with("log.roll.jitter.hours", 2)
         .with("message.max.bytes", 2_000_000)
-        // Nothing happens by itself: time does not pass as fast for both.
+        // Disable timer-driven changes, which would occur at different times on the two sides.
         .with("broker.session.timeout.ms", 3_600_000)
         .with("auto.leader.rebalance.enable", false)
         .with("controller.quorum.append.linger.ms", 0)
 }
 
-fn ours_command(config: &std::path::Path) -> Command {
+fn bridge_command(config: &std::path::Path) -> Command {
     let mut command = Command::new(PROGRAM);
     command.arg("serve").arg("--config").arg(config);
     command.env("RUST_LOG", "info");
     command
 }
 
-/// A version that our controllers know, and those of the release.
+/// Returns the API versions that both kraft-bridge and the release support.
 pub(crate) fn versions(release: &Release, api: &Api) -> std::ops::RangeInclusive<i16> {
-    let kafkas = if release.is_4 {
+    let supported = if release.is_4 {
         &api.kafka_4_3
     } else {
         &api.kafka_3_9
     };
-    let (known, kafkas) = (api.known.clone().unwrap(), kafkas.clone().unwrap());
-    *known.start().max(kafkas.start())..=*known.end().min(kafkas.end())
+    let (known, supported) = (api.known.clone().unwrap(), supported.clone().unwrap());
+    *known.start().max(supported.start())..=*known.end().min(supported.end())
 }

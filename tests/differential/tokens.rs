@@ -1,7 +1,8 @@
-//! Delegation tokens: made, renewed and ended by who may and who may not, as brokers hand it on for their clients.
+//! Creates, renews and expires delegation tokens as authorized and unauthorized principals, through forwarded
+//! requests.
 //!
-//! No controller of either release answers DescribeDelegationToken: brokers tell of tokens what the metadata hold, which
-//! is compared.
+//! Controllers do not serve DescribeDelegationToken in either release. Brokers respond from the metadata, so
+//! that is compared.
 
 use kraft_bridge_harness::pause;
 use kraft_bridge_protocol::Timestamp;
@@ -13,28 +14,28 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::wire::Blob;
 
 use crate::metadata;
-use crate::side::{POLL, Release, Side, versions};
+use crate::side::{POLL_INTERVAL, Release, Side, versions};
 
 const HOUR_MS: i64 = 3_600_000;
 const LENGTH_BYTES: usize = 4;
 const CORRELATION_ID: i32 = 9;
-/// How often Kafka's is asked for the same: it looks tokens up in what it publishes a moment after it has answered.
-const TRIES: u32 = 600;
+/// Maximum retries against Kafka, whose token cache is updated shortly after it responds.
+const RETRIES_MAX: u32 = 600;
 
-/// Who asks.
+/// The principal that sends a request.
 #[derive(Clone, Copy, Debug)]
-enum Who {
-    /// A user without rights.
+enum Principal {
+    /// A user without ACLs.
     User(&'static str),
-    /// The same, who came with a token.
+    /// A user without ACLs who authenticated with a token.
     ByToken(&'static str),
-    /// Who may do everything.
+    /// A super user.
     SuperUser,
 }
 
-use Who::{ByToken, SuperUser, User};
+use Principal::{ByToken, SuperUser, User};
 
-/// What is asked; tokens count in the order in which they were made.
+/// A token operation. Tokens are indexed in order of creation.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Create {
@@ -48,14 +49,14 @@ enum Step {
 
 use Step::{Expire, Renew};
 
-/// A token of one side.
+/// A token created on one side.
 struct Token {
     hmac: Blob,
     issued: Timestamp,
 }
 
-/// Is no token's.
-const NONE: usize = usize::MAX;
+/// Index of a token that does not exist.
+const UNKNOWN_TOKEN: usize = usize::MAX;
 
 const fn create(lifetime_ms: i64) -> Step {
     create_for(None, ("User", "bob"), lifetime_ms)
@@ -73,10 +74,10 @@ const fn create_for(
     }
 }
 
-const STEPS: &[(Who, Step)] = &[
+const STEPS: &[(Principal, Step)] = &[
     (User("alice"), create(-1)),
     (User("alice"), create(HOUR_MS)),
-    // Is over at once.
+    // Expires immediately.
     (User("alice"), create(1)),
     (User("alice"), create(0)),
     (User("alice"), create(i64::MAX)),
@@ -102,89 +103,98 @@ const STEPS: &[(Who, Step)] = &[
     (User("mallory"), Renew(0, -1)),
     (SuperUser, Renew(0, -1)),
     (ByToken("alice"), Renew(0, -1)),
-    (User("alice"), Renew(NONE, -1)),
+    (User("alice"), Renew(UNKNOWN_TOKEN, -1)),
     (User("alice"), Renew(2, -1)),
     (User("mallory"), Renew(2, -1)),
     (User("bob"), Expire(0, 2 * HOUR_MS)),
-    // With much more, the time of 3.9.2 overflows: the token is over at once.
+    // A much longer period overflows in 3.9.2, and the token expires immediately.
     (User("alice"), Expire(0, 10_000 * HOUR_MS)),
     (User("mallory"), Expire(0, HOUR_MS)),
     (SuperUser, Expire(0, HOUR_MS)),
     (ByToken("alice"), Expire(0, HOUR_MS)),
-    (User("alice"), Expire(NONE, HOUR_MS)),
+    (User("alice"), Expire(UNKNOWN_TOKEN, HOUR_MS)),
     (User("alice"), Expire(2, HOUR_MS)),
     (User("mallory"), Expire(2, HOUR_MS)),
     (User("mallory"), Expire(1, -1)),
     (User("alice"), Expire(1, -1)),
-    // Changes nothing, whether or not it is still known.
+    // Changes nothing, whether or not the token is still cached.
     (User("mallory"), Renew(1, -1)),
 ];
 
-/// Asks both the same of tokens, ours first.
-pub(crate) fn compare(release: &Release, both: &mut [Side; 2]) {
+/// Runs every step on both controllers, kraft-bridge first, and compares the results.
+pub(crate) fn compare(release: &Release, sides: &mut [Side; 2]) {
     let mut tokens = [Vec::new(), Vec::new()];
-    let mut disagreements = Vec::new();
-    for (who, step) in STEPS {
-        let [ours, kafkas] = &mut *both;
-        let [our_tokens, kafkas_tokens] = &mut tokens;
-        let wanted = ask(release, ours, our_tokens, *who, *step);
-        let mut said = ask(release, kafkas, kafkas_tokens, *who, *step);
-        for _ in 0..TRIES {
-            if said == wanted || matches!(step, Step::Create { .. }) {
+    let mut mismatches = Vec::new();
+    for (sender, step) in STEPS {
+        let [bridge, kafka] = &mut *sides;
+        let [bridge_tokens, kafka_tokens] = &mut tokens;
+        let bridge_result = run_step(release, bridge, bridge_tokens, *sender, *step);
+        let mut kafka_result = run_step(release, kafka, kafka_tokens, *sender, *step);
+        for _ in 0..RETRIES_MAX {
+            if kafka_result == bridge_result || matches!(step, Step::Create { .. }) {
                 break;
             }
-            pause(POLL);
-            said = ask(release, kafkas, kafkas_tokens, *who, *step);
+            pause(POLL_INTERVAL);
+            kafka_result = run_step(release, kafka, kafka_tokens, *sender, *step);
         }
-        let differences = metadata::differences(ours.image(), kafkas.image());
-        if said != wanted || !differences.is_empty() {
-            disagreements.push(format!(
-                "{who:?} {step:?}\n  ours:    {wanted}\n  Kafka's: {said}\n  {}",
+        let differences = metadata::differences(bridge.image(), kafka.image());
+        if kafka_result != bridge_result || !differences.is_empty() {
+            mismatches.push(format!(
+                "{sender:?} {step:?}\n  kraft-bridge: {bridge_result}\n  Kafka:        {kafka_result}\n  {}",
                 differences.join("\n  ")
             ));
         }
     }
     assert!(
-        disagreements.is_empty(),
+        mismatches.is_empty(),
         "Kafka {}:\n{}",
         release.version,
-        disagreements.join("\n")
+        mismatches.join("\n")
     );
 }
 
-/// What comes of it; times are told in hours from when the token was made.
-fn ask(release: &Release, side: &mut Side, tokens: &mut Vec<Token>, who: Who, step: Step) -> String {
+/// Runs a step and summarizes the response. Times are in hours since the token was issued.
+fn run_step(
+    release: &Release,
+    side: &mut Side,
+    tokens: &mut Vec<Token>,
+    sender: Principal,
+    step: Step,
+) -> String {
     let request = request(tokens, step);
-    let answer = forward(release, side, who, &request);
+    let response = forward(release, side, sender, &request);
     let hours = |issued: Timestamp, end: Timestamp| (end.0 - issued.0) / HOUR_MS;
     let changed = |token: usize, error: ErrorCode, end: Timestamp| match error {
-        ErrorCode::None => format!("ends after {} h", hours(tokens[token].issued, end)),
+        ErrorCode::None => format!("expires after {} h", hours(tokens[token].issued, end)),
         error => error.to_string(),
     };
-    match (answer, step) {
-        (AnyResponse::CreateDelegationToken(answer), _) => {
-            let owner = (answer.principal_type, answer.principal_name);
+    match (response, step) {
+        (AnyResponse::CreateDelegationToken(response), _) => {
+            let owner = (response.principal_type, response.principal_name);
             let requester = (
-                answer.token_requester_principal_type,
-                answer.token_requester_principal_name,
+                response.token_requester_principal_type,
+                response.token_requester_principal_name,
             );
-            let issued = answer.issue_timestamp;
-            let times = [answer.expiry_timestamp, answer.max_timestamp].map(|end| hours(issued, end));
-            if answer.error_code == ErrorCode::None {
+            let issued = response.issue_timestamp;
+            let times = [response.expiry_timestamp, response.max_timestamp].map(|end| hours(issued, end));
+            if response.error_code == ErrorCode::None {
                 tokens.push(Token {
-                    hmac: answer.hmac,
+                    hmac: response.hmac,
                     issued,
                 });
             }
-            format!("{} of {owner:?} by {requester:?}, {times:?} h", answer.error_code)
+            format!(
+                "{} of {owner:?} by {requester:?}, {times:?} h",
+                response.error_code
+            )
         }
-        (AnyResponse::RenewDelegationToken(answer), Renew(token, _)) => {
-            changed(token, answer.error_code, answer.expiry_timestamp)
+        (AnyResponse::RenewDelegationToken(response), Renew(token, _)) => {
+            changed(token, response.error_code, response.expiry_timestamp)
         }
-        (AnyResponse::ExpireDelegationToken(answer), Expire(token, _)) => {
-            changed(token, answer.error_code, answer.expiry_timestamp)
+        (AnyResponse::ExpireDelegationToken(response), Expire(token, _)) => {
+            changed(token, response.error_code, response.expiry_timestamp)
         }
-        (answer, _) => panic!("{answer:?}"),
+        (response, _) => panic!("{response:?}"),
     }
 }
 
@@ -224,11 +234,12 @@ fn request(tokens: &[Token], step: Step) -> AnyRequest {
     }
 }
 
-/// Asks as a broker does for a client: over a connection without login, a controller gives tokens to nobody.
-fn forward(release: &Release, side: &mut Side, who: Who, request: &AnyRequest) -> AnyResponse {
+/// Sends the request in an envelope, like a broker. Token requests are rejected on unauthenticated
+/// connections.
+fn forward(release: &Release, side: &mut Side, sender: Principal, request: &AnyRequest) -> AnyResponse {
     let version = *versions(release, request.api()).end();
     let frame = request.frame(version, CORRELATION_ID, Some("client")).unwrap();
-    let (name, token_authenticated) = match who {
+    let (name, token_authenticated) = match sender {
         User(name) => (name, false),
         ByToken(name) => (name, true),
         SuperUser => ("ANONYMOUS", false),
@@ -239,7 +250,7 @@ fn forward(release: &Release, side: &mut Side, who: Who, request: &AnyRequest) -
         token_authenticated,
         ..Default::default()
     };
-    // Behind its version.
+    // The principal is prefixed with its schema version.
     let mut data = vec![0, 0];
     principal.encode(0, &mut data).unwrap();
     let envelope = AnyRequest::Envelope(EnvelopeRequest {
@@ -248,11 +259,11 @@ fn forward(release: &Release, side: &mut Side, who: Who, request: &AnyRequest) -
         client_host_address: Blob(vec![127, 0, 0, 1]),
         ..Default::default()
     });
-    let AnyResponse::Envelope(answer) = side.ask(0, &envelope) else {
-        unreachable!("an answer is of its request's API");
+    let AnyResponse::Envelope(response) = side.call(0, &envelope) else {
+        unreachable!("a response has the API of its request");
     };
-    assert_eq!(answer.error_code, ErrorCode::None);
-    let content = answer.response_data.unwrap();
+    assert_eq!(response.error_code, ErrorCode::None);
+    let content = response.response_data.unwrap();
     request
         .decode_response(&content.0.into(), version, CORRELATION_ID)
         .unwrap()

@@ -1,4 +1,5 @@
-//! Size limits: requests at and over Kafka's limit of 10,000 records get the same errors and leave the same metadata.
+//! Size limits: requests at and over Kafka's limit of 10,000 records get the same errors and leave the same
+//! metadata.
 
 use std::ops::Range;
 
@@ -13,7 +14,7 @@ use kraft_bridge_protocol::wire::{Blob, Reader};
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};
 
 use crate::rejections::{allow, alter, assigned, configured, counted, create, delete, grow, set};
-use crate::side::{Caller, Release, Side, versions};
+use crate::side::{Permissions, Release, Side, versions};
 use crate::{brokers, messages, metadata};
 
 /// Kafka 4.4 on a directory of the newest release that kraft-bridge formats.
@@ -32,32 +33,32 @@ const TIMEOUT_MS: i32 = 60_000;
 /// Both controllers, and the differences between them so far.
 struct Comparison {
     release: &'static Release,
-    both: [Side; 2],
+    sides: [Side; 2],
     differences: Vec<String>,
 }
 
 /// Sends large requests of every API with a size limit to both controllers.
 pub(crate) fn compare(release: &'static Release) {
-    let mut both = [true, false].map(|ours| Side::start(release, ours, Caller::WithAllRights));
-    for side in &mut both {
+    let mut sides = [true, false].map(|bridge| Side::start(release, bridge, Permissions::SuperUser));
+    for side in &mut sides {
         for id in [1, 2] {
             let register = brokers::register(release, id, 1, BrokerEpoch(-1));
-            side.ask(*versions(release, register.api()).end(), &register);
-            let heartbeat = brokers::serve(id)(side);
-            side.ask(*versions(release, heartbeat.api()).end(), &heartbeat);
+            side.call(*versions(release, register.api()).end(), &register);
+            let heartbeat = brokers::unfence(id)(side);
+            side.call(*versions(release, heartbeat.api()).end(), &heartbeat);
         }
     }
     let mut run = Comparison {
         release,
-        both,
+        sides,
         differences: Vec::new(),
     };
     run.topics();
     run.partitions();
     run.configs();
     run.security();
-    let [ours, kafkas] = run.both.each_ref().map(Side::image);
-    let metadata = metadata::differences(ours, kafkas);
+    let [bridge, kafka] = run.sides.each_ref().map(Side::image);
+    let metadata = metadata::differences(bridge, kafka);
     run.differences.extend(metadata.into_iter().take(10));
     // Last, because Kafka deletes an arbitrary 10,000 of them.
     run.send("delete 10,001 topics", &delete_by_name("t", 10_001));
@@ -74,14 +75,15 @@ impl Comparison {
     fn send(&mut self, case: &str, request: &AnyRequest) {
         let version = *versions(self.release, request.api()).end();
         let responses = self
-            .both
+            .sides
             .each_mut()
             .map(|side| decode(request, version, &side.exchange(version, request)));
-        let [ours, kafkas] = responses.each_ref().map(messages::error_counts);
-        println!("Kafka {}: {case}: {kafkas:?}", self.release.version);
-        if ours != kafkas {
-            self.differences
-                .push(format!("{case}\n  ours:    {ours:?}\n  Kafka's: {kafkas:?}"));
+        let [bridge, kafka] = responses.each_ref().map(messages::error_counts);
+        println!("Kafka {}: {case}: {kafka:?}", self.release.version);
+        if bridge != kafka {
+            self.differences.push(format!(
+                "{case}\n  kraft-bridge: {bridge:?}\n  Kafka:        {kafka:?}"
+            ));
         }
         let messages = messages::differences(self.release, &responses[0], &responses[1]);
         self.differences.extend(messages.into_iter().take(1));
@@ -133,22 +135,22 @@ impl Comparison {
     }
 
     fn configs(&mut self) {
-        let of_topics = |count, config| {
+        let alter_topics = |count, config| {
             alter(
                 (0..count)
                     .map(|number| set(TOPIC, &format!("t{number}"), config))
                     .collect(),
             )
         };
-        self.send("10,001 configs", &of_topics(10_001, "flush.ms=1"));
-        self.send("10,000 configs", &of_topics(10_000, "flush.ms=1"));
+        self.send("10,001 configs", &alter_topics(10_001, "flush.ms=1"));
+        self.send("10,000 configs", &alter_topics(10_000, "flush.ms=1"));
         self.send(
             "10,001 configs, one of them new",
-            &of_topics(10_001, "flush.ms=1"),
+            &alter_topics(10_001, "flush.ms=1"),
         );
         self.send(
             "5,001 times min.insync.replicas",
-            &of_topics(5_001, "min.insync.replicas=2"),
+            &alter_topics(5_001, "min.insync.replicas=2"),
         );
         self.send("replace configs with 10,002 records", &replace(5_001));
         self.send("replace configs with 2,000 records", &replace(1_000));
@@ -180,7 +182,7 @@ impl Comparison {
 fn decode(request: &AnyRequest, version: i16, content: &[u8]) -> AnyResponse {
     /// Length of a flexible response header without tags.
     const HEADER_BYTES: usize = 5;
-    let reader = &mut Reader::of_frame(&content[HEADER_BYTES..]);
+    let reader = &mut Reader::for_frame(&content[HEADER_BYTES..]);
     macro_rules! decode {
         ($($api:ident),*) => {
             match request {
@@ -240,7 +242,8 @@ fn elect(count: i32) -> AnyRequest {
     })
 }
 
-/// Returns a request that replaces the configs of the last `count` topics: one record removes a config, one adds another.
+/// Returns a request that replaces the configs of the last `count` topics: one record removes a config, one
+/// adds another.
 fn replace(count: i32) -> AnyRequest {
     let resources = (10_001 - count..10_001).map(|number| ReplacedResource {
         resource_type: TOPIC,

@@ -1,5 +1,4 @@
-//! The comparison of `differential` with more requests and seeds, and the size limits of requests.
-//! Takes long, so it has a command of its own:
+//! The `differential` tests with more requests and seeds, plus request size limits. Slow, so run separately:
 //!
 //! ```text
 //! cargo test --test differential_long
@@ -7,20 +6,22 @@
 //! ```
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(clippy::print_stdout, reason = "what was asked is told with --nocapture")]
+#![expect(clippy::print_stdout, reason = "request counts are shown with --nocapture")]
 
 #[path = "../differential/admin_client.rs"]
 mod admin_client;
 #[path = "../differential/administration.rs"]
 mod administration;
-#[path = "../differential/asking.rs"]
-mod asking;
+#[path = "../differential/authorization.rs"]
+mod authorization;
 #[path = "../differential/brokers.rs"]
 mod brokers;
 #[path = "../differential/comparison.rs"]
 mod comparison;
 #[path = "../differential/configs.rs"]
 mod configs;
+#[path = "../differential/generator.rs"]
+mod generator;
 mod limits;
 #[path = "../differential/messages.rs"]
 mod messages;
@@ -32,8 +33,6 @@ mod outcome;
 mod partitions;
 #[path = "../differential/rejections.rs"]
 mod rejections;
-#[path = "../differential/rights.rs"]
-mod rights;
 #[path = "../differential/side.rs"]
 mod side;
 #[path = "../differential/tokens.rs"]
@@ -43,28 +42,28 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 const REQUESTS: u32 = 2500;
 
 fn seeds() -> Vec<u64> {
-    let one = std::env::var("DIFFERENTIAL_SEED");
-    one.map_or_else(|_| (10..14).collect(), |seed| vec![seed.parse().unwrap()])
+    let variable = std::env::var("DIFFERENTIAL_SEED");
+    variable.map_or_else(|_| (10..14).collect(), |seed| vec![seed.parse().unwrap()])
 }
 
 #[test]
-fn a_controller_of_3_9_decides_the_same() {
+fn responses_and_metadata_match_kafka_3_9() {
     for seed in seeds() {
         comparison::compare(&side::V3_9, seed, REQUESTS);
     }
 }
 
 #[test]
-fn a_controller_of_4_3_decides_the_same() {
+fn responses_and_metadata_match_kafka_4_3() {
     for seed in seeds() {
         comparison::compare(&side::V4_3, seed, REQUESTS);
     }
 }
 
 #[test]
-fn both_refuse_the_same_to_who_has_no_rights() {
+fn authorization_errors_match_kafka() {
     for release in [&side::V3_9, &side::V4_3] {
-        rights::compare(release);
+        authorization::compare(release);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Three controllers and nothing else, which are killed one after the other.
+//! A quorum of three Apache Kafka controllers that tests can kill one by one.
 
 use std::path::PathBuf;
 
@@ -14,12 +14,12 @@ const DIRECTORIES: [&str; 3] = [
     "ISIjJCUmJygpKissLS4vMA",
 ];
 
-/// How the controllers find each other.
+/// How the voters are configured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Voters {
-    /// By their configuration.
+    /// In the configuration files.
     Static,
-    /// By the log (KIP-853).
+    /// In the log (KIP-853).
     Dynamic,
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Controllers {
 }
 
 impl Controllers {
-    /// Formats and starts them.
+    /// Formats and starts the controllers.
     pub(crate) fn start(version: &str, release: &str, voters: Voters) -> Controllers {
         let mut controllers = Controllers {
             dir: tempfile::tempdir().unwrap(),
@@ -43,7 +43,7 @@ impl Controllers {
             let settings = controllers
                 .settings(id, "controller", voters)
                 .with("listeners", listener);
-            let initial = (voters == Voters::Dynamic).then(|| controllers.initial());
+            let initial = (voters == Voters::Dynamic).then(|| controllers.initial_controllers());
             let config = controllers.format(id, &settings, release, initial.as_deref());
             let node = Kafka::spawn(version, &config, &[]).unwrap();
             controllers.running.push((i64::try_from(id).unwrap(), node));
@@ -54,12 +54,12 @@ impl Controllers {
         controllers
     }
 
-    /// `kafka://…` of all three, dead or alive.
+    /// Returns the `kafka://…` URI of all three controllers, including killed ones.
     pub(crate) fn uri(&self) -> String {
         format!("kafka://{}", self.addresses().join(","))
     }
 
-    /// Where each listens, dead or alive.
+    /// Returns the address of each controller, including killed ones.
     pub(crate) fn addresses(&self) -> Vec<String> {
         self.ports
             .iter()
@@ -68,11 +68,11 @@ impl Controllers {
     }
 
     pub(crate) fn kill(&mut self, id: i64) {
-        let at = self.running.iter().position(|(node, _)| *node == id).unwrap();
-        self.running.remove(at).1.kill().unwrap();
+        let index = self.running.iter().position(|(node, _)| *node == id).unwrap();
+        self.running.remove(index).1.kill().unwrap();
     }
 
-    /// A broker, which observes.
+    /// Starts a broker, which joins the quorum as an observer.
     pub(crate) fn start_broker(&self, id: usize, version: &str, release: &str, voters: Voters) -> Kafka {
         let listener = format!("CLIENTS://127.0.0.1:{}", free_port().unwrap());
         let settings = self
@@ -109,7 +109,7 @@ impl Controllers {
             .with(key, list.join(","))
     }
 
-    fn initial(&self) -> String {
+    fn initial_controllers(&self) -> String {
         let initial: Vec<String> = (1..)
             .zip(self.addresses())
             .zip(DIRECTORIES)

@@ -1,14 +1,14 @@
-//! `dump` of a quorum or a file, as lines of JSON.
+//! Runs `dump` on a quorum or a file and parses its JSON lines.
 
 use std::path::Path;
 
 use assert_cmd::Command;
 use serde_json::Value;
 
-/// The program.
+/// Path of the binary.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
-/// What `dump` prints of a source; what it says when it fails.
+/// Returns the lines that `dump` prints for a source, or its stderr if it fails.
 pub(crate) fn dump(source: &str, command_config: Option<&Path>) -> Result<Vec<Value>, String> {
     match command_config {
         Some(file) => dump_with(source, &["--command-config", &file.display().to_string()]),
@@ -16,7 +16,7 @@ pub(crate) fn dump(source: &str, command_config: Option<&Path>) -> Result<Vec<Va
     }
 }
 
-/// As [`dump`], with any options.
+/// Like [`dump`], but with arbitrary options.
 pub(crate) fn dump_with(source: &str, options: &[&str]) -> Result<Vec<Value>, String> {
     let mut command = Command::new(PROGRAM);
     let output = command
@@ -31,16 +31,16 @@ pub(crate) fn dump_with(source: &str, options: &[&str]) -> Result<Vec<Value>, St
     }
 }
 
-/// Lines of JSON; the last one may still be on its way.
+/// Parses JSON lines, ignoring an incomplete last line.
 pub(crate) fn lines(text: &str) -> Vec<Value> {
-    let whole = text.rfind('\n').map_or("", |end| &text[..end]);
-    whole
+    let complete = text.rfind('\n').map_or("", |end| &text[..end]);
+    complete
         .lines()
         .map(|line| serde_json::from_str(line).unwrap())
         .collect()
 }
 
-/// Records of these types, control records too.
+/// Returns the data or control records of one type.
 pub(crate) fn of_type<'a>(lines: &'a [Value], name: &str) -> Vec<&'a Value> {
     lines.iter().filter(|line| line["type"] == name).collect()
 }

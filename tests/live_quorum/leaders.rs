@@ -1,4 +1,4 @@
-//! A leader dies, another takes over, and in the end none is left.
+//! Checks for reading across leader failures, and after the majority is lost.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -11,10 +11,10 @@ use serde_json::Value;
 use crate::controllers::Controllers;
 use crate::dump::{PROGRAM, dump, lines, of_type};
 
-/// Longest wait for a new leader.
-const WAIT: Duration = Duration::from_secs(30);
+/// Timeout for a new leader.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// `dump --follow`, with what it has printed in a file; killed when dropped.
+/// A `dump --follow` process with its output in a file, killed on drop.
 pub(crate) struct Follower {
     child: Child,
     output: PathBuf,
@@ -36,10 +36,10 @@ impl Follower {
         lines(&fs::read_to_string(&self.output).unwrap())
     }
 
-    /// Waits for the record of a leader other than `old`; its id.
+    /// Waits for the `LeaderChange` record of a leader other than `old`. Returns its id.
     pub(crate) fn leader(&self, old: Option<i64>) -> i64 {
         let poll = Duration::from_millis(100);
-        for _ in 0..WAIT.as_millis() / poll.as_millis() {
+        for _ in 0..ELECTION_TIMEOUT.as_millis() / poll.as_millis() {
             let found = self.lines();
             let last = of_type(&found, "LeaderChange")
                 .last()
@@ -49,7 +49,7 @@ impl Follower {
                 _ => pause(poll),
             }
         }
-        panic!("no leader after {old:?} within {WAIT:?}");
+        panic!("no leader after {old:?} within {ELECTION_TIMEOUT:?}");
     }
 }
 
@@ -60,21 +60,25 @@ impl Drop for Follower {
     }
 }
 
-/// Whoever reads along when a leader dies, and whoever begins then, read the same log; its new leader.
-pub(crate) fn reading_goes_on_without(dead: i64, controllers: &Controllers, follower: &Follower) -> i64 {
+/// Asserts that a reader from before the failover and a new one see the same log. Returns the new leader.
+pub(crate) fn assert_reads_survive_failover(
+    dead: i64,
+    controllers: &Controllers,
+    follower: &Follower,
+) -> i64 {
     let leader = follower.leader(Some(dead));
-    let anew = dump(&controllers.uri(), None).unwrap();
+    let fresh = dump(&controllers.uri(), None).unwrap();
     let followed = follower.lines();
-    let common = anew.len().min(followed.len());
-    assert_eq!(records(&anew[..common]), records(&followed[..common]));
+    let common = fresh.len().min(followed.len());
+    assert_eq!(records(&fresh[..common]), records(&followed[..common]));
     assert_eq!(
-        of_type(&anew, "LeaderChange").last().unwrap()["data"]["leaderId"],
+        of_type(&fresh, "LeaderChange").last().unwrap()["data"]["leaderId"],
         leader
     );
     leader
 }
 
-pub(crate) fn nothing_can_be_read(controllers: &Controllers) {
+pub(crate) fn assert_dump_fails_without_leader(controllers: &Controllers) {
     let file = controllers.dir.path().join("reader.properties");
     Properties::new()
         .with("default.api.timeout.ms", 4_000)
@@ -82,13 +86,15 @@ pub(crate) fn nothing_can_be_read(controllers: &Controllers) {
         .write(&file)
         .unwrap();
     let uri = controllers.uri();
-    let said = dump(&uri, Some(&file)).unwrap_err();
-    let named = uri.trim_start_matches("kafka://");
+    let error = dump(&uri, Some(&file)).unwrap_err();
+    let addresses = uri.trim_start_matches("kafka://");
     assert!(
-        said.contains(&format!("no leader of the quorum at {named} was found (waited 4")),
-        "{said}"
+        error.contains(&format!(
+            "no leader of the quorum at {addresses} was found (waited 4"
+        )),
+        "{error}"
     );
-    assert!(said.contains("takes no connections"), "{said}");
+    assert!(error.contains("takes no connections"), "{error}");
 }
 
 fn records(lines: &[Value]) -> Vec<&Value> {

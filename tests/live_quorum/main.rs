@@ -1,12 +1,12 @@
-//! Reading a quorum that runs, on real controllers of both releases: what comes by the wire is what lies in the
-//! directory, logins of every kind, refusals that say what to do, and leaders that go away.
+//! Reads live quorums of Kafka 3.9 and 4.3. Covers fetched records against the log directory, every
+//! authentication method, error messages, and leader failures.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod authentication;
 mod controllers;
 mod dump;
 mod leaders;
-mod logins;
 mod node;
 mod records;
 mod status;
@@ -15,54 +15,54 @@ use controllers::{Controllers, Voters};
 use leaders::Follower;
 use node::Node;
 
-/// One node with a listener of every kind, and all that can be asked of it while it runs and afterwards.
-fn one_node(version: &str, release: &str) {
+/// Runs all checks against one node with every kind of listener, while it runs and after it stops.
+fn check_single_node(version: &str, release: &str) {
     let mut node = Node::start(version, release);
-    let before = records::the_log_is_read_from_its_start(&node);
-    logins::every_login_reads_the_same(&node);
-    logins::refusals_say_what_to_do(&node);
-    logins::the_status_takes_the_same_logins(&node);
-    logins::the_quorum_of_another_cluster_is_not_read(&node);
-    records::only_time_has_passed_since(&node, &before);
+    let before = records::assert_log_is_read_from_start(&node);
+    authentication::assert_every_mechanism_works(&node);
+    authentication::assert_errors_suggest_a_fix(&node);
+    authentication::assert_status_authenticates(&node);
+    authentication::assert_wrong_cluster_id_is_rejected(&node);
+    records::assert_only_no_ops_since(&node, &before);
     node.create_topic("many", 400);
-    let by_wire = records::a_checkpoint_is_read_first(&node);
-    records::nobody_else_is_seen_in_the_quorum(&node);
+    let fetched = records::assert_snapshot_is_read_first(&node);
+    records::assert_reader_is_not_an_observer(&node);
     node.stop();
-    records::the_directory_holds_the_same(&node, &by_wire);
+    records::assert_directory_matches(&node, &fetched);
 }
 
 #[test]
-fn a_node_of_3_9_is_read_as_its_directory_is() {
-    one_node("3.9.2", "3.9");
+fn fetched_log_matches_directory_on_kafka_3_9() {
+    check_single_node("3.9.2", "3.9");
 }
 
 #[test]
-fn a_node_of_4_3_is_read_as_its_directory_is() {
-    one_node("4.3.1", "4.3");
+fn fetched_log_matches_directory_on_kafka_4_3() {
+    check_single_node("4.3.1", "4.3");
 }
 
-/// Three controllers, which are described and read while one leader dies after the other.
-fn until_no_majority_is_left(version: &str, release: &str, voters: Voters) {
+/// Describes and reads a quorum of three while its leaders are killed one after the other.
+fn check_leader_failures(version: &str, release: &str, voters: Voters) {
     let mut controllers = Controllers::start(version, release, voters);
-    status::it_is_what_kafka_s_own_tool_shows(&controllers, version, release, voters);
+    status::assert_matches_kafka_tool(&controllers, version, release, voters);
     let follower = Follower::start(&controllers);
     let first = follower.leader(None);
     controllers.kill(first);
     let described = status::status(&controllers.uri(), None).unwrap();
-    assert_ne!(described["leaderId"], first, "the election is waited for");
-    let second = leaders::reading_goes_on_without(first, &controllers, &follower);
+    assert_ne!(described["leaderId"], first, "status must wait for the election");
+    let second = leaders::assert_reads_survive_failover(first, &controllers, &follower);
     drop(follower);
     controllers.kill(second);
-    leaders::nothing_can_be_read(&controllers);
-    status::nobody_leads(&controllers);
+    leaders::assert_dump_fails_without_leader(&controllers);
+    status::assert_status_fails_without_leader(&controllers);
 }
 
 #[test]
-fn static_voters_of_3_9_are_described_and_read_until_no_majority_is_left() {
-    until_no_majority_is_left("3.9.2", "3.9", Voters::Static);
+fn static_quorum_of_3_9_is_read_across_failovers() {
+    check_leader_failures("3.9.2", "3.9", Voters::Static);
 }
 
 #[test]
-fn dynamic_voters_of_4_3_are_described_and_read_until_no_majority_is_left() {
-    until_no_majority_is_left("4.3.1", "4.3", Voters::Dynamic);
+fn dynamic_quorum_of_4_3_is_read_across_failovers() {
+    check_leader_failures("4.3.1", "4.3", Voters::Dynamic);
 }

@@ -1,13 +1,13 @@
-//! One node, broker and controller at once, whose controller listens in every way that there is.
+//! A combined broker and controller with a controller listener for every security protocol.
 
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use kraft_bridge_harness::{Call, Kafka, Properties, Tool, Tools, free_port, keystore};
 
-/// A made-up password of every store.
+/// Password of all key stores and trust stores.
 pub(crate) const STORE_PASSWORD: &str = "made-up-secret";
-/// Its cluster.
+/// Id of the node's cluster.
 pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 
 /// Listeners: name, protocol.
@@ -19,14 +19,14 @@ const LISTENERS: [(&str, &str); 5] = [
     ("CLIENTS", "PLAINTEXT"),
 ];
 
-/// Key stores of a server and a client, each with a trust store that trusts it and nobody else.
+/// Server and client key stores, each with a trust store that contains only its certificate.
 pub(crate) static STORES: LazyLock<tempfile::TempDir> = LazyLock::new(|| {
     let dir = tempfile::tempdir().unwrap();
     for owner in ["server", "client"] {
         let store = dir.path().join(format!("{owner}.p12"));
-        keystore::make(&store, STORE_PASSWORD).unwrap();
+        keystore::create(&store, STORE_PASSWORD).unwrap();
         let trust = dir.path().join(format!("trusts-{owner}.p12"));
-        keystore::trust(&trust, &store, STORE_PASSWORD).unwrap();
+        keystore::create_truststore(&trust, &store, STORE_PASSWORD).unwrap();
     }
     dir
 });
@@ -46,7 +46,7 @@ impl Node {
         let ports: Vec<u16> = LISTENERS.iter().map(|_| free_port().unwrap()).collect();
         let config = dir.path().join("server.properties");
         settings(dir.path(), &ports).write(&config).unwrap();
-        let tools = Tools::of(version).unwrap();
+        let tools = Tools::new(version).unwrap();
         let format = format!(
             "format -c {} -t {CLUSTER_ID} --release-version {release} --add-scram \
              SCRAM-SHA-512=[name=admin,password=admin-password]",
@@ -65,10 +65,10 @@ impl Node {
         node
     }
 
-    /// `kafka://host:port` of a listener.
+    /// Returns the `kafka://host:port` URI of a listener.
     pub(crate) fn uri(&self, listener: &str, host: &str) -> String {
-        let at = LISTENERS.iter().position(|(name, _)| *name == listener).unwrap();
-        format!("kafka://{host}:{}", self.ports[at])
+        let index = LISTENERS.iter().position(|(name, _)| *name == listener).unwrap();
+        format!("kafka://{host}:{}", self.ports[index])
     }
 
     pub(crate) fn create_topic(&self, name: &str, partitions: u32) {
@@ -78,14 +78,14 @@ impl Node {
         );
     }
 
-    /// What one of Kafka's tools prints about the node.
+    /// Runs a Kafka tool against the node and returns its output.
     pub(crate) fn tool(&self, tool: Tool, arguments: &str) -> String {
         let port = self.ports[LISTENERS.len() - 1];
         let arguments = format!("--bootstrap-server 127.0.0.1:{port} {arguments}");
         self.tools.run(&[Call::new(tool, &arguments)]).unwrap().concat()
     }
 
-    /// The directory of the metadata log.
+    /// Returns the directory of the metadata log.
     pub(crate) fn log(&self) -> PathBuf {
         self.dir.path().join("data/__cluster_metadata-0")
     }
@@ -110,11 +110,11 @@ fn settings(dir: &Path, ports: &[u16]) -> Properties {
         .with("inter.broker.listener.name", "CLIENTS")
         .with(
             "listeners",
-            list(&|at| format!("{}://127.0.0.1:{}", LISTENERS[at].0, ports[at])),
+            list(&|index| format!("{}://127.0.0.1:{}", LISTENERS[index].0, ports[index])),
         )
         .with(
             "listener.security.protocol.map",
-            list(&|at| format!("{}:{}", LISTENERS[at].0, LISTENERS[at].1)),
+            list(&|index| format!("{}:{}", LISTENERS[index].0, LISTENERS[index].1)),
         )
         .with("log.dirs", dir.join("data").display())
         .with("offsets.topic.replication.factor", 1)

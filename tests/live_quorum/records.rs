@@ -1,4 +1,4 @@
-//! What is read by the wire is what lies in the directory.
+//! Checks that the fetched records match the log directory.
 
 use std::fs;
 use std::path::PathBuf;
@@ -10,23 +10,23 @@ use serde_json::Value;
 use crate::dump::{dump, of_type};
 use crate::node::Node;
 
-/// Longest wait for a checkpoint.
-const WAIT: Duration = Duration::from_secs(30);
+/// Timeout for a snapshot to appear.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30);
 
-fn by_wire(node: &Node) -> Vec<Value> {
+fn fetch_log(node: &Node) -> Vec<Value> {
     dump(&node.uri("CONTROLLER", "127.0.0.1"), None).unwrap()
 }
 
-/// Everything but batches.
+/// Filters out the batch header lines.
 fn records(lines: &[Value]) -> Vec<&Value> {
     lines.iter().filter(|line| line["kind"] != "batch").collect()
 }
 
-pub(crate) fn the_log_is_read_from_its_start(node: &Node) -> Vec<Value> {
-    let lines = by_wire(node);
+pub(crate) fn assert_log_is_read_from_start(node: &Node) -> Vec<Value> {
+    let lines = fetch_log(node);
     assert!(
         of_type(&lines, "SnapshotHeader").is_empty(),
-        "there is no checkpoint yet"
+        "there must be no snapshot yet"
     );
     let offsets: Vec<i64> = records(&lines)
         .iter()
@@ -39,70 +39,73 @@ pub(crate) fn the_log_is_read_from_its_start(node: &Node) -> Vec<Value> {
     lines
 }
 
-/// All that was read before is still there, and nothing has come but the controller's own heartbeat.
-pub(crate) fn only_time_has_passed_since(node: &Node, before: &[Value]) {
-    let now = by_wire(node);
-    let (old, new) = now.split_at(before.len());
+/// Asserts that the log is unchanged since `before`, except for appended no-op records.
+pub(crate) fn assert_only_no_ops_since(node: &Node, before: &[Value]) {
+    let current = fetch_log(node);
+    let (old, new) = current.split_at(before.len());
     assert_eq!(old, before);
     for line in records(new) {
         assert_eq!(line["type"], "NoOpRecord", "{line}");
     }
 }
 
-fn checkpoints(node: &Node) -> Vec<PathBuf> {
+fn snapshots(node: &Node) -> Vec<PathBuf> {
     let entries = fs::read_dir(node.log()).unwrap();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|ending| ending == "checkpoint"));
+    paths.retain(|path| {
+        path.extension()
+            .is_some_and(|extension| extension == "checkpoint")
+    });
     paths.sort();
     paths
 }
 
-/// Waits for the checkpoint that so many partitions make the controller write, and for a record behind it, and reads.
-pub(crate) fn a_checkpoint_is_read_first(node: &Node) -> Vec<Value> {
+/// Waits for the snapshot that the large topic triggers, and for a record after it. Returns the dump.
+pub(crate) fn assert_snapshot_is_read_first(node: &Node) -> Vec<Value> {
     let poll = Duration::from_millis(100);
-    let polls = WAIT.as_millis() / poll.as_millis();
+    let polls = SNAPSHOT_TIMEOUT.as_millis() / poll.as_millis();
     let appeared = (0..polls).any(|_| {
         pause(poll);
-        !checkpoints(node).is_empty()
+        !snapshots(node).is_empty()
     });
-    assert!(appeared, "no checkpoint within {WAIT:?}");
+    assert!(appeared, "no snapshot within {SNAPSHOT_TIMEOUT:?}");
     let lines = (0..polls).find_map(|_| {
-        let lines = by_wire(node);
-        // The next record is no more than a controller's heartbeat away.
+        let lines = fetch_log(node);
+        // The next no-op record arrives shortly.
         let has_log = lines.last().is_some_and(|line| line["type"] != "SnapshotFooter");
         has_log.then_some(lines).or_else(|| {
             pause(poll);
             None
         })
     });
-    let lines = lines.expect("records follow the checkpoint");
+    let lines = lines.expect("records follow the snapshot");
     assert_eq!(records(&lines)[0]["type"], "SnapshotHeader");
     assert_eq!(of_type(&lines, "PartitionRecord").len(), 403);
     lines
 }
 
-pub(crate) fn nobody_else_is_seen_in_the_quorum(node: &Node) {
-    let printed = node.tool(Tool::MetadataQuorum, "describe --replication");
-    let nodes: Vec<&str> = printed.lines().skip(1).filter(|line| !line.is_empty()).collect();
-    assert_eq!(nodes.len(), 1, "{printed}");
-    assert!(nodes[0].contains("Leader"), "{printed}");
+pub(crate) fn assert_reader_is_not_an_observer(node: &Node) {
+    let output = node.tool(Tool::MetadataQuorum, "describe --replication");
+    let nodes: Vec<&str> = output.lines().skip(1).filter(|line| !line.is_empty()).collect();
+    assert_eq!(nodes.len(), 1, "{output}");
+    assert!(nodes[0].contains("Leader"), "{output}");
 }
 
-/// Batch by batch, checksums included: first the checkpoint, then the log from its end on.
-pub(crate) fn the_directory_holds_the_same(node: &Node, by_wire: &[Value]) {
-    let footer = by_wire
+/// Compares batch by batch, including checksums: first the snapshot, then the log from its end offset.
+pub(crate) fn assert_directory_matches(node: &Node, fetched: &[Value]) {
+    let footer = fetched
         .iter()
         .position(|line| line["type"] == "SnapshotFooter")
         .unwrap();
-    let (checkpoint, log) = by_wire.split_at(footer + 1);
-    let file = checkpoints(node)
+    let (snapshot, log) = fetched.split_at(footer + 1);
+    let file = snapshots(node)
         .into_iter()
         .find(|path| {
             path.to_string_lossy()
                 .contains(&format!("{:020}-", log[0]["baseOffset"].as_i64().unwrap()))
         })
         .unwrap();
-    assert_eq!(dump(&file.display().to_string(), None).unwrap(), checkpoint);
+    assert_eq!(dump(&file.display().to_string(), None).unwrap(), snapshot);
 
     let segment = node.log().join("00000000000000000000.log");
     let lines = dump(&segment.display().to_string(), None).unwrap();
@@ -118,7 +121,7 @@ pub(crate) fn the_directory_holds_the_same(node: &Node, by_wire: &[Value]) {
     assert_eq!(in_file, read);
 }
 
-/// A batch begins elsewhere in a file than among the bytes that were sent.
+/// Removes the byte position, which differs between a file and a fetch response.
 fn without_position(line: &Value) -> Value {
     let mut line = line.clone();
     line.as_object_mut().unwrap().remove("position");

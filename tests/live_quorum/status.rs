@@ -1,4 +1,4 @@
-//! `status`, beside `kafka-metadata-quorum describe`.
+//! Compares `status` with `kafka-metadata-quorum describe`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,7 +12,7 @@ use crate::dump::PROGRAM;
 
 const BROKER: usize = 11;
 
-/// What `status` says of a quorum; what it says when it fails.
+/// Returns the JSON output of `status`, or its stderr if it fails.
 pub(crate) fn status(quorum: &str, command_config: Option<&Path>) -> Result<Value, String> {
     let mut command = Command::new(PROGRAM);
     command.args(["--json", "status", quorum]);
@@ -27,26 +27,26 @@ pub(crate) fn status(quorum: &str, command_config: Option<&Path>) -> Result<Valu
     }
 }
 
-/// What Kafka's tool shows: `--status` by its names, and `--replication` by node.
-struct Theirs {
+/// Output of Kafka's tool: the `--status` fields by name, and the `--replication` rows by node.
+struct KafkaStatus {
     status: BTreeMap<String, String>,
     replicas: BTreeMap<i64, Vec<String>>,
 }
 
-impl Theirs {
-    fn ask(version: &str, controller: &str) -> Theirs {
-        let call = |what| {
-            let arguments = format!("--bootstrap-controller {controller} describe {what}");
+impl KafkaStatus {
+    fn query(version: &str, controller: &str) -> KafkaStatus {
+        let call = |flag| {
+            let arguments = format!("--bootstrap-controller {controller} describe {flag}");
             Call::new(Tool::MetadataQuorum, &arguments)
         };
-        let printed = Tools::of(version)
+        let outputs = Tools::new(version)
             .unwrap()
             .run(&[call("--status"), call("--replication")])
             .unwrap();
-        let named = printed[0].lines().filter_map(|line| line.split_once(':'));
-        let rows = printed[1].lines().skip(1).filter(|line| !line.trim().is_empty());
-        Theirs {
-            status: named
+        let fields = outputs[0].lines().filter_map(|line| line.split_once(':'));
+        let rows = outputs[1].lines().skip(1).filter(|line| !line.trim().is_empty());
+        KafkaStatus {
+            status: fields
                 .map(|(name, value)| (name.to_owned(), value.trim().to_owned()))
                 .collect(),
             replicas: rows
@@ -63,7 +63,7 @@ impl Theirs {
     }
 }
 
-/// The members that `status` lists, by node.
+/// Returns the voters and observers in a `status` output, by node id.
 fn members(status: &Value) -> BTreeMap<i64, &Value> {
     ["voters", "observers"]
         .into_iter()
@@ -72,8 +72,8 @@ fn members(status: &Value) -> BTreeMap<i64, &Value> {
         .collect()
 }
 
-/// While a broker observes as well.
-pub(crate) fn it_is_what_kafka_s_own_tool_shows(
+/// Compares `status` with Kafka's tool while a broker is an observer.
+pub(crate) fn assert_matches_kafka_tool(
     controllers: &Controllers,
     version: &str,
     release: &str,
@@ -82,41 +82,44 @@ pub(crate) fn it_is_what_kafka_s_own_tool_shows(
     let _broker = controllers.start_broker(BROKER, version, release, voters);
     let uri = controllers.uri();
     let before = status(&uri, None).unwrap();
-    let theirs = Theirs::ask(version, &controllers.addresses().join(","));
+    let kafka = KafkaStatus::query(version, &controllers.addresses().join(","));
     let after = status(&uri, None).unwrap();
-    the_head_is_the_same(&before, &theirs, &after);
-    everybody_is_there(&before, &theirs, &after, voters);
+    assert_summary_matches(&before, &kafka, &after);
+    assert_members_match(&before, &kafka, &after, voters);
 
     for address in controllers.addresses() {
-        let by_one = status(&format!("kafka://{address}"), None).unwrap();
-        assert_eq!(by_one["leaderId"], before["leaderId"], "each names the others");
+        let via_one = status(&format!("kafka://{address}"), None).unwrap();
+        assert_eq!(
+            via_one["leaderId"], before["leaderId"],
+            "every controller must lead to the same leader"
+        );
     }
-    the_text_has_a_line_for_each(&uri);
+    assert_text_lists_members(&uri);
 }
 
-fn the_head_is_the_same(before: &Value, theirs: &Theirs, after: &Value) {
-    assert_eq!(before["clusterId"], theirs.status["ClusterId"].as_str());
-    assert_eq!(before["leaderId"], theirs.number("LeaderId"));
-    assert_eq!(before["leaderEpoch"], theirs.number("LeaderEpoch"));
+fn assert_summary_matches(before: &Value, kafka: &KafkaStatus, after: &Value) {
+    assert_eq!(before["clusterId"], kafka.status["ClusterId"].as_str());
+    assert_eq!(before["leaderId"], kafka.number("LeaderId"));
+    assert_eq!(before["leaderEpoch"], kafka.number("LeaderEpoch"));
     let watermark = |status: &Value| status["highWatermark"].as_i64().unwrap();
     let range = watermark(before)..=watermark(after);
-    assert!(range.contains(&theirs.number("HighWatermark")), "{range:?}");
-    for ours in [before, after] {
-        assert!(ours["maxFollowerLag"].as_i64().unwrap() >= 0, "{ours}");
-        let behind = ours["maxFollowerLagTimeMs"].as_i64().unwrap();
-        assert!((0..10_000).contains(&behind), "{ours}");
+    assert!(range.contains(&kafka.number("HighWatermark")), "{range:?}");
+    for report in [before, after] {
+        assert!(report["maxFollowerLag"].as_i64().unwrap() >= 0, "{report}");
+        let lag_ms = report["maxFollowerLagTimeMs"].as_i64().unwrap();
+        assert!((0..10_000).contains(&lag_ms), "{report}");
     }
 }
 
-fn everybody_is_there(before: &Value, theirs: &Theirs, after: &Value, voters: Voters) {
+fn assert_members_match(before: &Value, kafka: &KafkaStatus, after: &Value, voters: Voters) {
     let (before, after) = (members(before), members(after));
     assert_eq!(
         before.keys().collect::<Vec<_>>(),
-        theirs.replicas.keys().collect::<Vec<_>>()
+        kafka.replicas.keys().collect::<Vec<_>>()
     );
-    for (id, cells) in &theirs.replicas {
+    for (id, cells) in &kafka.replicas {
         let [_, directory, end, _, last_fetch, last_caught_up, role] = &cells[..] else {
-            panic!("seven columns: {cells:?}");
+            panic!("expected seven columns: {cells:?}");
         };
         let (before, after) = (before[id], after[id]);
         let no_directory = "AAAAAAAAAAAAAAAAAAAAAA";
@@ -143,12 +146,12 @@ fn everybody_is_there(before: &Value, theirs: &Theirs, after: &Value, voters: Vo
         let listener = (voters == Voters::Dynamic && is_controller).then_some("CONTROLLER");
         if let Some(listener) = listener {
             assert_eq!(endpoint["listener"], listener, "{before}");
-            assert!(theirs.status["CurrentVoters"].contains(directory.as_str()));
+            assert!(kafka.status["CurrentVoters"].contains(directory.as_str()));
         }
     }
 }
 
-fn the_text_has_a_line_for_each(uri: &str) {
+fn assert_text_lists_members(uri: &str) {
     let output = Command::new(PROGRAM).args(["status", uri]).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     for (role, expected) in [("leader ", 1), ("follower ", 2), ("observer ", 1)] {
@@ -158,19 +161,19 @@ fn the_text_has_a_line_for_each(uri: &str) {
     assert!(text.contains("\nNODE  ROLE "), "{text}");
 }
 
-pub(crate) fn nobody_leads(controllers: &Controllers) {
+pub(crate) fn assert_status_fails_without_leader(controllers: &Controllers) {
     let file = controllers.dir.path().join("client.properties");
     Properties::new()
         .with("default.api.timeout.ms", 2_000)
         .write(&file)
         .unwrap();
-    let said = status(&controllers.uri(), Some(&file)).unwrap_err();
-    assert!(said.contains("no leader of the quorum at 127.0.0.1:"), "{said}");
+    let error = status(&controllers.uri(), Some(&file)).unwrap_err();
+    assert!(error.contains("no leader of the quorum at 127.0.0.1:"), "{error}");
     for address in controllers.addresses() {
-        assert!(said.contains(&format!("{address} ")), "{said}");
+        assert!(error.contains(&format!("{address} ")), "{error}");
     }
     assert!(
-        said.contains("does not lead, and ") && said.contains("takes no connections"),
-        "{said}"
+        error.contains("does not lead, and ") && error.contains("takes no connections"),
+        "{error}"
     );
 }

@@ -1,4 +1,4 @@
-//! Every pair of releases and form of quorum that a migration promises; takes long, so it has a command of its own:
+//! Offline migration for every supported pair of releases and kind of quorum. Slow, so run separately:
 //!
 //! ```text
 //! cargo test --test matrix
@@ -22,8 +22,8 @@ use kraft_bridge_harness::Shutdown;
 use kraft_bridge_harness::kraft::Voters;
 use migration::Case;
 
-/// Brokers that leave one after the other, so that each ISR is the last one alone.
-fn one_by_one(from: &'static str, to: &'static str) -> Case {
+/// Returns a case with controlled shutdown, which leaves only the last broker in each ISR.
+fn controlled_shutdown(from: &'static str, to: &'static str) -> Case {
     Case {
         shutdown: Shutdown::Controlled,
         ..Case::new(from, to)
@@ -32,34 +32,34 @@ fn one_by_one(from: &'static str, to: &'static str) -> Case {
 
 #[test]
 fn from_3_9_to_3_9_with_one_controller() {
-    scenarios::everything_goes_on(&Case::new("3.9.2", "3.9.2"));
+    scenarios::migrate_and_check(&Case::new("3.9.2", "3.9.2"));
 }
 
 #[test]
 fn from_3_9_to_3_9_with_three_controllers() {
-    scenarios::everything_goes_on(&Case {
+    scenarios::migrate_and_check(&Case {
         controllers: 3,
         ..Case::new("3.9.2", "3.9.2")
     });
 }
 
 #[test]
-fn from_3_9_to_3_9_with_three_controllers_of_ours() {
-    scenarios::everything_goes_on(&Case {
+fn from_3_9_to_3_9_with_three_bridge_controllers() {
+    scenarios::migrate_and_check(&Case {
         controllers: 3,
-        ours: true,
+        use_bridge: true,
         ..Case::new("3.9.2", "3.9.2")
     });
 }
 
 #[test]
 fn from_3_9_to_4_3_with_one_controller() {
-    scenarios::everything_goes_on(&Case::new("3.9.2", "4.3.1"));
+    scenarios::migrate_and_check(&Case::new("3.9.2", "4.3.1"));
 }
 
 #[test]
 fn from_3_9_to_4_3_with_three_dynamic_voters() {
-    scenarios::everything_goes_on(&Case {
+    scenarios::migrate_and_check(&Case {
         controllers: 3,
         voters: Voters::Dynamic,
         ..Case::new("3.9.2", "4.3.1")
@@ -67,36 +67,36 @@ fn from_3_9_to_4_3_with_three_dynamic_voters() {
 }
 
 #[test]
-fn from_3_9_to_4_3_after_brokers_left_one_by_one() {
-    scenarios::everything_goes_on(&one_by_one("3.9.2", "4.3.1"));
+fn from_3_9_to_4_3_after_controlled_shutdown() {
+    scenarios::migrate_and_check(&controlled_shutdown("3.9.2", "4.3.1"));
 }
 
 #[test]
 fn from_2_8_to_4_3() {
-    scenarios::everything_goes_on(&one_by_one("2.8.2", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown("2.8.2", "4.3.1"));
 }
 
 #[test]
 fn from_1_1_to_4_3() {
-    scenarios::everything_goes_on(&one_by_one("1.1.1", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown("1.1.1", "4.3.1"));
 }
 
 #[test]
 fn from_0_11_to_4_3() {
-    scenarios::everything_goes_on(&one_by_one("0.11.0.3", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", "4.3.1"));
 }
 
 #[test]
-fn from_3_9_to_3_9_though_a_broker_is_late() {
-    scenarios::everything_goes_on_though_a_broker_is_late(&Case::new("3.9.2", "3.9.2"));
+fn from_3_9_to_3_9_with_a_late_broker() {
+    scenarios::migrate_with_late_broker(&Case::new("3.9.2", "3.9.2"));
 }
 
 #[test]
-fn from_2_8_to_4_3_though_a_broker_is_late() {
-    scenarios::everything_goes_on_though_a_broker_is_late(&Case::new("2.8.2", "4.3.1"));
+fn from_2_8_to_4_3_with_a_late_broker() {
+    scenarios::migrate_with_late_broker(&Case::new("2.8.2", "4.3.1"));
 }
 
 #[test]
-fn every_source_of_a_cluster_of_1_1_gives_the_same_records() {
-    scenarios::every_source_gives_the_same_records("1.1.1");
+fn all_sources_of_kafka_1_1_give_the_same_records() {
+    scenarios::compare_sources("1.1.1");
 }

@@ -1,4 +1,4 @@
-//! A broker of Kafka's on the quorum, and what is done with it: topics by Kafka's tools, messages by Kafka's clients.
+//! An Apache Kafka broker on the quorum, exercised with Kafka's tools and clients.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -7,11 +7,11 @@ use kraft_bridge_harness::{Call, Process, Properties, Tool, free_port, kafka};
 
 use crate::quorum::{BROKER, Quorum};
 
-/// Longest wait for its start.
-const START: Duration = Duration::from_secs(120);
+/// Startup timeout.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// How often a deleted topic is looked for before it counts as kept.
-const DELETIONS: u32 = 10;
+/// Maximum number of listings until a deleted topic must be gone.
+const DELETION_POLLS: u32 = 10;
 
 /// A running broker.
 pub(crate) struct Broker {
@@ -21,7 +21,7 @@ pub(crate) struct Broker {
 }
 
 impl Broker {
-    /// Starts one of the quorum's release, formatted unless it was before.
+    /// Starts a broker of the quorum's release, formatting its directory on first use.
     pub(crate) fn start(quorum: &Quorum) -> Broker {
         let port = free_port().unwrap();
         let dir = quorum.dir.path();
@@ -59,25 +59,25 @@ impl Broker {
 
     fn wait_until_started(&mut self) {
         let started = |output: &str| Ok(output.contains("started (kafka.server.Kafka"));
-        self.process.wait_until(START, started).unwrap();
+        self.process.wait_until(START_TIMEOUT, started).unwrap();
     }
 
-    /// Stops it in an orderly way; a controller must be active.
+    /// Shuts the broker down gracefully. A controller must be active.
     pub(crate) fn stop(self) {
         self.process.stop().unwrap();
     }
 
-    /// `host:port`
+    /// Returns the broker's `host:port`.
     pub(crate) fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// The file with a client's properties.
+    /// Returns the client properties file.
     pub(crate) fn client(&self) -> &Path {
         &self.client
     }
 
-    /// What one of Kafka's tools does with the broker.
+    /// Builds a tool call against the broker.
     pub(crate) fn call(&self, tool: Tool, arguments: &str) -> Call {
         Call::new(
             tool,
@@ -89,42 +89,45 @@ impl Broker {
         Call::new(Tool::Witness, &format!("{} {command}", self.client().display()))
     }
 
-    /// Creates two topics, writes messages to them, reads them back, and deletes one; what was read of the other.
-    pub(crate) fn works(&self, quorum: &Quorum, topic: &str) -> String {
-        let doomed = format!("{topic}-doomed");
-        let printed = quorum
+    /// Creates two topics, produces to and consumes from both, and deletes one. Returns the other's contents.
+    pub(crate) fn smoke_test(&self, quorum: &Quorum, topic: &str) -> String {
+        let deleted = format!("{topic}-doomed");
+        let outputs = quorum
             .tools
             .run(&[
                 self.call(Tool::Topics, &format!("--create --topic {topic} --partitions 3")),
-                self.call(Tool::Topics, &format!("--create --topic {doomed} --partitions 2")),
+                self.call(
+                    Tool::Topics,
+                    &format!("--create --topic {deleted} --partitions 2"),
+                ),
                 self.witness(&format!("produce {topic} 20 50 5")),
-                // Known to the broker from then on.
-                self.witness(&format!("produce {doomed} 1 50 5")),
+                // Producing ensures that the broker knows the topic.
+                self.witness(&format!("produce {deleted} 1 50 5")),
                 self.witness("contents"),
-                self.call(Tool::Topics, &format!("--delete --topic {doomed}")),
+                self.call(Tool::Topics, &format!("--delete --topic {deleted}")),
             ])
             .unwrap();
         for partition in 0..3 {
             let expected = format!("{topic}-{partition}: 20 records, offsets 0 to 19");
-            assert!(printed[4].contains(&expected), "{}", printed[4]);
+            assert!(outputs[4].contains(&expected), "{}", outputs[4]);
         }
-        let is_gone = (0..DELETIONS).any(|_| {
+        let is_gone = (0..DELETION_POLLS).any(|_| {
             let topics = quorum
                 .tools
                 .run(&[self.call(Tool::Topics, "--list")])
                 .unwrap()
                 .concat();
             assert!(topics.lines().any(|line| line == topic), "{topics}");
-            !topics.contains(&doomed)
+            !topics.contains(&deleted)
         });
-        assert!(is_gone, "{doomed} is still there");
-        let of_topic = printed[4]
+        assert!(is_gone, "{deleted} still exists");
+        let topic_lines = outputs[4]
             .lines()
             .filter(|line| line.starts_with(&format!("{topic}-")) && !line.contains("doomed"));
-        of_topic.collect::<Vec<_>>().join("\n")
+        topic_lines.collect::<Vec<_>>().join("\n")
     }
 
-    /// Every message of every topic.
+    /// Returns a summary of all messages in all topics.
     pub(crate) fn contents(&self, quorum: &Quorum) -> String {
         quorum.tools.run(&[self.witness("contents")]).unwrap().concat()
     }

@@ -1,4 +1,4 @@
-//! Leadership, sent to a chosen node without restarting any.
+//! Moves leadership to a chosen node without restarting any node.
 
 use std::process::Command;
 use std::time::Duration;
@@ -8,26 +8,28 @@ use serde_json::Value;
 
 use crate::PROGRAM;
 use crate::broker::Broker;
-use crate::ending::all_is_well;
-use crate::faults::ALL;
+use crate::faults::VOTERS;
 use crate::quorum::{Case, Quorum, Release, Voters};
+use crate::teardown::stop_and_verify;
 
-/// Long enough for records that a paused node lacks.
+/// Long enough for a paused node to miss some records.
 const LAG: Duration = Duration::from_millis(1_500);
 
-/// Long enough for an election after a leader fell silent.
-const ELECTION: Duration = Duration::from_secs(6);
+/// Long enough for an election after the leader stops responding.
+const ELECTION_TIME: Duration = Duration::from_secs(6);
 
-/// Makes one of the voters the leader: the third one falls behind, then the present leader is silent, so that only the
-/// chosen one has all that is committed. The silent one comes back.
+/// Makes a voter the leader. The third voter is paused until it lags, then the leader is paused, so only the
+/// chosen voter has all committed records. The old leader is then resumed.
 ///
-/// Returns the epoch in which everybody was in step again: that of the chosen node, unless it has handed over.
-pub(crate) fn lead(quorum: &mut Quorum, id: i32) -> i64 {
-    let status = quorum.in_step(&ALL);
+/// Returns the epoch in which all voters caught up: that of the chosen node, unless it has resigned.
+pub(crate) fn make_leader(quorum: &mut Quorum, id: i32) -> i64 {
+    let status = quorum.wait_until_caught_up(&VOTERS);
     if status.leader == id {
         return status.epoch;
     }
-    let third = ALL.into_iter().find(|other| ![id, status.leader].contains(other));
+    let third = VOTERS
+        .into_iter()
+        .find(|other| ![id, status.leader].contains(other));
     let third = third.unwrap();
     quorum.member_mut(third).pause();
     pause(LAG);
@@ -35,36 +37,41 @@ pub(crate) fn lead(quorum: &mut Quorum, id: i32) -> i64 {
     quorum.member_mut(third).resume();
     if [id, third]
         .iter()
-        .any(|up| quorum.member(*up).kind.stays_leader())
+        .any(|voter| quorum.member(*voter).kind.stays_leader())
     {
-        quorum.wait_for("another leader", |now| now.epoch > status.epoch);
+        quorum.wait_for("another leader", |current| current.epoch > status.epoch);
     } else {
-        pause(ELECTION);
+        pause(ELECTION_TIME);
     }
     quorum.member_mut(status.leader).resume();
-    quorum.in_step(&ALL).epoch
+    quorum.wait_until_caught_up(&VOTERS).epoch
 }
 
-/// Every voter leads in its turn; a node of ours commits the first record of its epoch, and then another leads.
-pub(crate) fn leadership_goes_to_everybody(release: Release, voters: Voters, ours: usize) {
-    let mut quorum = Quorum::start(Case::new(release, voters, ours));
+/// Makes each voter leader in turn. A kraft-bridge node commits the first record of its epoch and resigns.
+pub(crate) fn every_voter_can_lead(release: Release, voters: Voters, bridge_nodes: usize) {
+    let mut quorum = Quorum::start(Case::new(release, voters, bridge_nodes));
     let broker = Broker::start(&quorum);
-    for id in ALL.into_iter().chain(ALL) {
-        lead(&mut quorum, id);
+    for id in VOTERS.into_iter().chain(VOTERS) {
+        make_leader(&mut quorum, id);
     }
-    let status = quorum.wait_for("a leader that is not ours", |now| !quorum.is_ours(now.leader));
-    broker.works(&quorum, "after");
-    let still = quorum.in_step(&ALL);
-    assert_eq!((still.leader, still.epoch), (status.leader, status.epoch));
-    all_is_well(&mut quorum, Some(broker));
-    let leaders = leaders_in_the_log(&quorum);
-    for id in ALL {
-        assert!(leaders.contains(&i64::from(id)), "{id} has led: {leaders:?}");
+    let status = quorum.wait_for("an Apache Kafka leader", |current| {
+        !quorum.is_bridge(current.leader)
+    });
+    broker.smoke_test(&quorum, "after");
+    let later = quorum.wait_until_caught_up(&VOTERS);
+    assert_eq!((later.leader, later.epoch), (status.leader, status.epoch));
+    stop_and_verify(&mut quorum, Some(broker));
+    let leaders = leaders_in_log(&quorum);
+    for id in VOTERS {
+        assert!(
+            leaders.contains(&i64::from(id)),
+            "{id} was never leader: {leaders:?}"
+        );
     }
 }
 
-/// Whom the log names as leader of each epoch that has a record, as our own reader tells.
-fn leaders_in_the_log(quorum: &Quorum) -> Vec<i64> {
+/// Returns the leader of each epoch that has a record, according to `kraft-bridge dump`.
+fn leaders_in_log(quorum: &Quorum) -> Vec<i64> {
     let segment = quorum.log_dirs()[0].join(format!("{:020}.log", 0));
     let output = Command::new(PROGRAM)
         .args(["--json", "dump"])

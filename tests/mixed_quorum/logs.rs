@@ -1,16 +1,16 @@
-//! The metadata logs of all voters, file against file: the same bytes, batch by batch.
+//! Compares the voters' metadata logs byte by byte, batch by batch.
 //!
-//! Read here without any reader of our own: a batch begins with its base offset (8 bytes) and the number of bytes that
-//! follow (4 bytes), and ends its offsets with `last_offset_delta` (4 bytes, 23 bytes in).
+//! Deliberately avoids kraft-bridge's reader. A batch starts with its base offset (8 bytes) and its length (4
+//! bytes), and has `last_offset_delta` (4 bytes) at byte 23.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Bytes before what `batch_length` counts.
-const HEAD: usize = 12;
+/// Size of the batch prefix that `batch_length` does not count.
+const PREFIX_BYTES: usize = 12;
 
-/// The batches of a log that stands still, by base offset.
+/// The batches of a stopped node's log, by base offset.
 pub(crate) struct LogBytes {
     path: PathBuf,
     batches: BTreeMap<i64, Vec<u8>>,
@@ -22,9 +22,9 @@ impl LogBytes {
         for segment in &files(dir, "log") {
             let bytes = fs::read(segment).unwrap();
             let mut rest = &bytes[..];
-            while let Some(length) = whole_batch(rest) {
+            while let Some(length) = batch_length(rest) {
                 let (batch, after) = rest.split_at(length);
-                batches.insert(number(batch, 0), batch.to_vec());
+                batches.insert(read_i64(batch, 0), batch.to_vec());
                 rest = after;
             }
         }
@@ -34,47 +34,47 @@ impl LogBytes {
         }
     }
 
-    /// Base offset of the first batch.
+    /// Returns the base offset of the first batch.
     pub(crate) fn start(&self) -> i64 {
         self.batches.keys().next().copied().unwrap_or(0)
     }
 
-    /// The offset behind the last batch.
+    /// Returns the log end offset.
     pub(crate) fn end(&self) -> i64 {
         let last = self.batches.iter().next_back();
-        last.map_or(0, |(base, batch)| base + i64::from(small(batch, 23)) + 1)
+        last.map_or(0, |(base, batch)| base + i64::from(read_i32(batch, 23)) + 1)
     }
 }
 
-/// Files of a directory with this ending, in order.
-pub(crate) fn files(dir: &Path, ending: &str) -> Vec<PathBuf> {
+/// Lists the files in `dir` with this extension, sorted.
+pub(crate) fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<PathBuf> = entries
-        .filter(|path| path.extension().is_some_and(|at| at == ending))
+        .filter(|path| path.extension().is_some_and(|actual| actual == extension))
         .collect();
     files.sort();
     files
 }
 
-/// Length of the batch at the start; `None` where nothing was written (a segment may be longer than what it holds).
-fn whole_batch(bytes: &[u8]) -> Option<usize> {
-    if bytes.len() < HEAD {
+/// Returns the length of the first batch, or `None` if it is incomplete or preallocated space.
+fn batch_length(bytes: &[u8]) -> Option<usize> {
+    if bytes.len() < PREFIX_BYTES {
         return None;
     }
-    let length = HEAD + usize::try_from(small(bytes, 8)).unwrap();
-    (length > HEAD && bytes.len() >= length).then_some(length)
+    let length = PREFIX_BYTES + usize::try_from(read_i32(bytes, 8)).unwrap();
+    (length > PREFIX_BYTES && bytes.len() >= length).then_some(length)
 }
 
-fn number(bytes: &[u8], at: usize) -> i64 {
-    i64::from_be_bytes(bytes[at..at + 8].try_into().unwrap())
+fn read_i64(bytes: &[u8], position: usize) -> i64 {
+    i64::from_be_bytes(bytes[position..position + 8].try_into().unwrap())
 }
 
-fn small(bytes: &[u8], at: usize) -> i32 {
-    i32::from_be_bytes(bytes[at..at + 4].try_into().unwrap())
+fn read_i32(bytes: &[u8], position: usize) -> i32 {
+    i32::from_be_bytes(bytes[position..position + 4].try_into().unwrap())
 }
 
-/// Asserts that these logs hold the same bytes, from the highest of their starts up to the high watermark.
-pub(crate) fn are_identical(dirs: &[PathBuf], high_watermark: i64) {
+/// Asserts that the logs are identical from the highest start offset up to the high watermark.
+pub(crate) fn assert_identical(dirs: &[PathBuf], high_watermark: i64) {
     let logs: Vec<LogBytes> = dirs.iter().map(|dir| LogBytes::read(dir)).collect();
     let start = logs.iter().map(LogBytes::start).max().unwrap();
     assert!(
@@ -83,11 +83,11 @@ pub(crate) fn are_identical(dirs: &[PathBuf], high_watermark: i64) {
     );
     let (first, others) = logs.split_first().unwrap();
     for other in others {
-        let parts = parting(first, other, start, high_watermark);
+        let divergence = diverging_offset(first, other, start, high_watermark);
         assert_eq!(
-            parts,
+            divergence,
             None,
-            "{} and {} part at this offset",
+            "{} and {} diverge at this offset",
             first.path.display(),
             other.path.display()
         );
@@ -102,8 +102,8 @@ pub(crate) fn are_identical(dirs: &[PathBuf], high_watermark: i64) {
     }
 }
 
-/// The base offset of the first batch from `start` on that is not the same in both, below the high watermark.
-fn parting(a: &LogBytes, b: &LogBytes, start: i64, high_watermark: i64) -> Option<i64> {
+/// Returns the base offset of the first batch in `start..high_watermark` that differs between the logs.
+fn diverging_offset(a: &LogBytes, b: &LogBytes, start: i64, high_watermark: i64) -> Option<i64> {
     let range = start..high_watermark;
     let bases = a.batches.range(range.clone()).chain(b.batches.range(range));
     let bases: std::collections::BTreeSet<i64> = bases.map(|(base, _)| *base).collect();

@@ -1,4 +1,4 @@
-//! One controller of a quorum, ours or Kafka's, and what it has logged over all its starts.
+//! One controller of a mixed quorum, and its output across restarts.
 
 use std::net::{Ipv4Addr, TcpStream};
 use std::path::PathBuf;
@@ -9,47 +9,49 @@ use kraft_bridge_harness::{Process, kafka, process};
 
 use crate::PROGRAM;
 
-/// Longest wait for a listener.
-const START: Duration = Duration::from_secs(90);
+/// Timeout for the listener to accept connections.
+const START_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Which program runs a node.
+/// The implementation that runs a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// Ours.
-    Ours {
-        /// Not `--hand-over`.
-        keeps: bool,
+pub(crate) enum Implementation {
+    /// kraft-bridge.
+    Bridge {
+        /// False if the node runs with `--resign-when-elected`.
+        keeps_leadership: bool,
     },
-    /// Kafka of this version.
+    /// Apache Kafka of this version.
     Kafka(&'static str),
 }
 
-impl Kind {
-    /// Whether it decides for brokers, or at least stays leader.
+impl Implementation {
+    /// Returns true if the node stays leader once it is elected.
     pub(crate) fn stays_leader(self) -> bool {
-        self != Kind::Ours { keeps: false }
+        self != Implementation::Bridge {
+            keeps_leadership: false,
+        }
     }
 }
 
-/// A controller, running or not.
+/// A controller, running or stopped.
 #[derive(Debug)]
 pub(crate) struct Member {
     pub(crate) id: i32,
-    pub(crate) kind: Kind,
+    pub(crate) kind: Implementation,
     pub(crate) port: u16,
     pub(crate) config: PathBuf,
     /// `log.dirs`
     pub(crate) dir: PathBuf,
     running: Option<Process>,
     paused: bool,
-    is_ending: bool,
-    /// What its earlier starts have logged, ours and Kafka's apart.
-    past: [String; 2],
+    is_terminating: bool,
+    /// Output of earlier runs: kraft-bridge's at index 0, Kafka's at index 1.
+    past_output: [String; 2],
 }
 
 impl Member {
-    /// One that is not started.
-    pub(crate) fn new(id: i32, kind: Kind, port: u16, config: PathBuf, dir: PathBuf) -> Member {
+    /// Creates a stopped member.
+    pub(crate) fn new(id: i32, kind: Implementation, port: u16, config: PathBuf, dir: PathBuf) -> Member {
         Member {
             id,
             kind,
@@ -58,14 +60,14 @@ impl Member {
             dir,
             running: None,
             paused: false,
-            is_ending: false,
-            past: Default::default(),
+            is_terminating: false,
+            past_output: Default::default(),
         }
     }
 
-    /// Starts the program and does not wait for it.
+    /// Starts the process without waiting for it.
     pub(crate) fn spawn(&mut self) {
-        assert!(self.running.is_none(), "node {} runs", self.id);
+        assert!(self.running.is_none(), "node {} is already running", self.id);
         let output = self.config.with_extension("out");
         drop(std::fs::remove_file(&output));
         let name = format!("node {} ({:?})", self.id, self.kind);
@@ -74,11 +76,11 @@ impl Member {
 
     fn command(&self) -> Command {
         match self.kind {
-            Kind::Kafka(version) => kafka::command(version, &self.config, &[]).unwrap(),
-            Kind::Ours { keeps } => {
+            Implementation::Kafka(version) => kafka::command(version, &self.config, &[]).unwrap(),
+            Implementation::Bridge { keeps_leadership } => {
                 let mut command = Command::new(PROGRAM);
                 command.arg("serve").arg("--config").arg(&self.config);
-                if !keeps {
+                if !keeps_leadership {
                     command.arg("--hand-over");
                 }
                 command.env("RUST_LOG", "info,kraft_bridge_raft=debug");
@@ -87,99 +89,99 @@ impl Member {
         }
     }
 
-    /// Waits until its listener takes connections.
+    /// Waits until the listener accepts connections.
     pub(crate) fn wait_until_listening(&mut self) {
         let port = self.port;
         let listens = |_: &str| Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok());
-        self.process().wait_until(START, listens).unwrap();
+        self.process().wait_until(START_TIMEOUT, listens).unwrap();
     }
 
-    /// Waits until a JVM has logged this.
+    /// Waits until the node has logged `text`.
     pub(crate) fn wait_until_logged(&mut self, text: &str) {
         let is_logged = |output: &str| Ok(output.contains(text));
-        self.process().wait_until(START, is_logged).unwrap();
+        self.process().wait_until(START_TIMEOUT, is_logged).unwrap();
     }
 
     fn process(&mut self) -> &mut Process {
         let id = self.id;
         self.running
             .as_mut()
-            .unwrap_or_else(|| panic!("node {id} does not run"))
+            .unwrap_or_else(|| panic!("node {id} is not running"))
     }
 
-    /// Whether it can answer.
+    /// Returns true if the node is running and not paused.
     pub(crate) fn is_up(&self) -> bool {
         self.running.is_some() && !self.paused
     }
 
-    /// Whether it was started and has not been stopped.
+    /// Returns true if the node is running, even if paused.
     pub(crate) fn is_started(&self) -> bool {
         self.running.is_some()
     }
 
-    /// Stops it for a while (SIGSTOP).
+    /// Suspends the node (SIGSTOP).
     pub(crate) fn pause(&mut self) {
         self.process().signal("STOP").unwrap();
         self.paused = true;
     }
 
-    /// Lets it go on (SIGCONT).
+    /// Resumes the node (SIGCONT).
     pub(crate) fn resume(&mut self) {
         self.process().signal("CONT").unwrap();
         self.paused = false;
     }
 
-    /// Asks it to end (SIGTERM), if it has not been asked; [`Member::stop`] waits.
+    /// Sends SIGTERM unless it was already sent. [`Member::stop`] waits for the exit.
     pub(crate) fn terminate(&mut self) {
-        if !std::mem::replace(&mut self.is_ending, true) {
+        if !std::mem::replace(&mut self.is_terminating, true) {
             self.assert_running();
             self.process().signal("TERM").unwrap();
         }
     }
 
-    /// Stops it in an orderly way, which it must take well.
+    /// Shuts the node down and asserts that it exits cleanly.
     pub(crate) fn stop(&mut self) {
         self.terminate();
-        self.is_ending = false;
+        self.is_terminating = false;
         let process = self.running.take().unwrap();
         let status = process.stop().unwrap();
-        self.keep_log();
-        let at = usize::from(matches!(self.kind, Kind::Kafka(_)));
-        let tail = process::tail(&self.past[at]);
+        self.save_output();
+        let index = usize::from(matches!(self.kind, Implementation::Kafka(_)));
+        let tail = process::tail(&self.past_output[index]);
         let clean = match self.kind {
-            Kind::Ours { .. } => status.success(),
-            // A JVM that was told to stop ends with 128 + 15.
-            Kind::Kafka(_) => status.success() || status.code() == Some(143),
+            Implementation::Bridge { .. } => status.success(),
+            // A JVM exits with 128 + 15 on SIGTERM.
+            Implementation::Kafka(_) => status.success() || status.code() == Some(143),
         };
-        assert!(clean, "node {} ended with {status}:\n{tail}", self.id);
+        assert!(clean, "node {} exited with {status}:\n{tail}", self.id);
     }
 
-    /// Kills it (SIGKILL).
+    /// Kills the node (SIGKILL).
     pub(crate) fn kill(&mut self) {
         self.assert_running();
         self.running.take().unwrap().kill().unwrap();
-        self.keep_log();
+        self.save_output();
     }
 
-    /// It must not have ended by itself.
+    /// Asserts that the process has not exited.
     pub(crate) fn assert_running(&mut self) {
         let id = self.id;
         let process = self.process();
         assert!(
             process.is_running().unwrap(),
-            "node {id} has ended by itself:\n{}",
+            "node {id} exited unexpectedly:\n{}",
             process::tail(&process.output().unwrap())
         );
     }
 
-    fn keep_log(&mut self) {
+    fn save_output(&mut self) {
         let logged = std::fs::read(self.config.with_extension("out")).unwrap();
-        let at = usize::from(matches!(self.kind, Kind::Kafka(_)));
-        self.past[at] += &String::from_utf8_lossy(&logged);
+        let index = usize::from(matches!(self.kind, Implementation::Kafka(_)));
+        self.past_output[index] += &String::from_utf8_lossy(&logged);
     }
 
-    /// Everything that it has logged as our program, or as Kafka's, until it was stopped last.
-    pub(crate) fn log(&self, of_kafka: bool) -> &str {
-        &self.past[usize::from(of_kafka)]
+    /// Returns the output of all finished runs as Kafka, or as kraft-bridge.
+    pub(crate) fn log(&self, is_kafka: bool) -> &str {
+        &self.past_output[usize::from(is_kafka)]
     }
 }

@@ -1,44 +1,49 @@
-//! Voters that come and go (KIP-853), by Kafka's tool: a node of ours under a leader of Kafka's, and the reverse.
+//! Adds and removes voters (KIP-853) with Kafka's tool: kraft-bridge under a Kafka leader, and the reverse.
 
-use crate::ending::all_is_well;
-use crate::faults::{ALL, add_controller, directory_id, remove_controller};
-use crate::leaders::lead;
-use crate::member::Kind;
+use crate::faults::{VOTERS, add_controller, directory_id, remove_controller};
+use crate::leaders::make_leader;
+use crate::member::Implementation;
 use crate::quorum::{Case, Quorum, Release, Voters};
+use crate::teardown::stop_and_verify;
 
-const OURS: i32 = 1;
-const NEW: i32 = 4;
+const BRIDGE: i32 = 1;
+const NEW_VOTER: i32 = 4;
 
-/// `add-controller` and `remove-controller` with ours as the subject, and with ours as the leader.
-pub(crate) fn voters_come_and_go(release: Release) {
-    let mut quorum = Quorum::start(Case::new(release, Voters::Dynamic, 1).keeping());
-    lead(&mut quorum, 2);
-    comes_and_goes(&mut quorum, Kind::Ours { keeps: true });
+/// Runs `add-controller` and `remove-controller` with kraft-bridge as the target and as the leader.
+pub(crate) fn add_and_remove_voters(release: Release) {
+    let mut quorum = Quorum::start(Case::new(release, Voters::Dynamic, 1).keep_leadership());
+    make_leader(&mut quorum, 2);
+    add_and_remove(
+        &mut quorum,
+        Implementation::Bridge {
+            keeps_leadership: true,
+        },
+    );
 
-    lead(&mut quorum, OURS);
-    comes_and_goes(&mut quorum, Kind::Kafka(release.version));
-    the_leader_is_removed(&mut quorum);
+    make_leader(&mut quorum, BRIDGE);
+    add_and_remove(&mut quorum, Implementation::Kafka(release.version));
+    remove_and_readd_leader(&mut quorum);
 
-    all_is_well(&mut quorum, None);
+    stop_and_verify(&mut quorum, None);
 }
 
-/// A fourth voter, added and removed again; the leader stays the same.
-fn comes_and_goes(quorum: &mut Quorum, kind: Kind) {
+/// Adds and removes a fourth voter, and asserts that the leader does not change.
+fn add_and_remove(quorum: &mut Quorum, kind: Implementation) {
     let leader = quorum.leader();
-    quorum.add_observer(NEW, kind);
-    quorum.start_member(NEW);
-    add_controller(quorum, NEW);
-    quorum.in_step(&[1, 2, 3, NEW]);
-    remove_controller(quorum, NEW, &directory_id(quorum, NEW));
-    quorum.in_step(&ALL);
+    quorum.add_observer(NEW_VOTER, kind);
+    quorum.start_member(NEW_VOTER);
+    add_controller(quorum, NEW_VOTER);
+    quorum.wait_until_caught_up(&[1, 2, 3, NEW_VOTER]);
+    remove_controller(quorum, NEW_VOTER, &directory_id(quorum, NEW_VOTER));
+    quorum.wait_until_caught_up(&VOTERS);
     assert_eq!(quorum.leader(), leader);
-    quorum.remove_member(NEW);
+    quorum.remove_member(NEW_VOTER);
 }
 
-/// A leader that is removed leads until that is committed; then another does, and takes it back.
-fn the_leader_is_removed(quorum: &mut Quorum) {
-    remove_controller(quorum, OURS, &directory_id(quorum, OURS));
-    quorum.wait_for("another leads", |status| status.leader != OURS);
-    quorum.in_step(&[2, 3]);
-    add_controller(quorum, OURS);
+/// A removed leader leads until the removal is committed. The next leader then adds it again.
+fn remove_and_readd_leader(quorum: &mut Quorum) {
+    remove_controller(quorum, BRIDGE, &directory_id(quorum, BRIDGE));
+    quorum.wait_for("another leader", |status| status.leader != BRIDGE);
+    quorum.wait_until_caught_up(&[2, 3]);
+    add_controller(quorum, BRIDGE);
 }

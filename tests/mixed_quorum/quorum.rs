@@ -1,4 +1,4 @@
-//! Three controllers, some ours and some Kafka's, formatted by our own command.
+//! A quorum of three kraft-bridge and Apache Kafka controllers, formatted by `kraft-bridge format`.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -6,8 +6,8 @@ use std::process::Command;
 use kraft_bridge_harness::{Properties, Tool, Tools, free_port};
 use tempfile::TempDir;
 
-use crate::member::{Kind, Member};
-use crate::{PROGRAM, complaints};
+use crate::member::{Implementation, Member};
+use crate::{PROGRAM, fault_scan};
 
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 const DIRECTORIES: [&str; 3] = [
@@ -15,60 +15,62 @@ const DIRECTORIES: [&str; 3] = [
     "Yk3vWq1xTLa0hM6tPz8sCg",
     "ISIjJCUmJygpKissLS4vMA",
 ];
-/// The broker of a quorum that has one.
+/// Node id of the broker, if the test has one.
 pub(crate) const BROKER: i32 = 11;
 
-/// A release of Kafka.
+/// A Kafka release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Release {
-    /// Of its jars.
+    /// Version of the jars.
     pub(crate) version: &'static str,
     /// `--release-version`
     pub(crate) name: &'static str,
 }
 
-/// The last that reads ZooKeeper.
+/// The last release that supports ZooKeeper.
 pub(crate) const V3_9: Release = Release {
     version: "3.9.2",
     name: "3.9",
 };
-/// The newest.
+/// The newest release.
 pub(crate) const V4_3: Release = Release {
     version: "4.3.1",
     name: "4.3",
 };
 
-/// How the controllers find each other.
+/// How the voters are configured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Voters {
-    /// By their configuration (kraft.version 0).
+    /// In the configuration files (kraft.version 0).
     Static,
-    /// By the log (KIP-853, kraft.version 1).
+    /// In the log (KIP-853, kraft.version 1).
     Dynamic,
 }
 
-/// What a quorum is made of.
+/// Composition and configuration of a quorum.
 #[derive(Clone, Debug)]
 pub(crate) struct Case {
-    /// Of Kafka's nodes and tools.
+    /// Release of the Kafka nodes and tools.
     pub(crate) release: Release,
     pub(crate) voters: Voters,
-    /// The programs of nodes 1, 2 and 3.
-    pub(crate) kinds: [Kind; 3],
-    /// In every node's file.
+    /// Implementations of nodes 1, 2 and 3.
+    pub(crate) kinds: [Implementation; 3],
+    /// Settings for every node.
     pub(crate) settings: Properties,
-    /// The security protocol of the controllers' listener.
+    /// Security protocol of the controller listener.
     pub(crate) protocol: &'static str,
-    /// In the files of those that ask the controllers.
+    /// Settings for clients of the controllers.
     pub(crate) client: Properties,
 }
 
 impl Case {
-    /// So many nodes of ours, which hand over what they lead, and the others Kafka's.
-    pub(crate) fn new(release: Release, voters: Voters, ours: usize) -> Case {
-        let kind = |at| match at < ours {
-            true => Kind::Ours { keeps: false },
-            false => Kind::Kafka(release.version),
+    /// Creates a case with `bridge_nodes` kraft-bridge nodes that resign when elected; the rest run Kafka.
+    pub(crate) fn new(release: Release, voters: Voters, bridge_nodes: usize) -> Case {
+        let kind = |index| match index < bridge_nodes {
+            true => Implementation::Bridge {
+                keeps_leadership: false,
+            },
+            false => Implementation::Kafka(release.version),
         };
         Case {
             release,
@@ -80,24 +82,27 @@ impl Case {
         }
     }
 
-    /// Nodes of ours that stay leaders.
-    pub(crate) fn keeping(mut self) -> Case {
+    /// Lets the kraft-bridge nodes stay leader.
+    pub(crate) fn keep_leadership(mut self) -> Case {
         for kind in &mut self.kinds {
-            if let Kind::Ours { keeps } = kind {
+            if let Implementation::Bridge {
+                keeps_leadership: keeps,
+            } = kind
+            {
                 *keeps = true;
             }
         }
         self
     }
 
-    /// With this in every node's file.
+    /// Adds a setting for every node.
     pub(crate) fn with(mut self, key: &str, value: impl std::fmt::Display) -> Case {
         self.settings = self.settings.with(key, value);
         self
     }
 }
 
-/// Controllers 1, 2 and 3, and perhaps more that are added.
+/// Controllers 1, 2 and 3, plus any that are added later.
 pub(crate) struct Quorum {
     pub(crate) case: Case,
     pub(crate) dir: TempDir,
@@ -106,10 +111,10 @@ pub(crate) struct Quorum {
 }
 
 impl Quorum {
-    /// Formats the directories of all three; starts nothing.
+    /// Formats the three controllers without starting them.
     pub(crate) fn format(case: Case) -> Quorum {
         let dir = tempfile::tempdir().unwrap();
-        let tools = Tools::of(case.release.version).unwrap();
+        let tools = Tools::new(case.release.version).unwrap();
         let mut quorum = Quorum {
             case,
             dir,
@@ -119,62 +124,62 @@ impl Quorum {
         for (id, kind) in (1..).zip(quorum.case.kinds) {
             quorum.add_member(id, kind);
         }
-        for at in 0..quorum.members.len() {
-            quorum.write_config(&quorum.members[at]);
-            let initial = (quorum.case.voters == Voters::Dynamic).then(|| quorum.initial());
-            quorum.format_member(&quorum.members[at], initial.as_deref());
+        for index in 0..quorum.members.len() {
+            quorum.write_config(&quorum.members[index]);
+            let initial = (quorum.case.voters == Voters::Dynamic).then(|| quorum.initial_controllers());
+            quorum.format_member(&quorum.members[index], initial.as_deref());
         }
         quorum
     }
 
-    /// Formats and starts all three, Kafka's first, since one of them has to write the first records of the log.
+    /// Formats and starts the controllers. Kafka's start first, since one must write the log's first records.
     pub(crate) fn start(case: Case) -> Quorum {
         let mut quorum = Quorum::format(case);
-        let (ours, kafkas): (Vec<i32>, Vec<i32>) =
-            quorum.ids().into_iter().partition(|id| quorum.is_ours(*id));
-        quorum.start_together(&kafkas);
-        if kafkas.len() > ours.len() {
+        let (bridge_nodes, kafka_nodes): (Vec<i32>, Vec<i32>) =
+            quorum.ids().into_iter().partition(|id| quorum.is_bridge(*id));
+        quorum.start_together(&kafka_nodes);
+        if kafka_nodes.len() > bridge_nodes.len() {
             quorum.leader();
         }
-        quorum.start_together(&ours);
+        quorum.start_together(&bridge_nodes);
         quorum.leader();
         quorum
     }
 
-    fn add_member(&mut self, id: i32, kind: Kind) {
+    fn add_member(&mut self, id: i32, kind: Implementation) {
         let config = self.dir.path().join(format!("{id}.properties"));
         let dir = self.dir.path().join(format!("node-{id}"));
         let member = Member::new(id, kind, free_port().unwrap(), config, dir);
         self.members.push(member);
     }
 
-    /// One more controller, which does not vote yet.
-    pub(crate) fn add_observer(&mut self, id: i32, kind: Kind) {
+    /// Adds and formats a controller that is not a voter yet.
+    pub(crate) fn add_observer(&mut self, id: i32, kind: Implementation) {
         self.add_member(id, kind);
         let member = self.member(id);
         self.write_config(member);
         self.format_member(member, None);
     }
 
-    /// Stops one that was added, and forgets it.
+    /// Stops and removes an added controller.
     pub(crate) fn remove_member(&mut self, id: i32) {
         self.member_mut(id).stop();
-        complaints::of(self.member(id));
+        fault_scan::assert_member_has_no_faults(self.member(id));
         std::fs::remove_dir_all(&self.member(id).dir).unwrap();
         self.members.retain(|member| member.id != id);
     }
 
-    /// Sets a key in every file of a node that is written from now on.
+    /// Sets a key in every node configuration file that is written from now on.
     pub(crate) fn set(&mut self, key: &str, value: &str) {
         self.case.settings = self.case.settings.clone().with(key, value);
     }
 
-    /// Sets a key in the file of those that ask the controllers.
+    /// Sets a key in the client configuration.
     pub(crate) fn set_client(&mut self, key: &str, value: &str) {
         self.case.client = self.case.client.clone().with(key, value);
     }
 
-    /// Writes a node's file anew.
+    /// Rewrites a node's configuration file.
     pub(crate) fn write_config(&self, member: &Member) {
         let settings = self
             .settings(member.id, "controller")
@@ -187,7 +192,7 @@ impl Quorum {
         settings.write(&member.config).unwrap();
     }
 
-    /// What every node's file holds.
+    /// Returns the settings that every node has.
     pub(crate) fn settings(&self, id: i32, role: &str) -> Properties {
         let voters: Vec<&Member> = self.members.iter().filter(|member| member.id <= 3).collect();
         let (key, list): (_, Vec<String>) = match self.case.voters {
@@ -211,7 +216,7 @@ impl Quorum {
             .and(self.case.settings.clone())
     }
 
-    fn initial(&self) -> String {
+    fn initial_controllers(&self) -> String {
         let initial: Vec<String> = self
             .members
             .iter()
@@ -221,7 +226,7 @@ impl Quorum {
         initial.join(",")
     }
 
-    /// Formats a node's directory, as an operator would.
+    /// Formats a node's directory.
     pub(crate) fn format_member(&self, member: &Member, initial: Option<&str>) {
         let voters: &[&str] = match (self.case.voters, initial) {
             (Voters::Static, _) => &[],
@@ -231,14 +236,14 @@ impl Quorum {
         self.format_with(&member.config, voters);
     }
 
-    /// `kraft-bridge format` with this configuration.
-    pub(crate) fn format_with(&self, config: &std::path::Path, more: &[&str]) {
+    /// Runs `kraft-bridge format` with this configuration file.
+    pub(crate) fn format_with(&self, config: &std::path::Path, arguments: &[&str]) {
         let release = self.case.release.name;
         let output = Command::new(PROGRAM)
             .args(["format", "--cluster-id", CLUSTER_ID, "--release-version", release])
             .arg("--config")
             .arg(config)
-            .args(more)
+            .args(arguments)
             .output()
             .unwrap();
         assert!(
@@ -256,8 +261,8 @@ impl Quorum {
         self.members.iter_mut().find(|member| member.id == id).unwrap()
     }
 
-    pub(crate) fn is_ours(&self, id: i32) -> bool {
-        matches!(self.member(id).kind, Kind::Ours { .. })
+    pub(crate) fn is_bridge(&self, id: i32) -> bool {
+        matches!(self.member(id).kind, Implementation::Bridge { .. })
     }
 
     fn ids(&self) -> Vec<i32> {
@@ -273,14 +278,14 @@ impl Quorum {
         }
     }
 
-    /// Starts one.
+    /// Starts a node and waits until it listens.
     pub(crate) fn start_member(&mut self, id: i32) {
         let member = self.member_mut(id);
         member.spawn();
         member.wait_until_listening();
     }
 
-    /// Stops all that run, at the same moment.
+    /// Stops all running nodes at once.
     pub(crate) fn stop_all(&mut self) {
         let running = || |member: &&mut Member| member.is_started();
         self.members
@@ -290,14 +295,14 @@ impl Quorum {
         self.members.iter_mut().filter(running()).for_each(Member::stop);
     }
 
-    /// What one of Kafka's tools prints, asked through any controller that is up.
-    pub(crate) fn ask_controllers(&self, tool: Tool, arguments: &str) -> String {
+    /// Runs a Kafka tool against the controllers that are up. Returns its output.
+    pub(crate) fn run_tool(&self, tool: Tool, arguments: &str) -> String {
         let controllers = self.addresses().join(",");
         let arguments = format!("--bootstrap-controller {controllers} {arguments}");
         self.tools.call(tool, &arguments).unwrap()
     }
 
-    /// Listeners of those that can answer.
+    /// Returns the addresses of the controllers that are up.
     pub(crate) fn addresses(&self) -> Vec<String> {
         self.members
             .iter()
@@ -306,7 +311,7 @@ impl Quorum {
             .collect()
     }
 
-    /// The files of the metadata logs of the three.
+    /// Returns the metadata log directories of nodes 1, 2 and 3.
     pub(crate) fn log_dirs(&self) -> Vec<PathBuf> {
         self.members
             .iter()
@@ -316,14 +321,14 @@ impl Quorum {
     }
 }
 
-/// Of a test that failed, the files are kept.
+/// Keeps the files of a failed test.
 impl Drop for Quorum {
     fn drop(&mut self) {
         self.dir.disable_cleanup(std::thread::panicking());
     }
 }
 
-/// `host:port` of its listener.
+/// Returns the `host:port` of a node's listener.
 pub(crate) fn address(member: &Member) -> String {
     format!("127.0.0.1:{}", member.port)
 }

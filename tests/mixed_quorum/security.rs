@@ -1,4 +1,4 @@
-//! Controllers that trust nobody without a password that the log knows.
+//! Controllers that authenticate to each other with SCRAM credentials from the metadata log.
 
 use std::path::Path;
 use std::sync::LazyLock;
@@ -7,22 +7,22 @@ use kraft_bridge_harness::{Properties, Tool, keystore};
 use tempfile::TempDir;
 
 use crate::broker::Broker;
-use crate::ending::all_is_well;
-use crate::faults::ALL;
+use crate::faults::VOTERS;
 use crate::quorum::{Case, Quorum, Release, Voters};
+use crate::teardown::stop_and_verify;
 
-/// A made-up password of every store.
+/// Password of all key stores and trust stores.
 const STORE_PASSWORD: &str = "made-up-secret";
-/// Who every node is.
+/// The user that every node authenticates as.
 const USER: &str = "controller";
 const SCRAM: &str = "SCRAM-SHA-512";
 
-/// One key and certificate for every node, and a store that trusts it alone.
+/// A key store shared by all nodes, and a trust store with only its certificate.
 static STORES: LazyLock<TempDir> = LazyLock::new(|| {
     let dir = tempfile::tempdir().unwrap();
     let key = dir.path().join("key.p12");
-    keystore::make(&key, STORE_PASSWORD).unwrap();
-    keystore::trust(&dir.path().join("trust.p12"), &key, STORE_PASSWORD).unwrap();
+    keystore::create(&key, STORE_PASSWORD).unwrap();
+    keystore::create_truststore(&dir.path().join("trust.p12"), &key, STORE_PASSWORD).unwrap();
     dir
 });
 
@@ -40,7 +40,7 @@ pub(crate) fn stores() -> Properties {
 }
 
 pub(crate) fn authorized(users: &str) -> Properties {
-    // Clients of the broker need not log in.
+    // The broker's clients are unauthenticated.
     Properties::new()
         .with(
             "authorizer.class.name",
@@ -49,15 +49,15 @@ pub(crate) fn authorized(users: &str) -> Properties {
         .with("super.users", format!("{users};User:ANONYMOUS"))
 }
 
-fn module(kind: &str, more: &str) -> String {
+fn jaas_entry(kind: &str, options: &str) -> String {
     let module = format!("org.apache.kafka.common.security.{kind}LoginModule");
-    format!("{module} required username=\"{USER}\" password=\"{USER}-password\"{more};")
+    format!("{module} required username=\"{USER}\" password=\"{USER}-password\"{options};")
 }
 
-/// A log that nobody can read yet knows no password: the quorum begins with PLAIN, whose passwords are in the files,
-/// and turns to SCRAM node by node, while it goes on.
-pub(crate) fn passwords_come_from_the_log(release: Release, voters: Voters) {
-    let mut quorum = Quorum::start(with_passwords(release, voters));
+/// SCRAM needs a readable log, so the quorum starts with PLAIN, whose passwords are in the configuration
+/// files, and switches to SCRAM in a rolling restart.
+pub(crate) fn switch_to_scram(release: Release, voters: Voters) {
+    let mut quorum = Quorum::start(sasl_case(release, voters));
     let broker = Broker::start(&quorum);
     let password = format!(
         "--alter --entity-type users --entity-name {USER} --add-config {SCRAM}=[password={USER}-password]"
@@ -66,57 +66,60 @@ pub(crate) fn passwords_come_from_the_log(release: Release, voters: Voters) {
         .tools
         .run(&[broker.call(Tool::Configs, &password)])
         .unwrap();
-    broker.works(&quorum, "before");
+    broker.smoke_test(&quorum, "before");
     broker.stop();
 
-    log_in_by_scram(&mut quorum);
-    for id in ALL {
-        restart_with_its_file_written_anew(&mut quorum, id);
+    use_scram(&mut quorum);
+    for id in VOTERS {
+        restart_with_new_config(&mut quorum, id);
     }
     let broker = Broker::start(&quorum);
     quorum.set("listener.name.controller.sasl.enabled.mechanisms", SCRAM);
-    for id in ALL {
-        restart_with_its_file_written_anew(&mut quorum, id);
+    for id in VOTERS {
+        restart_with_new_config(&mut quorum, id);
     }
-    broker.works(&quorum, "after");
-    all_is_well(&mut quorum, Some(broker));
+    broker.smoke_test(&quorum, "after");
+    stop_and_verify(&mut quorum, Some(broker));
 }
 
-fn with_passwords(release: Release, voters: Voters) -> Case {
+fn sasl_case(release: Release, voters: Voters) -> Case {
     let mut case = Case::new(release, voters, 1);
     case.protocol = "SASL_SSL";
-    let own = |key: &str| format!("listener.name.controller.{key}");
-    let plain = module("plain.Plain", &format!(" user_{USER}=\"{USER}-password\""));
+    let listener_key = |key: &str| format!("listener.name.controller.{key}");
+    let plain = jaas_entry("plain.Plain", &format!(" user_{USER}=\"{USER}-password\""));
     case.settings = stores()
         .and(authorized(&format!("User:{USER}")))
-        .with(own("sasl.enabled.mechanisms"), format!("PLAIN,{SCRAM}"))
-        .with(own("plain.sasl.jaas.config"), plain)
-        .with(own("scram-sha-512.sasl.jaas.config"), module("scram.Scram", ""))
+        .with(listener_key("sasl.enabled.mechanisms"), format!("PLAIN,{SCRAM}"))
+        .with(listener_key("plain.sasl.jaas.config"), plain)
+        .with(
+            listener_key("scram-sha-512.sasl.jaas.config"),
+            jaas_entry("scram.Scram", ""),
+        )
         .with("sasl.mechanism.controller.protocol", "PLAIN");
     case.client = store("truststore", &STORES.path().join("trust.p12"))
         .with("security.protocol", "SASL_SSL")
         .with("sasl.mechanism", "PLAIN")
-        .with("sasl.jaas.config", module("plain.Plain", ""));
+        .with("sasl.jaas.config", jaas_entry("plain.Plain", ""));
     case
 }
 
-/// In the files that are written from now on.
-fn log_in_by_scram(quorum: &mut Quorum) {
+/// Selects SCRAM in the configuration files that are written from now on.
+fn use_scram(quorum: &mut Quorum) {
     quorum.set("sasl.mechanism.controller.protocol", SCRAM);
     quorum.set_client("sasl.mechanism", SCRAM);
-    quorum.set_client("sasl.jaas.config", &module("scram.Scram", ""));
+    quorum.set_client("sasl.jaas.config", &jaas_entry("scram.Scram", ""));
 }
 
-/// The node knows the passwords again before the next one goes: those of Kafka read the log anew from its start.
-fn restart_with_its_file_written_anew(quorum: &mut Quorum, id: i32) {
+/// Restarts a node with a new configuration and waits for its credentials. Kafka must replay the log first.
+fn restart_with_new_config(quorum: &mut Quorum, id: i32) {
     quorum.member_mut(id).kill();
     quorum.write_config(quorum.member(id));
     quorum.leader();
     quorum.start_member(id);
-    quorum.in_step(&ALL);
-    if quorum.is_ours(id) {
-        // What was committed at the first time is known as such at the second.
-        quorum.in_step(&ALL);
+    quorum.wait_until_caught_up(&VOTERS);
+    if quorum.is_bridge(id) {
+        // After the second wait, the node knows that the records of the first are committed.
+        quorum.wait_until_caught_up(&VOTERS);
     } else {
         quorum
             .member_mut(id)

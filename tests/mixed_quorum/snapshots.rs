@@ -1,4 +1,4 @@
-//! A node without the beginning of the log gets the leader's checkpoint (FetchSnapshot), in both directions.
+//! A node with an empty log fetches the leader's snapshot (FetchSnapshot), in both directions.
 
 use std::fs;
 use std::path::Path;
@@ -7,74 +7,74 @@ use std::time::Duration;
 use kraft_bridge_harness::pause;
 
 use crate::broker::Broker;
-use crate::ending::all_is_well;
-use crate::faults::is_emptied_and_started;
-use crate::leaders::lead;
+use crate::faults::wipe_and_restart;
+use crate::leaders::make_leader;
 use crate::quorum::{Case, Quorum, Release, Voters};
+use crate::teardown::stop_and_verify;
 
-const OURS: i32 = 1;
+const BRIDGE: i32 = 1;
 
-/// An emptied node of ours gets the checkpoint of a leader of Kafka's, and an emptied one of Kafka's that of ours.
-pub(crate) fn each_gets_the_others_checkpoint(release: Release, voters: Voters) {
+/// Wipes a kraft-bridge node under a Kafka leader, then a Kafka node under a kraft-bridge leader.
+pub(crate) fn wiped_node_fetches_snapshot(release: Release, voters: Voters) {
     let case = Case::new(release, voters, 1)
-        .keeping()
+        .keep_leadership()
         .with("metadata.log.max.record.bytes.between.snapshots", 3_000);
     let mut quorum = Quorum::start(case);
     let broker = Broker::start(&quorum);
-    broker.works(&quorum, "before");
+    broker.smoke_test(&quorum, "before");
 
-    lead(&mut quorum, 2);
-    has_a_checkpoint(&quorum, 2);
-    is_emptied_and_started(&mut quorum, OURS);
-    a_checkpoint_was_fetched(&quorum, 2, OURS);
+    make_leader(&mut quorum, 2);
+    wait_for_snapshot(&quorum, 2);
+    wipe_and_restart(&mut quorum, BRIDGE);
+    assert_snapshot_fetched(&quorum, 2, BRIDGE);
 
-    lead(&mut quorum, OURS);
-    has_a_checkpoint(&quorum, OURS);
-    is_emptied_and_started(&mut quorum, 3);
-    a_checkpoint_was_fetched(&quorum, OURS, 3);
+    make_leader(&mut quorum, BRIDGE);
+    wait_for_snapshot(&quorum, BRIDGE);
+    wipe_and_restart(&mut quorum, 3);
+    assert_snapshot_fetched(&quorum, BRIDGE, 3);
 
-    lead(&mut quorum, 3);
-    broker.works(&quorum, "after");
-    all_is_well(&mut quorum, Some(broker));
+    make_leader(&mut quorum, 3);
+    broker.smoke_test(&quorum, "after");
+    stop_and_verify(&mut quorum, Some(broker));
 }
 
-/// Waits until a node has written a checkpoint of its own: the records that say nothing are enough for it.
-fn has_a_checkpoint(quorum: &Quorum, id: i32) {
+/// Waits until a node has written a snapshot. No-op records are enough to trigger one.
+fn wait_for_snapshot(quorum: &Quorum, id: i32) {
     let log = quorum.member(id).dir.join("__cluster_metadata-0");
     for _ in 0..600 {
-        // The one that a quorum is formatted with stands for nothing.
-        let of_nothing = format!("{:020}-", 0);
-        if named(&log, ".checkpoint")
+        // Ignore the empty snapshot that formatting writes.
+        let initial_prefix = format!("{:020}-", 0);
+        if file_names(&log, ".checkpoint")
             .iter()
-            .any(|name| !name.starts_with(&of_nothing))
+            .any(|name| !name.starts_with(&initial_prefix))
         {
             return;
         }
         pause(Duration::from_millis(100));
     }
     panic!(
-        "node {id} has written no checkpoint within a minute: {:?}",
-        named(&log, "")
+        "node {id} wrote no snapshot within a minute: {:?}",
+        file_names(&log, "")
     );
 }
 
-/// The follower's log begins behind offset 0, at the end of a checkpoint that is the leader's, byte for byte.
-fn a_checkpoint_was_fetched(quorum: &Quorum, from: i32, to: i32) {
-    let [theirs, own] = [from, to].map(|id| quorum.member(id).dir.join("__cluster_metadata-0"));
-    let segments = named(&own, ".log");
+/// Asserts that the follower's log starts after offset 0, with a snapshot identical to the leader's.
+fn assert_snapshot_fetched(quorum: &Quorum, from: i32, to: i32) {
+    let [leader_dir, follower_dir] = [from, to].map(|id| quorum.member(id).dir.join("__cluster_metadata-0"));
+    let segments = file_names(&follower_dir, ".log");
     assert!(!segments.contains(&format!("{:020}.log", 0)), "{segments:?}");
-    let first = named(&own, ".checkpoint").remove(0);
+    let first = file_names(&follower_dir, ".checkpoint").remove(0);
     assert_eq!(
-        fs::read(own.join(&first)).unwrap(),
-        fs::read(theirs.join(&first)).unwrap(),
+        fs::read(follower_dir.join(&first)).unwrap(),
+        fs::read(leader_dir.join(&first)).unwrap(),
         "{first}"
     );
 }
 
-fn named(dir: &Path, ending: &str) -> Vec<String> {
+fn file_names(dir: &Path, suffix: &str) -> Vec<String> {
     let entries = fs::read_dir(dir).unwrap();
     let names = entries.map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned());
-    let mut names: Vec<String> = names.filter(|name| name.ends_with(ending)).collect();
+    let mut names: Vec<String> = names.filter(|name| name.ends_with(suffix)).collect();
     names.sort();
     names
 }

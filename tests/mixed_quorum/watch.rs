@@ -1,4 +1,4 @@
-//! Waiting for what a quorum says of itself (`kraft-bridge status`).
+//! Waits for conditions on the quorum's status, as reported by `kraft-bridge status`.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -11,37 +11,37 @@ use crate::PROGRAM;
 use crate::member::Member;
 use crate::quorum::Quorum;
 
-/// Longest wait for anything; a busy machine takes its time.
-const WAIT: Duration = Duration::from_mins(3);
-const POLL: Duration = Duration::from_millis(200);
+/// Timeout of every wait, generous for busy machines.
+const TIMEOUT: Duration = Duration::from_mins(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A quorum as its leader describes it.
+/// The quorum's status as reported by its leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Status {
     pub(crate) leader: i32,
     pub(crate) epoch: i64,
     pub(crate) high_watermark: i64,
-    /// Log end of each voter, if the leader has heard of it.
+    /// Log end offset of each voter, or `None` if the leader has had no fetch from it.
     pub(crate) voters: BTreeMap<i32, Option<i64>>,
     pub(crate) observers: BTreeMap<i32, Option<i64>>,
 }
 
 impl Status {
-    fn of(answer: &Value) -> Option<Status> {
+    fn from_json(json: &Value) -> Option<Status> {
         let id = |value: &Value| i32::try_from(value.as_i64()?).ok();
         let ends = |list: &str| -> Option<BTreeMap<i32, Option<i64>>> {
             let mut ends = BTreeMap::new();
-            for replica in answer[list].as_array()? {
+            for replica in json[list].as_array()? {
                 let end = ends.entry(id(&replica["nodeId"])?).or_default();
-                // A node that has lost its directory is an observer twice for a while.
+                // A node that lost its directory is listed as two observers for a while.
                 *end = replica["logEndOffset"].as_i64().max(*end);
             }
             Some(ends)
         };
         Some(Status {
-            leader: id(&answer["leaderId"])?,
-            epoch: answer["leaderEpoch"].as_i64()?,
-            high_watermark: answer["highWatermark"].as_i64()?,
+            leader: id(&json["leaderId"])?,
+            epoch: json["leaderEpoch"].as_i64()?,
+            high_watermark: json["highWatermark"].as_i64()?,
             voters: ends("voters")?,
             observers: ends("observers")?,
         })
@@ -49,14 +49,14 @@ impl Status {
 }
 
 impl Quorum {
-    /// Asks once; `None` if nobody leads, or the leader does not know yet what is committed.
+    /// Queries the status once. Returns `None` if there is no leader or no high watermark yet.
     pub(crate) fn status(&self) -> Option<Status> {
         let file = self.dir.path().join("status.properties");
-        // Enough to log in on a busy machine; nobody is asked who is known not to answer.
-        let patience = Properties::new()
+        // Long enough to authenticate on a busy machine. Nodes that are known to be down are not contacted.
+        let timeouts = Properties::new()
             .with("default.api.timeout.ms", 15_000)
             .with("request.timeout.ms", 10_000);
-        self.case.client.clone().and(patience).write(&file).unwrap();
+        self.case.client.clone().and(timeouts).write(&file).unwrap();
         let output = Command::new(PROGRAM)
             .args([
                 "--json",
@@ -67,44 +67,44 @@ impl Quorum {
             .arg(&file)
             .output()
             .unwrap();
-        Status::of(&serde_json::from_slice(&output.stdout).ok()?)
+        Status::from_json(&serde_json::from_slice(&output.stdout).ok()?)
     }
 
-    /// Waits until the quorum says something that suits.
-    pub(crate) fn wait_for(&self, what: &str, mut suits: impl FnMut(&Status) -> bool) -> Status {
+    /// Waits until the status satisfies the predicate.
+    pub(crate) fn wait_for(&self, description: &str, mut predicate: impl FnMut(&Status) -> bool) -> Status {
         let mut last = None;
-        let deadline = now() + WAIT;
+        let deadline = now() + TIMEOUT;
         while now() < deadline {
             let status = self.status();
             match status {
-                Some(status) if suits(&status) => return status,
+                Some(status) if predicate(&status) => return status,
                 status => last = status.or(last),
             }
-            pause(POLL);
+            pause(POLL_INTERVAL);
         }
         panic!(
-            "not within {WAIT:?}: {what}; the quorum was last seen as {last:?}\n{}",
+            "timed out after {TIMEOUT:?} waiting for {description}; last status: {last:?}\n{}",
             self.tails()
         );
     }
 
-    /// Waits for a leader that has committed something; its id.
+    /// Waits for a leader that has committed a record. Returns its id.
     pub(crate) fn leader(&self) -> i32 {
         self.wait_for("a leader", |_| true).leader
     }
 
-    /// Waits for a leader, unless all that could be would hand over to each other.
-    pub(crate) fn goes_on(&self) {
+    /// Waits for a leader, unless every available node would resign when elected.
+    pub(crate) fn wait_for_stable_leader(&self) {
         let stays = |member: &Member| member.is_up() && member.kind.stays_leader();
         if self.members.iter().any(stays) {
             self.leader();
         }
     }
 
-    /// Waits until every started voter has what is committed from now on; what is committed then.
-    pub(crate) fn in_step(&self, voters: &[i32]) -> Status {
+    /// Waits until these voters have replicated a record committed after the call. Returns the status.
+    pub(crate) fn wait_until_caught_up(&self, voters: &[i32]) -> Status {
         let before = self.wait_for("a leader", |_| true);
-        // What a leader was told before a directory was emptied counts no more once it has committed another record.
+        // Wait for a new record: the leader's offset for a wiped voter may be stale until then.
         let target = before.high_watermark + 1;
         self.wait_for(&format!("{voters:?} at {target}"), |status| {
             status.voters.keys().eq(voters)
@@ -113,7 +113,7 @@ impl Quorum {
         })
     }
 
-    /// What each running node has logged last.
+    /// Returns the tail of each node's output.
     fn tails(&self) -> String {
         let logs = self.members.iter().map(|member| {
             let output = std::fs::read(member.config.with_extension("out")).unwrap_or_default();

@@ -1,13 +1,13 @@
-//! Controllers that trust nobody without a certificate.
+//! Controllers that require mutual TLS.
 
 use crate::broker::Broker;
-use crate::ending::all_is_well;
-use crate::faults::{ALL, is_killed_and_started};
+use crate::faults::{VOTERS, kill_and_restart};
 use crate::quorum::{Case, Quorum, Release, Voters};
 use crate::security::{authorized, stores};
+use crate::teardown::stop_and_verify;
 
-/// Both sides of every connection show a certificate.
-pub(crate) fn certificates_are_shown(release: Release, voters: Voters) {
+/// Restarts every voter of a quorum in which both sides of each connection present a certificate.
+pub(crate) fn mutual_tls_works(release: Release, voters: Voters) {
     let mut case = Case::new(release, voters, 1);
     case.protocol = "SSL";
     case.settings = stores()
@@ -16,10 +16,10 @@ pub(crate) fn certificates_are_shown(release: Release, voters: Voters) {
     case.client = stores().with("security.protocol", "SSL");
     let mut quorum = Quorum::start(case);
     let broker = Broker::start(&quorum);
-    broker.works(&quorum, "before");
-    for id in ALL {
-        is_killed_and_started(&mut quorum, id);
+    broker.smoke_test(&quorum, "before");
+    for id in VOTERS {
+        kill_and_restart(&mut quorum, id);
     }
-    broker.works(&quorum, "after");
-    all_is_well(&mut quorum, Some(broker));
+    broker.smoke_test(&quorum, "after");
+    stop_and_verify(&mut quorum, Some(broker));
 }

@@ -1,4 +1,4 @@
-//! Who was fenced, as a controller's log tells.
+//! Counts broker fencings in the controllers' logs.
 
 use std::path::Path;
 
@@ -7,16 +7,16 @@ use kraft_bridge_metadata::records::{FencingChange, MetadataRecord};
 use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
 use kraft_bridge_raft::storage::log_dir::LogDir;
 
-/// Stops the cluster, each of whose brokers was stopped so often before: that fences it once each time, and nothing else does.
-pub(crate) fn nobody_was_fenced_without_reason(cluster: KraftCluster, stops: usize) {
+/// Stops the cluster and asserts that each broker was fenced only by its `stops` restarts and this stop.
+pub(crate) fn assert_no_spurious_fencing(cluster: KraftCluster, stops: usize) {
     let controllers = cluster.controllers.clone();
     cluster.stop().unwrap();
     for controller in controllers {
-        was_fenced_at_most(&controller.log_dir, stops + 1);
+        assert_fenced_at_most(&controller.log_dir, stops + 1);
     }
 }
 
-fn was_fenced_at_most(log_dir: &Path, stops: usize) {
+fn assert_fenced_at_most(log_dir: &Path, stops: usize) {
     let log = LogDir::open(&log_dir.join("__cluster_metadata-0")).unwrap();
     let mut fenced = [0; 3];
     let read = log.for_each(|_, entry| {
@@ -32,7 +32,7 @@ fn was_fenced_at_most(log_dir: &Path, stops: usize) {
     for (count, broker) in fenced.iter().zip(1..) {
         assert!(
             *count <= stops,
-            "broker {broker} was fenced {count} times, and stopped {stops} times"
+            "broker {broker} was fenced {count} times but stopped only {stops} times"
         );
     }
 }

@@ -1,7 +1,7 @@
-//! A cluster that was migrated and is led by three controllers of ours, under load for ten minutes: records are produced
-//! with acks=all by Kafka's own client and by librdkafka (kcat), everything that metadata holds is changed, every
-//! controller is killed in turn (SIGKILL) and every broker restarted. Nothing acknowledged is lost, and no broker is
-//! fenced that was not stopped.
+//! Ten-minute soak test of a migrated cluster with three kraft-bridge controllers. Kafka's client and
+//! librdkafka (kcat) produce with acks=all and all kinds of metadata change, while each controller is killed
+//! (SIGKILL) and each broker restarted in turn. Nothing acknowledged may be lost, and only stopped brokers
+//! may be fenced.
 //!
 //! ```text
 //! cargo test --test native_quorum_long
@@ -9,7 +9,7 @@
 //! ```
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![expect(clippy::print_stdout, reason = "what was done is told with --nocapture")]
+#![expect(clippy::print_stdout, reason = "a summary is shown with --nocapture")]
 
 #[path = "../one_shot/administration.rs"]
 mod administration;
@@ -31,11 +31,11 @@ fn duration() -> Duration {
 }
 
 #[test]
-fn nothing_acknowledged_is_lost_by_brokers_of_3_9() {
-    load::nothing_acknowledged_is_lost(
+fn no_acknowledged_data_is_lost_with_kafka_3_9() {
+    load::run_soak(
         &Case {
             controllers: 3,
-            ours: true,
+            use_bridge: true,
             ..Case::new("3.9.2", "3.9.2")
         },
         duration(),
@@ -43,11 +43,11 @@ fn nothing_acknowledged_is_lost_by_brokers_of_3_9() {
 }
 
 #[test]
-fn nothing_acknowledged_is_lost_by_brokers_of_4_3() {
-    load::nothing_acknowledged_is_lost(
+fn no_acknowledged_data_is_lost_with_kafka_4_3() {
+    load::run_soak(
         &Case {
             controllers: 3,
-            ours: true,
+            use_bridge: true,
             ..Case::new("3.9.2", "4.3.1")
         },
         duration(),

@@ -1,36 +1,36 @@
-//! What administrators do afterwards with Kafka's own tools, through brokers that our controllers lead, and at the
-//! controllers themselves.
+//! Administers a migrated cluster with Kafka's tools, both through brokers and directly at the kraft-bridge
+//! controllers.
 
-use kraft_bridge_harness::{Call, KraftCluster, Stopped, Tool, Tools, witness};
+use kraft_bridge_harness::{Call, KraftCluster, StoppedCluster, Tool, Tools, witness};
 
 use crate::migration::Case;
 
 const TOPIC: &str = "administered";
 const PASSWORD: &str = "carols-password";
 
-/// The tools of a release, and where they are pointed to.
+/// The tools of a release, with connection arguments for brokers and controllers.
 struct Administrator<'a> {
     tools: Tools,
     connection: String,
     controllers: String,
     case: &'a Case,
-    stopped: &'a Stopped,
+    stopped: &'a StoppedCluster,
 }
 
-/// Topics, users, ACLs, quotas, tokens, configs, leaders and features are changed, seen changed, and changed back.
-pub(crate) fn everything_can_be_changed(case: &Case, stopped: &Stopped, cluster: &KraftCluster) {
+/// Changes, checks and reverts topics, users, ACLs, quotas, tokens, configs, leaders and features.
+pub(crate) fn run_admin_operations(case: &Case, stopped: &StoppedCluster, cluster: &KraftCluster) {
     let administrator = Administrator {
-        tools: Tools::of(case.to).unwrap(),
+        tools: Tools::new(case.to).unwrap(),
         connection: stopped.brokers.connection(),
         controllers: format!("--bootstrap-controller {}", cluster.controller_addresses()),
         case,
         stopped,
     };
-    administrator.makes();
-    administrator.sees();
-    administrator.gives_and_takes_tokens();
-    administrator.lowers_and_raises_a_feature();
-    administrator.unmakes();
+    administrator.apply_changes();
+    administrator.assert_changes_visible();
+    administrator.create_renew_and_expire_token();
+    administrator.downgrade_and_upgrade_feature();
+    administrator.revert_changes();
 }
 
 impl Administrator<'_> {
@@ -38,7 +38,7 @@ impl Administrator<'_> {
         Call::new(tool, &format!("{} {arguments}", self.connection))
     }
 
-    fn at_controllers(&self, tool: Tool, arguments: &str) -> Call {
+    fn controller_call(&self, tool: Tool, arguments: &str) -> Call {
         Call::new(tool, &format!("{} {arguments}", self.controllers))
     }
 
@@ -47,12 +47,12 @@ impl Administrator<'_> {
         self.call(Tool::Configs, &arguments)
     }
 
-    fn makes(&self) {
+    fn apply_changes(&self) {
         let grant = "--add --allow-principal User:carol";
         let arguments = format!("--create --topic {TOPIC} --partitions 3 --replication-factor 2");
         let create = self.call(Tool::Topics, &format!("{arguments} --config retention.ms=100000"));
         self.tools.run(&[create]).unwrap();
-        // The tool asks any broker whether there is such a topic: each has heard of it by the time of another JVM.
+        // The tool checks for the topic on any broker. By the time a new JVM has started, all know it.
         let mut calls = vec![
             self.call(Tool::Topics, &format!("--alter --topic {TOPIC} --partitions 5")),
             self.configs("topics", TOPIC, "--add-config cleanup.policy=compact"),
@@ -69,7 +69,7 @@ impl Administrator<'_> {
                 &format!("{grant} --operation Read --group {TOPIC}- --resource-pattern-type prefixed"),
             ),
             self.election(),
-            self.at_controllers(
+            self.controller_call(
                 Tool::Configs,
                 "--alter --entity-type brokers --entity-default --add-config log.cleaner.backoff.ms=21000",
             ),
@@ -80,7 +80,7 @@ impl Administrator<'_> {
                 "administered",
                 "--add-config consumer.session.timeout.ms=50000",
             ));
-            calls.push(self.at_controllers(
+            calls.push(self.controller_call(
                 Tool::Acls,
                 &format!("{grant} --operation Describe --transactional-id {TOPIC}"),
             ));
@@ -88,7 +88,7 @@ impl Administrator<'_> {
         self.tools.run(&calls).unwrap();
     }
 
-    /// The preferred leaders, whether or not others lead.
+    /// Builds a preferred leader election for all partitions, whether or not it is needed.
     fn election(&self) -> Call {
         let brokers = &self.stopped.brokers;
         let arguments = format!(
@@ -104,7 +104,7 @@ impl Administrator<'_> {
         self.call(Tool::Configs, &arguments)
     }
 
-    fn sees(&self) {
+    fn assert_changes_visible(&self) {
         let brokers = &self.stopped.brokers;
         let file = brokers.client_file("carol");
         brokers.client(PASSWORD, "carol", "").write(&file).unwrap();
@@ -113,11 +113,11 @@ impl Administrator<'_> {
             self.call(Tool::Topics, &format!("--describe --topic {TOPIC}")),
             self.describe("users", "carol"),
             self.call(Tool::Acls, "--list --principal User:carol"),
-            self.at_controllers(Tool::Configs, "--describe --entity-type brokers --entity-default"),
+            self.controller_call(Tool::Configs, "--describe --entity-type brokers --entity-default"),
             self.describe("client-metrics", "all"),
         ];
-        let printed = self.tools.run(&calls).unwrap();
-        let shown = [
+        let output = self.tools.run(&calls).unwrap();
+        let expected = [
             vec![
                 "PartitionCount: 5",
                 "cleanup.policy=compact",
@@ -128,18 +128,18 @@ impl Administrator<'_> {
             vec!["log.cleaner.backoff.ms=21000"],
             vec!["interval.ms=10000"],
         ];
-        for ((call, printed), shown) in calls.iter().zip(&printed).zip(shown) {
-            for text in shown {
+        for ((call, output), expected) in calls.iter().zip(&output).zip(expected) {
+            for text in expected {
                 assert!(
-                    printed.contains(text),
-                    "{text} in what {call:?} prints:\n{printed}"
+                    output.contains(text),
+                    "{text} is missing from the output of {call:?}:\n{output}"
                 );
             }
         }
     }
 
-    fn gives_and_takes_tokens(&self) {
-        let printed = self
+    fn create_renew_and_expire_token(&self) {
+        let output = self
             .tools
             .run(&[self.call(
                 Tool::Tokens,
@@ -147,10 +147,10 @@ impl Administrator<'_> {
             )])
             .unwrap()
             .concat();
-        let line = printed.lines().rfind(|line| line.contains("User:admin"));
-        let line = line.unwrap_or_else(|| panic!("no token in: {printed}"));
+        let line = output.lines().rfind(|line| line.contains("User:admin"));
+        let line = line.unwrap_or_else(|| panic!("no token in: {output}"));
         let hmac = line.split_whitespace().nth(1).unwrap();
-        let printed = self
+        let output = self
             .tools
             .run(&[
                 self.call(
@@ -164,31 +164,31 @@ impl Administrator<'_> {
                 ),
             ])
             .unwrap();
-        assert!(printed[0].contains("Completed renew operation"), "{printed:?}");
-        assert!(printed[1].contains(hmac), "{printed:?}");
-        assert!(printed[2].contains("Completed expire operation"), "{printed:?}");
+        assert!(output[0].contains("Completed renew operation"), "{output:?}");
+        assert!(output[1].contains(hmac), "{output:?}");
+        assert!(output[2].contains("Completed expire operation"), "{output:?}");
     }
 
-    /// One of which nothing is written, so that it may go down.
-    fn lowers_and_raises_a_feature(&self) {
+    /// Downgrades and upgrades a feature whose level does not affect stored metadata.
+    fn downgrade_and_upgrade_feature(&self) {
         let (feature, lower, higher) = match self.case.is_to_kafka_4() {
             true => ("streams.version", 0, 1),
             false => ("metadata.version", 20, 21),
         };
         let lowered = self.call(Tool::Features, &format!("downgrade --feature {feature}={lower}"));
-        let raised = self.at_controllers(Tool::Features, &format!("upgrade --feature {feature}={higher}"));
-        let printed = self.tools.run(&[lowered, raised]).unwrap();
+        let raised = self.controller_call(Tool::Features, &format!("upgrade --feature {feature}={higher}"));
+        let output = self.tools.run(&[lowered, raised]).unwrap();
         assert!(
-            printed[0].contains(&format!("was downgraded to {lower}")),
-            "{printed:?}"
+            output[0].contains(&format!("was downgraded to {lower}")),
+            "{output:?}"
         );
         assert!(
-            printed[1].contains(&format!("was upgraded to {higher}")),
-            "{printed:?}"
+            output[1].contains(&format!("was upgraded to {higher}")),
+            "{output:?}"
         );
     }
 
-    fn unmakes(&self) {
+    fn revert_changes(&self) {
         let calls = [
             self.call(
                 Tool::Acls,
@@ -205,12 +205,12 @@ impl Administrator<'_> {
             self.describe("users", "carol"),
             self.call(Tool::Acls, "--list --principal User:carol"),
         ];
-        let printed = self.tools.run(&calls).unwrap();
-        for (printed, gone) in printed.iter().zip([TOPIC, "SCRAM", "operation=ALL"]) {
-            let is_gone = !printed.lines().any(|line| line.contains(gone));
-            assert!(is_gone, "{gone} in {printed}");
+        let output = self.tools.run(&calls).unwrap();
+        for (output, removed) in output.iter().zip([TOPIC, "SCRAM", "operation=ALL"]) {
+            let is_gone = !output.lines().any(|line| line.contains(removed));
+            assert!(is_gone, "{removed} in {output}");
         }
-        let refused = witness(&self.stopped.brokers, "carol", "ping");
-        assert!(refused.is_err(), "carol logs in still");
+        let result = witness(&self.stopped.brokers, "carol", "ping");
+        assert!(result.is_err(), "carol can still authenticate");
     }
 }

@@ -1,23 +1,23 @@
-//! What must be the same afterwards, and the differences that MIGRATION.md explains in section 11.
+//! Checks of what a migration must preserve, allowing for the differences in MIGRATION.md, section 11.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use kraft_bridge_harness::fill::{DOOMED, GROUP, MOVING};
-use kraft_bridge_harness::{KraftCluster, Observation, Stopped, Tool, Tools, witness};
+use kraft_bridge_harness::fill::{DELETED_TOPIC, GROUP, REASSIGNED_TOPIC};
+use kraft_bridge_harness::{KraftCluster, Observation, StoppedCluster, Tool, Tools, witness};
 
 use crate::migration::{Case, kraft_bridge, source};
 
-/// Kafka's tools print the same, apart from what is explained.
-pub(crate) fn the_tools_print_the_same(case: &Case, before: &Observation, after: &Observation) {
+/// Asserts that Kafka's tools print the same before and after, apart from the documented differences.
+pub(crate) fn assert_descriptions_match(case: &Case, before: &Observation, after: &Observation) {
     let unexplained: Vec<String> = before
         .description
         .differences(&after.description)
         .into_iter()
-        .filter(|difference| !is_explained(case, difference))
+        .filter(|difference| !is_documented(case, difference))
         .collect();
     assert_eq!(unexplained, [""; 0], "{case:?}");
-    for (what, at_least) in [
+    for (entity, at_least) in [
         ("partition", 200),
         ("acl", 6),
         ("user", 7),
@@ -25,50 +25,50 @@ pub(crate) fn the_tools_print_the_same(case: &Case, before: &Observation, after:
         ("group", 12),
     ] {
         assert!(
-            after.description.count(what) >= at_least,
-            "{what} in {}",
+            after.description.count(entity) >= at_least,
+            "{entity} in {}",
             after.description
         );
     }
 }
 
-fn is_explained(case: &Case, difference: &str) -> bool {
-    let pending_deletion = difference.starts_with(&format!("- topic {DOOMED}:"))
-        || difference.starts_with(&format!("- partition {DOOMED}-"));
-    let form_for_4 = [
-        // Eligible leader replicas need it on the cluster's level; the value is what brokers had in their files.
+fn is_documented(case: &Case, difference: &str) -> bool {
+    let pending_deletion = difference.starts_with(&format!("- topic {DELETED_TOPIC}:"))
+        || difference.starts_with(&format!("- partition {DELETED_TOPIC}-"));
+    let kafka_4_changes = [
+        // ELR needs this at cluster level; the value comes from the brokers' configuration files.
         "+ config brokers in the cluster: min.insync.replicas=1 sensitive=false",
-        // Unknown to 4.x.
+        // Removed in 4.x.
         "- config topic single: message.timestamp.difference.max.ms=9000000000 sensitive=false",
     ];
-    // Brokers of 2.8 tell the names of SCRAM users as ZooKeeper stores them.
+    // Kafka 2.8 reports SCRAM user names in their ZooKeeper encoding.
     let stored_name = case.from.starts_with("2.8")
         && [
             "- user user-principal 'ops%40example.com': SCRAM-SHA-512 4096 iterations",
             "+ user user-principal 'ops@example.com': SCRAM-SHA-512 4096 iterations",
         ]
         .contains(&difference);
-    pending_deletion || stored_name || (case.is_to_kafka_4() && form_for_4.contains(&difference))
+    pending_deletion || stored_name || (case.is_to_kafka_4() && kafka_4_changes.contains(&difference))
 }
 
-/// `verify` finds the same cluster in ZooKeeper's files and in the directory of each controller.
-pub(crate) fn verify_finds_the_directories_equal(stopped: &Stopped, cluster: &KraftCluster) {
+/// Asserts that `verify` finds ZooKeeper's files equal to each controller's directory.
+pub(crate) fn assert_directories_verify(stopped: &StoppedCluster, cluster: &KraftCluster) {
     for controller in &cluster.controllers {
-        verify_finds_equal(stopped, &controller.config_file.display().to_string());
+        assert_verifies(stopped, &controller.config_file.display().to_string());
     }
 }
 
-/// `verify` finds the same cluster in ZooKeeper's files and in the quorum that runs.
-pub(crate) fn verify_finds_the_quorum_equal(stopped: &Stopped, cluster: &KraftCluster) {
-    verify_finds_equal(stopped, &format!("kafka://{}", cluster.controller_addresses()));
+/// Asserts that `verify` finds ZooKeeper's files equal to the live quorum.
+pub(crate) fn assert_quorum_verifies(stopped: &StoppedCluster, cluster: &KraftCluster) {
+    assert_verifies(stopped, &format!("kafka://{}", cluster.controller_addresses()));
 }
 
-/// `verify --watch` finds them equal pass after pass, the ensemble started again; one of 3.4 cannot be watched, and
-/// is read each time.
-pub(crate) fn watch_finds_the_running_sides_equal(stopped: &Stopped, cluster: &KraftCluster) {
+/// Restarts ZooKeeper and asserts that every pass of `verify --watch` is equal. ZooKeeper 3.4 cannot be
+/// watched and is reread on each pass.
+pub(crate) fn assert_watch_verifies(stopped: &StoppedCluster, cluster: &KraftCluster) {
     let zookeeper = stopped.start_zookeeper().unwrap();
     let [_, _, old_config, path] = source(stopped);
-    let answer = kraft_bridge([
+    let output = kraft_bridge([
         "verify",
         "--json",
         "--watch",
@@ -80,23 +80,23 @@ pub(crate) fn watch_finds_the_running_sides_equal(stopped: &Stopped, cluster: &K
         &old_config,
         &path,
     ]);
-    let answers = serde_json::Deserializer::from_str(&answer).into_iter();
-    let passes: Vec<serde_json::Value> = answers
+    let objects = serde_json::Deserializer::from_str(&output).into_iter();
+    let passes: Vec<serde_json::Value> = objects
         .map(Result::unwrap)
-        .filter(|answer: &serde_json::Value| answer["kind"] == "pass")
+        .filter(|output: &serde_json::Value| output["kind"] == "pass")
         .collect();
-    assert_eq!(passes.len(), 3, "{answer}");
+    assert_eq!(passes.len(), 3, "{output}");
     for pass in passes {
-        assert_eq!(pass["verdict"], "equal", "{answer}");
+        assert_eq!(pass["verdict"], "equal", "{output}");
     }
     zookeeper.stop().unwrap();
 }
 
-fn verify_finds_equal(stopped: &Stopped, target: &str) {
+fn assert_verifies(stopped: &StoppedCluster, target: &str) {
     let arguments = ["verify", "--json", "--settle", "2s", "--with", target].map(str::to_owned);
-    let answer = kraft_bridge(arguments.into_iter().chain(source(stopped)));
-    let report: serde_json::Value = serde_json::from_str(&answer).unwrap();
-    assert_eq!(report["verdict"], "equal", "{answer}");
+    let output = kraft_bridge(arguments.into_iter().chain(source(stopped)));
+    let report: serde_json::Value = serde_json::from_str(&output).unwrap();
+    assert_eq!(report["verdict"], "equal", "{output}");
     assert_eq!(report["relation"], "copied");
     for (kind, at_least) in [
         ("topics", 45),
@@ -114,8 +114,8 @@ fn verify_finds_equal(stopped: &Stopped, target: &str) {
     }
 }
 
-/// Every record of every kept topic is there, and a member of the group goes on where the group left off.
-pub(crate) fn every_record_is_consumed(stopped: &Stopped, after: &Observation) {
+/// Asserts that all records of the migrated topics exist, and that the group resumes at its offsets.
+pub(crate) fn assert_records_preserved(stopped: &StoppedCluster, after: &Observation) {
     let before = &stopped.before;
     assert_eq!(after.contents, before.contents);
     assert_eq!(after.remaining, before.remaining);
@@ -130,13 +130,13 @@ pub(crate) fn every_record_is_consumed(stopped: &Stopped, after: &Observation) {
     assert_eq!(read, before.remaining);
 }
 
-/// Topics keep their ids, partitions their ends, and each was led once more since ZooKeeper wrote its last epoch.
-pub(crate) fn ids_and_epochs_go_on(stopped: &Stopped, after: &Observation) {
+/// Asserts that topic ids and end offsets are preserved, and that leader epochs exceed those in ZooKeeper.
+pub(crate) fn assert_ids_and_epochs_preserved(stopped: &StoppedCluster, after: &Observation) {
     let kept = stopped
         .before
         .partitions
         .iter()
-        .filter(|(name, _)| !name.starts_with(DOOMED));
+        .filter(|(name, _)| !name.starts_with(DELETED_TOPIC));
     for (name, before) in kept {
         let after = &after.partitions[name];
         // Before 2.8 topics have no ids.
@@ -152,22 +152,22 @@ pub(crate) fn ids_and_epochs_go_on(stopped: &Stopped, after: &Observation) {
     }
 }
 
-/// No replica was set aside, deleted or begun anew: each directory of a kept topic is the one that was there before.
-pub(crate) fn no_replica_is_lost(
+/// Asserts that no replica directory of a migrated topic was marked as stray, deleted or recreated.
+pub(crate) fn assert_replicas_preserved(
     cluster: &KraftCluster,
     before: &BTreeMap<PathBuf, u64>,
     after: &BTreeMap<PathBuf, u64>,
 ) {
-    let is_doomed = |path: &PathBuf| {
+    let is_deleted = |path: &PathBuf| {
         path.file_name()
-            .is_some_and(|name| name.to_string_lossy().starts_with(DOOMED))
+            .is_some_and(|name| name.to_string_lossy().starts_with(DELETED_TOPIC))
     };
-    // What an earlier deletion left behind goes away when a broker starts.
+    // A starting broker removes the leftovers of earlier deletions.
     let is_leftover = |path: &PathBuf| path.to_string_lossy().ends_with("-delete");
     let kept = |directories: &BTreeMap<PathBuf, u64>| -> BTreeMap<PathBuf, u64> {
         let kept = directories
             .iter()
-            .filter(|(path, _)| !is_doomed(path) && !is_leftover(path));
+            .filter(|(path, _)| !is_deleted(path) && !is_leftover(path));
         kept.map(|(path, inode)| (path.clone(), *inode)).collect()
     };
     assert_eq!(kept(after), kept(before));
@@ -175,15 +175,15 @@ pub(crate) fn no_replica_is_lost(
         .logs()
         .unwrap()
         .lines()
-        .filter(|line| line.to_lowercase().contains("stray") && !line.contains(DOOMED))
+        .filter(|line| line.to_lowercase().contains("stray") && !line.contains(DELETED_TOPIC))
         .map(str::to_owned)
         .collect();
     assert_eq!(strays, [""; 0]);
 }
 
-/// SCRAM users log in with their passwords, and a delegation token with its HMAC. The TLS listener presents the
-/// certificate of the keystore that a dynamic config names, which the broker opens with the password beside it.
-pub(crate) fn everybody_can_log_in(stopped: &Stopped) {
+/// Asserts that SCRAM users and the delegation token authenticate, and that the TLS listener uses the
+/// keystore and password from the dynamic config.
+pub(crate) fn assert_authentication_works(stopped: &StoppedCluster) {
     let users: &[&str] = if stopped.brokers.at_least(1, 1) {
         &["admin", "alice", "token", "tls"]
     } else {
@@ -195,14 +195,14 @@ pub(crate) fn everybody_can_log_in(stopped: &Stopped) {
     }
 }
 
-/// The reassignment goes on, and ends once its throttle is raised.
-pub(crate) fn the_reassignment_ends(case: &Case, stopped: &Stopped) {
+/// Asserts that the reassignment is still in progress and completes once its throttle is raised.
+pub(crate) fn assert_reassignment_completes(case: &Case, stopped: &StoppedCluster) {
     let connection = format!(
         "--bootstrap-server {} --command-config {}",
         stopped.brokers.bootstrap_servers(),
         stopped.brokers.client_file("admin").display()
     );
-    let tools = Tools::of(case.to).unwrap();
+    let tools = Tools::new(case.to).unwrap();
     let reassignment = stopped.brokers.dir.join("reassignment.json");
     let faster = format!(
         "{connection} --execute --additional --throttle 100000000 --reassignment-json-file {}",
@@ -210,7 +210,7 @@ pub(crate) fn the_reassignment_ends(case: &Case, stopped: &Stopped) {
     );
     tools.call(Tool::Reassign, &faster).unwrap();
     witness(&stopped.brokers, "admin", "await 3 120 isr").unwrap();
-    let arguments = format!("{connection} --describe --topic {MOVING}");
+    let arguments = format!("{connection} --describe --topic {REASSIGNED_TOPIC}");
     let topics = tools.call(Tool::Topics, &arguments).unwrap();
     assert_eq!(topics.matches("Replicas: 2,3\t").count(), 2, "{topics}");
 }

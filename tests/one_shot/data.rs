@@ -3,17 +3,17 @@
 use std::path::PathBuf;
 
 use kraft_bridge_harness::fill::GROUP;
-use kraft_bridge_harness::{KraftCluster, Stopped};
+use kraft_bridge_harness::{KraftCluster, StoppedCluster};
 use serde_json::Value;
 
 use crate::migration::{kraft_bridge, source};
 
-fn directory(stopped: &Stopped) -> PathBuf {
+fn directory(stopped: &StoppedCluster) -> PathBuf {
     stopped.brokers.dir.join("offsets")
 }
 
 /// Runs `record-offsets` for every stopped broker.
-pub(crate) fn record_offsets(stopped: &Stopped, cluster: &KraftCluster) {
+pub(crate) fn record_offsets(stopped: &StoppedCluster, cluster: &KraftCluster) {
     for broker in &stopped.brokers.members {
         let config = format!("--config={}", cluster.config_file(broker).display());
         kraft_bridge([
@@ -25,7 +25,7 @@ pub(crate) fn record_offsets(stopped: &Stopped, cluster: &KraftCluster) {
 }
 
 /// Runs `verify` with the data check as `user`, and returns the exit status and the report.
-pub(crate) fn verify(stopped: &Stopped, cluster: &KraftCluster, user: &str) -> (Option<i32>, Value) {
+pub(crate) fn verify(stopped: &StoppedCluster, cluster: &KraftCluster, user: &str) -> (Option<i32>, Value) {
     let output = assert_cmd::Command::cargo_bin("kraft-bridge")
         .unwrap()
         .args(["verify", "--json", "--settle=1s"])
@@ -45,8 +45,9 @@ pub(crate) fn verify(stopped: &Stopped, cluster: &KraftCluster, user: &str) -> (
     )
 }
 
-/// Asserts that the data check passes with the cluster's real counts, and is inconclusive without permissions.
-pub(crate) fn assert_data_is_complete(stopped: &Stopped, cluster: &KraftCluster) {
+/// Asserts that the data check passes with the cluster's real counts, and is inconclusive without
+/// permissions.
+pub(crate) fn assert_data_is_complete(stopped: &StoppedCluster, cluster: &KraftCluster) {
     let (status, report) = verify(stopped, cluster, "admin");
     let data = &report["data"];
     assert_eq!(status, Some(0), "{data:#} {:#}", report["notCompared"]);
@@ -62,19 +63,24 @@ pub(crate) fn assert_data_is_complete(stopped: &Stopped, cluster: &KraftCluster)
         let content = std::fs::read(file.unwrap().path()).unwrap();
         serde_json::from_slice::<Value>(&content).unwrap()["replicas"].take()
     });
-    let replicas: Vec<Value> = recordings.flat_map(|it| it.as_array().unwrap().clone()).collect();
-    let orders: Vec<&Value> = replicas.iter().filter(|it| it["topic"] == "orders").collect();
+    let replicas: Vec<Value> = recordings
+        .flat_map(|entry| entry.as_array().unwrap().clone())
+        .collect();
+    let orders: Vec<&Value> = replicas
+        .iter()
+        .filter(|entry| entry["topic"] == "orders")
+        .collect();
     assert_eq!(orders.len(), 36);
     assert!(
         orders
             .iter()
-            .all(|it| it["logStartOffset"] == 0 && it["logEndOffset"] == 400),
+            .all(|entry| entry["logStartOffset"] == 0 && entry["logEndOffset"] == 400),
         "{orders:?}"
     );
     assert!(
         replicas
             .iter()
-            .any(|it| it["groups"][GROUP]["orders"]["11"] == 200)
+            .any(|entry| entry["groups"][GROUP]["orders"]["11"] == 200)
     );
 
     let (status, report) = verify(stopped, cluster, "alice");

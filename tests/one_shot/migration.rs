@@ -1,4 +1,4 @@
-//! A migration as an operator makes it: stop, `migrate`, `prepare-broker`, start.
+//! Runs an offline migration like an operator: stop, `migrate`, `prepare-broker`, start.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -6,9 +6,9 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kraft_bridge_harness::kraft::Voters;
-use kraft_bridge_harness::{KraftCluster, Shutdown, Stopped};
+use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster};
 
-/// From which release to which, and with which controllers.
+/// Source release, target release and controller setup of a migration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Case {
     pub(crate) from: &'static str,
@@ -16,12 +16,12 @@ pub(crate) struct Case {
     pub(crate) to: &'static str,
     pub(crate) controllers: i32,
     pub(crate) voters: Voters,
-    /// Whether the controllers are ours instead of Kafka's.
-    pub(crate) ours: bool,
+    /// Whether the controllers run kraft-bridge instead of Apache Kafka.
+    pub(crate) use_bridge: bool,
 }
 
 impl Case {
-    /// A single controller with a static voter list, brokers that were stopped at the same moment.
+    /// Creates a case with one static voter and brokers that stopped simultaneously.
     pub(crate) fn new(from: &'static str, to: &'static str) -> Case {
         Case {
             from,
@@ -29,19 +29,19 @@ impl Case {
             to,
             controllers: 1,
             voters: Voters::Static,
-            ours: false,
+            use_bridge: false,
         }
     }
 
-    /// Whether the new cluster runs Kafka 4.
+    /// Returns true if the target is Kafka 4.
     pub(crate) fn is_to_kafka_4(&self) -> bool {
         self.to.starts_with("4.")
     }
 
     /// Starts the controllers.
     pub(crate) fn start_controllers(&self, cluster: &mut KraftCluster) {
-        if self.ours {
-            cluster.start_controllers_by(serve, "serving").unwrap();
+        if self.use_bridge {
+            cluster.start_controllers_with(serve, "serving").unwrap();
         } else {
             cluster.start_controllers().unwrap();
         }
@@ -52,7 +52,7 @@ impl Case {
     }
 }
 
-/// Our program as a controller with this configuration file.
+/// Returns the command that runs a kraft-bridge controller with this configuration file.
 pub(crate) fn serve(config: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
     command.args(["serve", "--config"]).arg(config);
@@ -60,29 +60,29 @@ pub(crate) fn serve(config: &Path) -> Command {
     command
 }
 
-/// The old clusters that were made so far, by release and form of stop. Holding it lets one case run at a time.
-pub(crate) struct Clusters(MutexGuard<'static, BTreeMap<String, Stopped>>);
+/// Cache of source clusters by release and kind of shutdown. Holding it serializes the cases.
+pub(crate) struct Clusters(MutexGuard<'static, BTreeMap<String, StoppedCluster>>);
 
 impl Clusters {
-    /// Waits until no other case runs.
+    /// Waits until no other case is running.
     pub(crate) fn lock() -> Clusters {
-        static CLUSTERS: Mutex<BTreeMap<String, Stopped>> = Mutex::new(BTreeMap::new());
-        // A case that failed has not spoilt the clusters: each works on a copy.
+        static CLUSTERS: Mutex<BTreeMap<String, StoppedCluster>> = Mutex::new(BTreeMap::new());
+        // A failed case cannot corrupt the cache, since each case works on a copy.
         Clusters(CLUSTERS.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// A copy of the stopped cluster of a release; it is filled and stopped when first asked for.
-    pub(crate) fn copy(&mut self, from: &str, shutdown: Shutdown) -> Stopped {
+    /// Returns a copy of the stopped cluster of a release, creating the original on first use.
+    pub(crate) fn copy(&mut self, from: &str, shutdown: Shutdown) -> StoppedCluster {
         let name = format!("{from}-{shutdown:?}");
-        let stopped = self
-            .0
-            .entry(name.clone())
-            .or_insert_with(|| Stopped::make(from, &fresh_dir(&name), shutdown).expect("a filled cluster"));
+        let stopped = self.0.entry(name.clone()).or_insert_with(|| {
+            StoppedCluster::create(from, &fresh_dir(&name), shutdown)
+                .expect("the source cluster can be created")
+        });
         stopped.copy(&fresh_dir(&format!("{name}-copy"))).unwrap()
     }
 }
 
-/// A directory that does not exist yet below the target directory.
+/// Returns a path in the target directory, after removing anything that exists there.
 fn fresh_dir(name: &str) -> PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(env!("CARGO_CRATE_NAME"));
     std::fs::create_dir_all(&dir).unwrap();
@@ -93,7 +93,7 @@ fn fresh_dir(name: &str) -> PathBuf {
     dir
 }
 
-/// Runs a command of ours and returns what it printed; it must succeed.
+/// Runs kraft-bridge, which must succeed, and returns its stdout.
 pub(crate) fn kraft_bridge<S: AsRef<std::ffi::OsStr>>(arguments: impl IntoIterator<Item = S>) -> String {
     let assert = assert_cmd::Command::cargo_bin("kraft-bridge")
         .unwrap()
@@ -103,8 +103,8 @@ pub(crate) fn kraft_bridge<S: AsRef<std::ffi::OsStr>>(arguments: impl IntoIterat
     String::from_utf8(assert.get_output().stdout.clone()).unwrap()
 }
 
-/// The stopped cluster as our commands are told of it: ZooKeeper's data directory, and what only a broker's file knows.
-pub(crate) fn source(stopped: &Stopped) -> [String; 4] {
+/// Returns the source arguments: ZooKeeper's data directory and a broker's old configuration file.
+pub(crate) fn source(stopped: &StoppedCluster) -> [String; 4] {
     [
         "--from".to_owned(),
         stopped.zookeeper_data_dir().display().to_string(),
@@ -116,8 +116,8 @@ pub(crate) fn source(stopped: &Stopped) -> [String; 4] {
     ]
 }
 
-/// Writes the controllers' directories and prepares the brokers', from ZooKeeper's data directory; starts nothing.
-pub(crate) fn migrate(case: &Case, stopped: &Stopped) -> KraftCluster {
+/// Runs `migrate` and `prepare-broker` from ZooKeeper's data directory, without starting any node.
+pub(crate) fn migrate(case: &Case, stopped: &StoppedCluster) -> KraftCluster {
     let cluster = KraftCluster::configure(case.to, &stopped.brokers, case.controllers, case.voters).unwrap();
     let path = |path: &Path| path.display().to_string();
     let source = source(stopped);

@@ -1,92 +1,99 @@
-//! The stories that the tests tell, each for any pair of releases.
+//! Offline migration scenarios, each for any pair of releases.
 
-use kraft_bridge_harness::fill::MOVING;
-use kraft_bridge_harness::{KraftCluster, Observation, Shutdown, Stopped, replica_directories, witness};
+use kraft_bridge_harness::fill::REASSIGNED_TOPIC;
+use kraft_bridge_harness::{
+    KraftCluster, Observation, Shutdown, StoppedCluster, replica_directories, witness,
+};
 
 use crate::migration::{Case, Clusters, kraft_bridge, migrate};
 use crate::{administration, checks, data};
 
-/// The broker that may come back after the others.
-const LATE: i32 = 3;
+/// The broker that starts after the others in the late-broker scenario.
+const LATE_BROKER: i32 = 3;
 
-/// All brokers come back, and everything is as it was.
-pub(crate) fn everything_goes_on(case: &Case) {
-    goes_on(case, |_, cluster| cluster.start_brokers(&[1, 2, LATE]).unwrap());
-}
-
-/// One comes back after the others, which lead all that they hold without it; then everything is as it was.
-pub(crate) fn everything_goes_on_though_a_broker_is_late(case: &Case) {
-    goes_on(case, |stopped, cluster| {
-        all_that_others_hold_is_led_without_one(stopped, cluster);
-        cluster.start_brokers(&[LATE]).unwrap();
+/// Migrates, starts all brokers, and checks that nothing has changed.
+pub(crate) fn migrate_and_check(case: &Case) {
+    run(case, |_, cluster| {
+        cluster.start_brokers(&[1, 2, LATE_BROKER]).unwrap()
     });
 }
 
-fn goes_on(case: &Case, start_brokers: impl Fn(&Stopped, &mut KraftCluster)) {
+/// Like `migrate_and_check`, but one broker starts only after the others have become leaders.
+pub(crate) fn migrate_with_late_broker(case: &Case) {
+    run(case, |stopped, cluster| {
+        start_without_late_broker(stopped, cluster);
+        cluster.start_brokers(&[LATE_BROKER]).unwrap();
+    });
+}
+
+fn run(case: &Case, start_brokers: impl Fn(&StoppedCluster, &mut KraftCluster)) {
     let mut clusters = Clusters::lock();
     let stopped = clusters.copy(case.from, case.shutdown);
     let directories = replica_directories(&stopped.brokers).unwrap();
     let mut cluster = migrate(case, &stopped);
-    checks::verify_finds_the_directories_equal(&stopped, &cluster);
+    checks::assert_directories_verify(&stopped, &cluster);
     data::record_offsets(&stopped, &cluster);
 
     case.start_controllers(&mut cluster);
     start_brokers(&stopped, &mut cluster);
-    checks::verify_finds_the_quorum_equal(&stopped, &cluster);
-    checks::watch_finds_the_running_sides_equal(&stopped, &cluster);
+    checks::assert_quorum_verifies(&stopped, &cluster);
+    checks::assert_watch_verifies(&stopped, &cluster);
 
     let moving = if stopped.brokers.at_least(2, 8) {
-        format!("{MOVING}-0 {MOVING}-1")
+        format!("{REASSIGNED_TOPIC}-0 {REASSIGNED_TOPIC}-1")
     } else {
         String::new()
     };
     witness(&stopped.brokers, "admin", &format!("await 3 60 isr {moving}")).unwrap();
     data::assert_data_is_complete(&stopped, &cluster);
-    let after = Observation::of(&stopped.brokers, None).unwrap();
-    checks::the_tools_print_the_same(case, &stopped.before, &after);
-    checks::ids_and_epochs_go_on(&stopped, &after);
-    checks::every_record_is_consumed(&stopped, &after);
-    checks::everybody_can_log_in(&stopped);
+    let after = Observation::collect(&stopped.brokers, None).unwrap();
+    checks::assert_descriptions_match(case, &stopped.before, &after);
+    checks::assert_ids_and_epochs_preserved(&stopped, &after);
+    checks::assert_records_preserved(&stopped, &after);
+    checks::assert_authentication_works(&stopped);
     let directories_after = replica_directories(&stopped.brokers).unwrap();
-    checks::no_replica_is_lost(&cluster, &directories, &directories_after);
+    checks::assert_replicas_preserved(&cluster, &directories, &directories_after);
     if stopped.brokers.at_least(2, 8) {
-        checks::the_reassignment_ends(case, &stopped);
+        checks::assert_reassignment_completes(case, &stopped);
     }
-    // `native_quorum_long` shows it for both releases.
-    if case.ours && case.is_to_kafka_4() {
-        administration::everything_can_be_changed(case, &stopped, &cluster);
+    // `native_quorum_long` covers this for both releases.
+    if case.use_bridge && case.is_to_kafka_4() {
+        administration::run_admin_operations(case, &stopped, &cluster);
     }
     cluster.stop().unwrap();
 }
 
-/// Brokers 1 and 2 come back; each partition that one of them has in sync gets a leader within seconds.
-fn all_that_others_hold_is_led_without_one(stopped: &Stopped, cluster: &mut KraftCluster) {
-    let (lost, kept): (Vec<_>, Vec<_>) = stopped
+/// Starts brokers 1 and 2. Each partition with one of them in its ISR must get a leader within seconds.
+fn start_without_late_broker(stopped: &StoppedCluster, cluster: &mut KraftCluster) {
+    let (offline, available): (Vec<_>, Vec<_>) = stopped
         .states
         .iter()
-        .partition(|(_, state)| state.isr.iter().all(|&broker| broker == LATE));
-    let shared = kept.iter().filter(|(_, state)| state.isr.contains(&LATE)).count();
+        .partition(|(_, state)| state.isr.iter().all(|&broker| broker == LATE_BROKER));
+    let shared = available
+        .iter()
+        .filter(|(_, state)| state.isr.contains(&LATE_BROKER))
+        .count();
     assert!(
         shared >= 100,
-        "only {shared} partitions were in sync on broker {LATE} and on another one"
+        "only {shared} partitions were in sync on broker {LATE_BROKER} and on another one"
     );
 
     cluster.start_brokers(&[1, 2]).unwrap();
-    // What only the late broker holds has no leader, and is not lost.
-    checks::verify_finds_the_quorum_equal(stopped, cluster);
+    // Partitions that are in sync only on the late broker have no leader, but are not lost.
+    checks::assert_quorum_verifies(stopped, cluster);
 
-    let lost: Vec<&str> = lost.iter().map(|(name, _)| name.as_str()).collect();
-    let command = format!("await 2 10 leaders {}", lost.join(" "));
+    let offline: Vec<&str> = offline.iter().map(|(name, _)| name.as_str()).collect();
+    let command = format!("await 2 10 leaders {}", offline.join(" "));
     let milliseconds = witness(&stopped.brokers, "admin", &command).unwrap();
     let milliseconds = milliseconds.trim();
     println!(
-        "{} partitions, {shared} of them shared with the late broker, led after {milliseconds} ms",
-        kept.len()
+        "{} partitions, {shared} of them shared with the late broker, had a leader after {milliseconds} ms",
+        available.len()
     );
 }
 
-/// A live ensemble, a broker's configuration file, a data directory and a capture file say the same.
-pub(crate) fn every_source_gives_the_same_records(from: &str) {
+/// Asserts that a live ensemble, `server.properties`, a data directory and a capture give the same records.
+pub(crate) fn compare_sources(from: &str) {
     let mut clusters = Clusters::lock();
     let stopped = clusters.copy(from, Shutdown::Abrupt);
     let zookeeper = stopped.start_zookeeper().unwrap();
@@ -102,22 +109,22 @@ pub(crate) fn every_source_gives_the_same_records(from: &str) {
         let arguments = ["migrate", "--json", "--dry-run", "--output", &output, "--from"];
         digest(&kraft_bridge(arguments.iter().chain(source)))
     };
-    // What only the brokers' files know, the password encoder's secret above all, is given beside the other three.
-    let beside = |source: &str| plan(&[source, "--old-config", &old_config]);
+    // The other three sources need `--old-config`, mainly for the password encoder secret.
+    let with_old_config = |source: &str| plan(&[source, "--old-config", &old_config]);
 
-    let by_network = beside(&live);
+    let expected = with_old_config(&live);
 
-    assert_eq!(beside(&capture), by_network);
-    assert_eq!(plan(&[&old_config]), by_network);
+    assert_eq!(with_old_config(&capture), expected);
+    assert_eq!(plan(&[&old_config]), expected);
     zookeeper.stop().unwrap();
     let data_directory = stopped.zookeeper_data_dir().display().to_string();
-    assert_eq!(beside(&data_directory), by_network);
+    assert_eq!(with_old_config(&data_directory), expected);
 }
 
-/// The digest of the records in the answer of `migrate --json`.
-fn digest(answer: &str) -> String {
-    let answer: serde_json::Value = serde_json::from_str(answer).unwrap();
-    let digest = answer["digest"].as_str().expect("a digest");
+/// Returns the digest of the records from the output of `migrate --json`.
+fn digest(json: &str) -> String {
+    let json: serde_json::Value = serde_json::from_str(json).unwrap();
+    let digest = json["digest"].as_str().expect("the output has a digest");
     assert_eq!(digest.len(), 64);
     digest.to_owned()
 }

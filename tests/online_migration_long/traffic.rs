@@ -1,4 +1,4 @@
-//! What goes on all the time: records are produced and consumed, and everything that metadata holds is changed.
+//! Continuous client load: records are produced and consumed, and all kinds of metadata change.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,21 +9,21 @@ use kraft_bridge_harness::churn::{acknowledged, contradictions};
 use kraft_bridge_harness::{Brokers, Churn, Load, Tool, witness};
 
 const TOPIC: &str = "under-load";
-/// After each round another client begins, with names of its own.
-const ROUND: Duration = Duration::from_secs(30);
+/// Duration of a churn round. Each round starts a new client with its own names.
+const ROUND_DURATION: Duration = Duration::from_secs(30);
 
-/// Clients at work.
+/// Running clients.
 pub(crate) struct Traffic {
     brokers: Brokers,
     load: Load,
-    changing: JoinHandle<Vec<String>>,
-    until: UntilDropped,
+    churn_thread: JoinHandle<Vec<String>>,
+    stop_guard: StopOnDrop,
 }
 
-/// Ends the changes, also when a test fails.
-struct UntilDropped(Arc<AtomicBool>);
+/// Stops the metadata changes on drop, so also when a test fails.
+struct StopOnDrop(Arc<AtomicBool>);
 
-impl Drop for UntilDropped {
+impl Drop for StopOnDrop {
     fn drop(&mut self) {
         self.0.store(true, Ordering::SeqCst);
     }
@@ -35,33 +35,33 @@ impl Traffic {
         witness(brokers, "admin", &create).unwrap();
         let client = brokers.client_file("admin");
         let load = Load::start(&brokers.bootstrap_servers(), &client, TOPIC, &brokers.dir).unwrap();
-        let is_over = Arc::new(AtomicBool::new(false));
-        let (told, changed) = (Arc::clone(&is_over), brokers.clone());
+        let stop = Arc::new(AtomicBool::new(false));
+        let (thread_stop, thread_brokers) = (Arc::clone(&stop), brokers.clone());
         Traffic {
             brokers: brokers.clone(),
             load,
-            changing: std::thread::spawn(move || change(&changed, &told)),
-            until: UntilDropped(is_over),
+            churn_thread: std::thread::spawn(move || run_churn(&thread_brokers, &thread_stop)),
+            stop_guard: StopOnDrop(stop),
         }
     }
 
-    /// Nothing acknowledged is lost: no record, and no change.
-    pub(crate) fn end_without_loss(self) {
-        drop(self.until);
-        let changes = self.changing.join().unwrap();
+    /// Stops the clients and asserts that no acknowledged record or change was lost.
+    pub(crate) fn stop_and_verify(self) {
+        drop(self.stop_guard);
+        let changes = self.churn_thread.join().unwrap();
         std::fs::write(self.brokers.dir.join("changes.out"), changes.join("\n")).unwrap();
         let produced = self.load.finish().unwrap();
         let known = acknowledged(&changes);
         println!(
-            "{} records and {known} changes acknowledged, {} changes of unknown outcome; no record acknowledged for {:?} at \
-             most",
+            "{} records and {known} changes acknowledged, {} changes with unknown outcome; longest gap \
+             between acknowledgements {:?}",
             produced.acknowledged.len(),
             changes.len() - known,
             produced.longest_pause
         );
         assert!(
             produced.lost.is_empty() && produced.missed.is_empty(),
-            "acknowledged records are lost: {:?}; and were not read by who was there all along: {:?}",
+            "acknowledged records were lost: {:?}; missed by the concurrent consumer: {:?}",
             produced.lost,
             produced.missed
         );
@@ -72,18 +72,18 @@ impl Traffic {
     }
 }
 
-/// Changes of every kind, round after round.
-fn change(brokers: &Brokers, is_over: &AtomicBool) -> Vec<String> {
+/// Runs churn rounds until stopped.
+fn run_churn(brokers: &Brokers, stop: &AtomicBool) -> Vec<String> {
     let mut changes = Vec::new();
     for seed in 1.. {
         let round = Churn {
-            duration: ROUND,
+            duration: ROUND_DURATION,
             seed,
             faults: true,
             ..Churn::default()
         };
         changes.extend(round.run(brokers).unwrap());
-        if is_over.load(Ordering::SeqCst) {
+        if stop.load(Ordering::SeqCst) {
             break;
         }
     }

@@ -1,4 +1,4 @@
-//! A migration as people make it, from the first controller to the last upgraded broker, while clients go on.
+//! A complete online migration under client load, from the first controller to the last broker upgrade.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,44 +8,44 @@ use kraft_bridge_harness::{
     Brokers, DualWrite, KraftCluster, LegacyCluster, Migrator, Shutdown, Tool, Tools, fill, release, witness,
 };
 
-use crate::fencing::nobody_was_fenced_without_reason;
-use crate::ours::{OURS, finalize, serve, the_shadow_is_equal};
-use crate::support::{DUAL_WRITE, ensemble, fresh_dir, quorum, verify, verify_finds_equal};
+use crate::bridge::{BRIDGE, assert_shadow_is_equal, finalize, serve};
+use crate::fencing::assert_no_spurious_fencing;
+use crate::support::{DUAL_WRITE, assert_verify_equal, ensemble, fresh_dir, quorum, verify};
 use crate::traffic::Traffic;
-use crate::watching::Watching;
+use crate::watching::VerifyWatch;
 
-/// Which cluster is migrated, and what becomes of it.
+/// Versions and security settings of a migration.
 pub(crate) struct Case {
-    /// The version that the brokers run.
+    /// Initial version of the brokers.
     pub(crate) from: &'static str,
-    /// The version that they are upgraded to first, if theirs is too old to be migrated while it runs.
-    pub(crate) by_way_of: Option<&'static str>,
-    /// The version that they are upgraded to in the end.
+    /// Version to upgrade to first, if `from` is too old for an online migration.
+    pub(crate) via: Option<&'static str>,
+    /// Version to upgrade to after the migration, if any.
     pub(crate) to: Option<&'static str>,
-    /// Whether ZooKeeper wants TLS and a login.
+    /// Whether ZooKeeper requires TLS and SASL.
     pub(crate) is_secured: bool,
 }
 
 impl Case {
-    /// A cluster of this version, which it keeps, with ZooKeeper open to everybody.
-    pub(crate) fn of(from: &'static str) -> Case {
+    /// Creates a case without upgrades and with an unsecured ZooKeeper.
+    pub(crate) fn new(from: &'static str) -> Case {
         Case {
             from,
-            by_way_of: None,
+            via: None,
             to: None,
             is_secured: false,
         }
     }
 
-    /// One that is too old, and is upgraded on the way.
+    /// Creates a case whose brokers are upgraded before the migration.
     pub(crate) fn upgraded(from: &'static str) -> Case {
         Case {
-            by_way_of: Some("3.9.2"),
-            ..Case::of(from)
+            via: Some("3.9.2"),
+            ..Case::new(from)
         }
     }
 
-    /// The same, whose brokers are upgraded to this version in the end.
+    /// Adds an upgrade to `version` after the migration.
     pub(crate) fn up_to(self, version: &'static str) -> Case {
         Case {
             to: Some(version),
@@ -54,13 +54,13 @@ impl Case {
     }
 }
 
-/// Controllers that log in to ZooKeeper as the brokers do.
-const LOGGED_IN: Migrator = Migrator {
-    program: Some((serve_logged_in, "serving")),
-    ..OURS
+/// Controllers that authenticate to ZooKeeper with the brokers' JAAS file.
+const AUTHENTICATED: Migrator = Migrator {
+    program: Some((serve_with_jaas, "serving")),
+    ..BRIDGE
 };
 
-fn serve_logged_in(config: &Path) -> Command {
+fn serve_with_jaas(config: &Path) -> Command {
     let mut command = serve(config);
     command
         .arg("--zookeeper-jaas")
@@ -68,76 +68,76 @@ fn serve_logged_in(config: &Path) -> Command {
     command
 }
 
-/// Each broker is restarted in migration mode, in KRaft mode, and perhaps by another version; and each controller once.
-pub(crate) fn nothing_acknowledged_is_lost(case: &Case) {
+/// Restarts each broker in migration mode, in KRaft mode and optionally upgraded, and each controller once.
+pub(crate) fn migrate_under_load(case: &Case) {
     let (start, migrator): (fn(_, &_, _) -> _, _) = match case.is_secured {
-        true => (LegacyCluster::start_secured, LOGGED_IN),
-        false => (LegacyCluster::start, OURS),
+        true => (LegacyCluster::start_secured, AUTHENTICATED),
+        false => (LegacyCluster::start, BRIDGE),
     };
     let mut legacy = start(case.from, &fresh_dir("under-load"), Shutdown::Controlled).unwrap();
     fill(&legacy).unwrap();
     let brokers = legacy.brokers.clone();
     let traffic = Traffic::start(&brokers);
-    if let Some(version) = case.by_way_of {
+    if let Some(version) = case.via {
         legacy.upgrade(version, wait_for_replicas).unwrap();
     }
 
     let mut cluster = DualWrite::prepare(legacy, migrator).unwrap();
-    the_shadow_is_equal(&mut cluster);
+    assert_shadow_is_equal(&mut cluster);
     for broker in &brokers.members {
-        cluster.enlist_broker(broker).unwrap();
+        cluster.enable_migration(broker).unwrap();
         wait_for_replicas(&brokers);
     }
     cluster.wait_for_dual_write().unwrap();
-    verify_finds_equal(&cluster, DUAL_WRITE);
-    let mut watching = Watching::start(&mut verify(&cluster, &ensemble(&cluster), &quorum(&cluster)));
-    both_sides_are_equal(&mut watching);
+    assert_verify_equal(&cluster, DUAL_WRITE);
+    let mut watch = VerifyWatch::start(&mut verify(&cluster, &ensemble(&cluster), &quorum(&cluster)));
+    assert_equal(&mut watch);
     for broker in &brokers.members {
         cluster.move_broker(broker).unwrap();
         wait_for_replicas(&brokers);
-        both_sides_are_equal(&mut watching);
+        assert_equal(&mut watch);
     }
-    drop(watching);
+    drop(watch);
     finalize(&cluster);
 
     let mut cluster = cluster.without_zookeeper().unwrap();
     for controller in 0..cluster.controllers.len() {
-        let at_once = Duration::ZERO;
+        let downtime = Duration::ZERO;
         cluster
-            .revive_controller(controller, at_once, serve, "serving")
+            .kill_and_restart_controller(controller, downtime, serve, "serving")
             .unwrap();
     }
     if let Some(version) = case.to {
         upgrade(&mut cluster, version);
     }
-    traffic.end_without_loss();
-    // In migration mode, and perhaps before its upgrade.
-    nobody_was_fenced_without_reason(cluster, 1 + usize::from(case.to.is_some()));
+    traffic.stop_and_verify();
+    // One stop in migration mode, and one for the optional upgrade.
+    assert_no_spurious_fencing(cluster, 1 + usize::from(case.to.is_some()));
 }
 
-/// And no pass has found them different since this was asked last.
-fn both_sides_are_equal(watching: &mut Watching) {
-    let pass = watching.whole_pass_after(|pass, report| {
+/// Asserts that the next full pass is equal, and that no pass since the last call was different.
+fn assert_equal(watch: &mut VerifyWatch) {
+    let pass = watch.next_full_pass_with(|pass, report| {
         assert_ne!(pass["verdict"], "different", "{pass:#}\n{report:#}");
     });
-    assert_eq!(pass["verdict"], "equal", "{pass:#}\n{:#}", watching.report);
+    assert_eq!(pass["verdict"], "equal", "{pass:#}\n{:#}", watch.report);
 }
 
-/// As a person does before the next broker is stopped: every replica is in sync, but for the topic that a throttle holds back.
+/// Waits, like an operator before the next restart, until all replicas are in sync except the throttled ones.
 pub(crate) fn wait_for_replicas(brokers: &Brokers) {
     witness(brokers, "admin", "await 3 120 isr moving-0 moving-1").unwrap();
 }
 
-/// Brokers first, one after the other; then the features that only the newer version has.
+/// Upgrades the brokers one by one, then the feature levels.
 fn upgrade(cluster: &mut KraftCluster, version: &str) {
     version.clone_into(&mut cluster.version);
-    for at in 0..cluster.brokers.members.len() {
-        cluster.restart_broker(at).unwrap();
+    for index in 0..cluster.brokers.members.len() {
+        cluster.restart_broker(index).unwrap();
         wait_for_replicas(&cluster.brokers);
     }
     let connection = cluster.brokers.connection();
     let upgrade = format!("{connection} upgrade --release-version {}", release(version));
-    let tools = Tools::of(version).unwrap();
-    let printed = tools.call(Tool::Features, &upgrade).unwrap();
-    assert!(printed.contains("metadata.version was upgraded"), "{printed}");
+    let tools = Tools::new(version).unwrap();
+    let output = tools.call(Tool::Features, &upgrade).unwrap();
+    assert!(output.contains("metadata.version was upgraded"), "{output}");
 }

@@ -1,4 +1,4 @@
-//! A headless Chromium, spoken to through its pipe: JSON messages of the Chrome DevTools Protocol, each ended by a NUL.
+//! Drives a headless Chromium over its pipe, with NUL-terminated Chrome DevTools Protocol messages.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -12,17 +12,17 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// Programs that are Chromium, the leanest first.
+/// Names of Chromium binaries, smallest first.
 const PROGRAMS: [&str; 4] = [
     "chromium-headless-shell",
     "chromium",
     "chromium-browser",
     "google-chrome",
 ];
-/// Longer than any answer takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Timeout for a response, generous for busy machines.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A browser with one page; ended when dropped.
+/// A browser with one page, killed on drop.
 pub(crate) struct Browser {
     child: Child,
     requests: ChildStdin,
@@ -34,12 +34,13 @@ pub(crate) struct Browser {
 }
 
 impl Browser {
-    /// Starts it, with everything that a page does being noted.
+    /// Starts the browser and records all page events.
     pub(crate) fn start() -> Browser {
         let profile = tempfile::tempdir().unwrap();
         let program = PROGRAMS.iter().find(|program| is_installed(program));
-        let program = program.expect("no Chromium is installed: apt-get install chromium-headless-shell");
-        // The pipe's ends are the descriptors 3 and 4, and a child gets only 0 to 2 without unsafe code.
+        let program =
+            program.expect("Chromium is not installed; run `apt-get install chromium-headless-shell`");
+        // The pipe uses descriptors 3 and 4, but safe code can only pass 0 to 2 to a child.
         let mut child = Command::new("sh")
             .args([
                 "-c",
@@ -59,10 +60,10 @@ impl Browser {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        let answers = BufReader::new(child.stdout.take().unwrap());
+        let responses = BufReader::new(child.stdout.take().unwrap());
         let (sender, messages) = channel();
         thread::spawn(move || {
-            for message in answers.split(0).map_while(Result::ok) {
+            for message in responses.split(0).map_while(Result::ok) {
                 let message = serde_json::from_slice(&message).unwrap();
                 if sender.send(message).is_err() {
                     break;
@@ -84,15 +85,15 @@ impl Browser {
 
     fn attach(&mut self) {
         let target = self.call("Target.createTarget", json!({ "url": "about:blank" }));
-        let to = json!({ "targetId": target["targetId"], "flatten": true });
-        let session = self.call("Target.attachToTarget", to);
+        let parameters = json!({ "targetId": target["targetId"], "flatten": true });
+        let session = self.call("Target.attachToTarget", parameters);
         self.session = Some(session["sessionId"].as_str().unwrap().to_owned());
         for domain in ["Page", "Runtime", "Log", "Network"] {
             self.call(&format!("{domain}.enable"), json!({}));
         }
     }
 
-    /// Calls a method and returns its result; what happens meanwhile is noted.
+    /// Calls a method and returns its result, recording the events that arrive meanwhile.
     pub(crate) fn call(&mut self, method: &str, parameters: Value) -> Value {
         self.last_id += 1;
         let mut request = json!({ "id": self.last_id, "method": method, "params": parameters });
@@ -113,8 +114,8 @@ impl Browser {
     }
 
     fn next(&mut self) -> Value {
-        let message = self.messages.recv_timeout(PATIENCE);
-        message.expect("Chromium did not answer")
+        let message = self.messages.recv_timeout(RESPONSE_TIMEOUT);
+        message.expect("Chromium did not respond")
     }
 
     /// Sets the size of the window, in CSS pixels.
@@ -123,22 +124,22 @@ impl Browser {
         self.call("Emulation.setDeviceMetricsOverride", size);
     }
 
-    /// Shows pages as to a reader who prefers `dark` or `light`.
-    pub(crate) fn prefer(&mut self, scheme: &str) {
+    /// Sets the preferred color scheme, `dark` or `light`.
+    pub(crate) fn set_color_scheme(&mut self, scheme: &str) {
         let features = json!([{ "name": "prefers-color-scheme", "value": scheme }]);
         self.call("Emulation.setEmulatedMedia", json!({ "features": features }));
     }
 
-    /// Loads a page and waits until it and its script are done.
+    /// Loads a page and waits until it and its script have finished.
     pub(crate) fn load(&mut self, url: &str) {
-        assert!(self.can_load(url), "{url} can't be loaded");
+        assert!(self.try_load(url), "cannot load {url}");
     }
 
-    /// The same, unless nobody serves the page.
-    pub(crate) fn can_load(&mut self, url: &str) -> bool {
+    /// Like [`Browser::load`], but returns false if the navigation fails.
+    pub(crate) fn try_load(&mut self, url: &str) -> bool {
         self.events.clear();
-        let answer = self.call("Page.navigate", json!({ "url": url }));
-        if answer.get("errorText").is_some() {
+        let response = self.call("Page.navigate", json!({ "url": url }));
+        if response.get("errorText").is_some() {
             return false;
         }
         while !self
@@ -152,10 +153,10 @@ impl Browser {
         true
     }
 
-    /// The value of an expression, a promise's once it is kept.
+    /// Evaluates an expression, awaiting it if it is a promise.
     pub(crate) fn evaluate(&mut self, expression: &str) -> Value {
-        let how = json!({ "expression": expression, "returnByValue": true, "awaitPromise": true });
-        let mut result = self.call("Runtime.evaluate", how);
+        let parameters = json!({ "expression": expression, "returnByValue": true, "awaitPromise": true });
+        let mut result = self.call("Runtime.evaluate", parameters);
         assert!(result.get("exceptionDetails").is_none(), "{expression}: {result}");
         result["result"]["value"].take()
     }
@@ -170,14 +171,14 @@ impl Browser {
         }
     }
 
-    /// Takes a picture of what the window shows.
-    pub(crate) fn picture(&mut self, path: &Path) {
-        let picture = self.call("Page.captureScreenshot", json!({ "format": "png" }));
-        let bytes = STANDARD.decode(picture["data"].as_str().unwrap()).unwrap();
+    /// Saves a screenshot of the window.
+    pub(crate) fn screenshot(&mut self, path: &Path) {
+        let image = self.call("Page.captureScreenshot", json!({ "format": "png" }));
+        let bytes = STANDARD.decode(image["data"].as_str().unwrap()).unwrap();
         fs::write(path, bytes).unwrap();
     }
 
-    /// Everything that was asked for since the page was loaded, the page included.
+    /// Returns the URLs requested since the page was loaded, including the page itself.
     pub(crate) fn requested(&self) -> Vec<String> {
         let events = self.events.iter();
         let requests = events.filter(|event| event["method"] == "Network.requestWillBeSent");
@@ -186,9 +187,9 @@ impl Browser {
             .collect()
     }
 
-    /// Exceptions, messages on the console, violations of the policy and dialogs since the page was loaded.
-    pub(crate) fn complaints(&self) -> Vec<&Value> {
-        const COMPLAINTS: [&str; 4] = [
+    /// Returns the exceptions, console messages, CSP violations and dialogs since the page was loaded.
+    pub(crate) fn problems(&self) -> Vec<&Value> {
+        const PROBLEM_EVENTS: [&str; 4] = [
             "Runtime.exceptionThrown",
             "Runtime.consoleAPICalled",
             "Log.entryAdded",
@@ -196,21 +197,21 @@ impl Browser {
         ];
         let events = self.events.iter();
         events
-            .filter(|event| COMPLAINTS.iter().any(|complaint| event["method"] == *complaint))
+            .filter(|event| PROBLEM_EVENTS.iter().any(|method| event["method"] == *method))
             .collect()
     }
 }
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may have exited already.
         drop(self.child.kill());
         drop(self.child.wait());
     }
 }
 
-/// Checks that nothing is wider than the window, and takes a picture of it.
-pub(crate) fn look(browser: &mut Browser, width: u32, name: &str) {
+/// Asserts that nothing is wider than the window, and saves a screenshot.
+pub(crate) fn check_layout(browser: &mut Browser, width: u32, name: &str) {
     let wide = browser.evaluate(
         "[...document.querySelectorAll('body *')]
            .filter((it) => it.checkVisibility() && !it.closest('svg') && it.getBoundingClientRect().right > innerWidth + 0.5)
@@ -225,10 +226,10 @@ pub(crate) fn look(browser: &mut Browser, width: u32, name: &str) {
         scroll_width <= u64::from(width),
         "{scroll_width} pixels wide at {width}"
     );
-    browser.picture(&Path::new(env!("CARGO_TARGET_TMPDIR")).join(name));
+    browser.screenshot(&Path::new(env!("CARGO_TARGET_TMPDIR")).join(name));
 }
 
-/// Where a browser finds a file.
+/// Returns the `file://` URL of a page.
 pub(crate) fn url(page: &Path) -> String {
     format!("file://{}", page.display())
 }

@@ -1,4 +1,4 @@
-//! The pages that the program makes and serves, looked at in a real Chromium.
+//! Tests the generated and served HTML pages in a real Chromium.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,4 +1,4 @@
-//! The page of a controller node: how the migration of its cluster stands.
+//! Tests the controller's migration status page.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -6,11 +6,11 @@ use std::process::{Child, Command, Stdio};
 use kraft_bridge_harness::free_port;
 use serde_json::{Value, json};
 
-use crate::browser::{Browser, look};
+use crate::browser::{Browser, check_layout};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
-/// A node that is a quorum by itself; killed when dropped.
+/// A single-voter controller, killed on drop.
 struct Node {
     process: Child,
     page: String,
@@ -18,11 +18,11 @@ struct Node {
 
 impl Node {
     fn start(dir: &Path) -> Node {
-        let [own, web] = [free_port().unwrap(), free_port().unwrap()];
+        let [controller_port, http_port] = [free_port().unwrap(), free_port().unwrap()];
         let config = dir.join("controller.properties");
         let text = format!(
             "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
-             listeners=CONTROLLER://localhost:{own}\ncontroller.quorum.voters=1@localhost:{own}\nlog.dirs={}\n",
+             listeners=CONTROLLER://localhost:{controller_port}\ncontroller.quorum.voters=1@localhost:{controller_port}\nlog.dirs={}\n",
             dir.join("log").display()
         );
         std::fs::write(&config, text).unwrap();
@@ -36,7 +36,7 @@ impl Node {
             .args(["--cluster-id", "-Yk3vWq1xTLa0hM6tPz8sg"])
             .stdout(Stdio::null());
         assert!(formatted.status().unwrap().success());
-        let address = format!("127.0.0.1:{web}");
+        let address = format!("127.0.0.1:{http_port}");
         let mut serve = command("serve");
         Node {
             process: serve.args(["--metrics", &address]).spawn().unwrap(),
@@ -52,30 +52,30 @@ impl Drop for Node {
     }
 }
 
-/// What the node that leads says in the midst of a migration, while these brokers still run in ZooKeeper mode.
+/// Returns the active controller's `/status` during dual write, with these brokers still in ZooKeeper mode.
 fn in_dual_write(zookeeper_mode: &[i32]) -> Value {
     let kraft_mode: Vec<i32> = (1..=3).filter(|id| !zookeeper_mode.contains(id)).collect();
-    let standing = json!({
+    let status = json!({
         "state": "Migration", "logEnd": 4200, "zookeeperEnd": 4198, "brokersInZookeeperMode": zookeeper_mode,
         "brokersNotToldYet": [], "brokersInKraftMode": kraft_mode, "cleanSecondsAgo": 185, "obstacles": [],
     });
-    let mut finalize = standing.clone();
+    let mut finalize = status.clone();
     if !zookeeper_mode.is_empty() {
         finalize["obstacles"] = json!(["brokers <i>2</i>, 3 have to be restarted in KRaft mode"]);
     }
     json!({
-        "node": 3000, "leader": 3000, "epoch": 7, "highWatermark": 4200, "finalize": finalize, "rollback": standing,
+        "node": 3000, "leader": 3000, "epoch": 7, "highWatermark": 4200, "finalize": finalize, "rollback": status,
     })
 }
 
-/// Has the page hear this from now on.
-fn say(browser: &mut Browser, status: &Value) {
+/// Makes the page's `fetch` return this status from now on.
+fn mock_status(browser: &mut Browser, status: &Value) {
     browser.evaluate(&format!(
         "window.fetch = async () => new Response(JSON.stringify({status}))"
     ));
 }
 
-/// Waits until the text of an element is this.
+/// Waits until an element has this text.
 fn wait_for(browser: &mut Browser, selector: &str, text: &str) {
     let (selector, text) = (json!(selector), json!(text));
     browser.evaluate(&format!(
@@ -87,51 +87,51 @@ fn wait_for(browser: &mut Browser, selector: &str, text: &str) {
 }
 
 #[test]
-fn whoever_has_it_open_sees_the_migration_go_on() {
+fn status_page_follows_the_migration() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start(dir.path());
     let mut browser = Browser::start();
-    while !browser.can_load(&node.page) {}
+    while !browser.try_load(&node.page) {}
     wait_for(&mut browser, "#headline", "This cluster is not being migrated");
 
-    say(&mut browser, &in_dual_write(&[2, 3]));
+    mock_status(&mut browser, &in_dual_write(&[2, 3]));
     wait_for(&mut browser, "#headline", "Both stores hold every change");
     wait_for(&mut browser, "#zookeeper", "4,198, 2 behind");
     wait_for(&mut browser, "#clean", "3 min ago");
     wait_for(&mut browser, "#rollback .answer", "Yes");
-    let obstacle = "brokers <i>2</i>, 3 have to be restarted in KRaft mode";
-    wait_for(&mut browser, "#finalize li", obstacle);
+    let blocker = "brokers <i>2</i>, 3 have to be restarted in KRaft mode";
+    wait_for(&mut browser, "#finalize li", blocker);
 
-    say(&mut browser, &in_dual_write(&[3]));
+    mock_status(&mut browser, &in_dual_write(&[3]));
     wait_for(&mut browser, "#events li span", "Broker 2: KRaft mode");
     for (width, scheme) in [(1280, "light"), (1280, "dark"), (360, "light")] {
         browser.resize(width, 1400);
-        browser.prefer(scheme);
-        look(&mut browser, width, &format!("migration-{width}-{scheme}.png"));
-        let too_faint = browser.evaluate(include_str!("contrast.js"));
-        assert_eq!(too_faint, json!([]), "{width} {scheme}");
+        browser.set_color_scheme(scheme);
+        check_layout(&mut browser, width, &format!("migration-{width}-{scheme}.png"));
+        let low_contrast = browser.evaluate(include_str!("contrast.js"));
+        assert_eq!(low_contrast, json!([]), "{width} {scheme}");
     }
 
-    say(&mut browser, &in_dual_write(&[]));
+    mock_status(&mut browser, &in_dual_write(&[]));
     wait_for(&mut browser, "#headline", "Every broker runs in KRaft mode");
     wait_for(&mut browser, "#finalize .answer", "Yes");
 
     let mut differs = in_dual_write(&[]);
     differs["finalize"]["unequal"] = json!("they differ");
-    say(&mut browser, &differs);
+    mock_status(&mut browser, &differs);
     wait_for(&mut browser, "#clean", "3 min ago, and not since");
 
     let mut finalized = in_dual_write(&[]);
-    for question in ["finalize", "rollback"] {
-        finalized[question]["state"] = json!("PostMigration");
+    for section in ["finalize", "rollback"] {
+        finalized[section]["state"] = json!("PostMigration");
     }
     finalized["rollback"]["obstacles"] = json!(["the migration was ended"]);
-    say(&mut browser, &finalized);
+    mock_status(&mut browser, &finalized);
     wait_for(
         &mut browser,
         "#finalize .answer",
         "Done: the migration is finalized",
     );
     wait_for(&mut browser, "#rollback .answer", "No:");
-    assert!(browser.complaints().is_empty(), "{:?}", browser.complaints());
+    assert!(browser.problems().is_empty(), "{:?}", browser.problems());
 }

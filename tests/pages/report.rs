@@ -1,18 +1,18 @@
-//! The page of a parity report.
+//! Tests the HTML parity report.
 
 use std::path::Path;
 
 use serde_json::json;
 
-use crate::browser::{Browser, look, url};
+use crate::browser::{Browser, check_layout, url};
 use crate::sample::{large_page, small_page};
 
-/// Differences of the large report.
+/// Number of differences in the large report.
 const DIFFERENCES: usize = 100_000;
-/// Milliseconds that the large page may take: five times what it took on a machine with eight times more to do than cores.
-const PATIENCE: f64 = 8_000.0;
+/// Time limit for the large page in ms: five times what it took on an eightfold overloaded machine.
+const TIME_MAX_MS: f64 = 8_000.0;
 
-/// Does something in the page and waits until the list is drawn anew.
+/// Runs a script action and waits for the list to redraw. Returns the elapsed milliseconds.
 fn act(browser: &mut Browser, action: &str) -> f64 {
     let script = format!(
         "new Promise((done) => {{
@@ -35,7 +35,8 @@ fn search(browser: &mut Browser, text: &str) -> f64 {
     act(
         browser,
         &format!(
-            "const input = document.getElementById('text'); input.value = {text}; input.dispatchEvent(new Event('input'));"
+            "const input = document.getElementById('text'); input.value = {text}; input.dispatchEvent(new \
+             Event('input'));"
         ),
     )
 }
@@ -48,7 +49,7 @@ fn listed(browser: &mut Browser) -> u64 {
 }
 
 #[test]
-fn a_hundred_thousand_differences_load_and_can_be_searched() {
+fn large_report_loads_and_is_searchable() {
     let dir = tempfile::tempdir().unwrap();
     let page = large_page(dir.path(), DIFFERENCES);
     let mut browser = Browser::start();
@@ -56,7 +57,7 @@ fn a_hundred_thousand_differences_load_and_can_be_searched() {
 
     browser.load(&url(&page));
     let loaded = browser.evaluate("performance.now()").as_f64().unwrap();
-    assert!(loaded < PATIENCE, "{loaded} ms to load");
+    assert!(loaded < TIME_MAX_MS, "{loaded} ms to load");
     assert_eq!(
         shown(&mut browser),
         "100,000 differences of 50,000 entities; the first 200 are listed."
@@ -69,7 +70,7 @@ fn a_hundred_thousand_differences_load_and_can_be_searched() {
     let next = search(&mut browser, "TOPIC-4999");
     println!("loaded in {loaded:.0} ms, searched first in {first:.0} ms, then in {next:.0} ms");
     assert!(
-        first < PATIENCE && next < PATIENCE,
+        first < TIME_MAX_MS && next < TIME_MAX_MS,
         "{first} and {next} ms to search"
     );
     assert_eq!(shown(&mut browser), "22 differences of 11 entities.");
@@ -77,11 +78,11 @@ fn a_hundred_thousand_differences_load_and_can_be_searched() {
     assert_eq!(shown(&mut browser), "Nothing matches.");
 
     assert_eq!(browser.requested(), [url(&page)]);
-    assert!(browser.complaints().is_empty(), "{:?}", browser.complaints());
+    assert!(browser.problems().is_empty(), "{:?}", browser.problems());
 }
 
 #[test]
-fn one_goes_down_from_a_kind_to_an_entity_to_its_fields_and_back_up_to_what_is_explained() {
+fn report_drills_down_from_kind_to_fields() {
     let dir = tempfile::tempdir().unwrap();
     let page = small_page(dir.path());
     let mut browser = Browser::start();
@@ -104,28 +105,29 @@ fn one_goes_down_from_a_kind_to_an_entity_to_its_fields_and_back_up_to_what_is_e
         fields,
         json!([["replicas", "1,2,3", "1,3,2"], ["isr", "1,2,3", "1,3"]])
     );
-    browser.picture(&Path::new(env!("CARGO_TARGET_TMPDIR")).join("report-open.png"));
+    browser.screenshot(&Path::new(env!("CARGO_TARGET_TMPDIR")).join("report-open.png"));
 
     act(&mut browser, "document.getElementById('known').click();");
     assert_eq!(shown(&mut browser), "4 differences of 3 entities.");
     act(
         &mut browser,
-        "const what = document.getElementById('what'); what.value = 'only-in-kraft'; what.dispatchEvent(new Event('change'));",
+        "const what = document.getElementById('what'); what.value = 'only-in-kraft'; what.dispatchEvent(new \
+         Event('change'));",
     );
     assert_eq!(shown(&mut browser), "Nothing matches.");
 
-    // Of topic configs nothing needs an operator: what was ignored shows.
+    // No topic config difference needs action, so the ignored one is shown.
     browser.load(&url(&page));
     act(
         &mut browser,
         "document.querySelector('a[data-kind=topic-configs]').click();",
     );
     assert_eq!(shown(&mut browser), "1 difference of 1 entity.");
-    assert!(browser.complaints().is_empty(), "{:?}", browser.complaints());
+    assert!(browser.problems().is_empty(), "{:?}", browser.problems());
 }
 
 #[test]
-fn a_hostile_name_is_shown_and_does_nothing() {
+fn hostile_name_is_escaped() {
     let dir = tempfile::tempdir().unwrap();
     let page = small_page(dir.path());
     let mut browser = Browser::start();
@@ -139,11 +141,11 @@ fn a_hostile_name_is_shown_and_does_nothing() {
     );
     assert_eq!(browser.evaluate("document.images.length"), 0);
     assert_eq!(browser.requested(), [url(&page)]);
-    assert!(browser.complaints().is_empty(), "{:?}", browser.complaints());
+    assert!(browser.problems().is_empty(), "{:?}", browser.problems());
 }
 
 #[test]
-fn it_fits_every_window_and_can_be_read_by_day_and_by_night() {
+fn layout_fits_all_widths_in_both_color_schemes() {
     let dir = tempfile::tempdir().unwrap();
     let (small, large) = (small_page(dir.path()), large_page(dir.path(), 2_000));
     let mut browser = Browser::start();
@@ -155,13 +157,13 @@ fn it_fits_every_window_and_can_be_read_by_day_and_by_night() {
         (360, 4200, "dark"),
     ] {
         browser.resize(width, height);
-        browser.prefer(scheme);
+        browser.set_color_scheme(scheme);
         for (page, name) in [(&large, "large"), (&small, "small")] {
             browser.load(&url(page));
             browser.evaluate(
                 "document.querySelectorAll('.entity summary').forEach((it, at) => at < 3 && it.click())",
             );
-            look(
+            check_layout(
                 &mut browser,
                 width,
                 &format!("report-{name}-{width}-{scheme}.png"),
@@ -176,7 +178,7 @@ fn it_fits_every_window_and_can_be_read_by_day_and_by_night() {
 }
 
 #[test]
-fn without_script_the_verdict_the_totals_and_the_first_differences_show() {
+fn report_is_readable_without_javascript() {
     let dir = tempfile::tempdir().unwrap();
     let page = large_page(dir.path(), 2_000);
     let mut browser = Browser::start();
@@ -202,5 +204,5 @@ fn without_script_the_verdict_the_totals_and_the_first_differences_show() {
         browser.evaluate("document.getElementById('controls').checkVisibility()"),
         false
     );
-    look(&mut browser, 360, "report-no-script.png");
+    check_layout(&mut browser, 360, "report-no-script.png");
 }

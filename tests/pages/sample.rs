@@ -1,35 +1,39 @@
-//! Pages to look at, made by the program as a user makes them.
+//! Sample report pages, rendered through the command line.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
-use kraft_bridge_migration::diff::{Difference, Kind, What};
-use kraft_bridge_migration::parity::{Report, Totals};
+use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind};
+use kraft_bridge_migration::parity::{ParityReport, Totals};
 
 fn fixture() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/reports/small.json")
 }
 
-/// The page of the small report.
+/// Renders the small fixture report.
 pub(crate) fn small_page(dir: &Path) -> PathBuf {
-    make_page(&fixture(), &dir.join("small.html"))
+    render(&fixture(), &dir.join("small.html"))
 }
 
-/// The page of a report with so many differences, two to each entity.
+/// Renders a report with this many differences, two per entity.
 pub(crate) fn large_page(dir: &Path, differences: usize) -> PathBuf {
-    let mut report: Report = serde_json::from_slice(&fs::read(fixture()).unwrap()).unwrap();
+    let mut report: ParityReport = serde_json::from_slice(&fs::read(fixture()).unwrap()).unwrap();
     report.differences = (0..differences).map(difference).collect();
     report.data = None;
     report.totals.clear();
-    for (at, kind) in [Kind::Partitions, Kind::TopicConfigs, Kind::Quotas]
+    for (index, kind) in [Kind::Partitions, Kind::TopicConfigs, Kind::Quotas]
         .into_iter()
         .enumerate()
     {
-        let different = report.differences.iter().filter(|it| it.kind == kind).count();
+        let different = report
+            .differences
+            .iter()
+            .filter(|entry| entry.kind == kind)
+            .count();
         let totals = Totals {
-            zookeeper: 1_000_000 >> at,
-            kraft: 1_000_000 >> at,
+            zookeeper: 1_000_000 >> index,
+            kraft: 1_000_000 >> index,
             different: u64::try_from(different).unwrap(),
             ..Totals::default()
         };
@@ -37,11 +41,11 @@ pub(crate) fn large_page(dir: &Path, differences: usize) -> PathBuf {
     }
     let json = dir.join("large.json");
     fs::write(&json, serde_json::to_vec(&report).unwrap()).unwrap();
-    make_page(&json, &dir.join("large.html"))
+    render(&json, &dir.join("large.html"))
 }
 
-fn difference(at: usize) -> Difference {
-    let number = at / 2;
+fn difference(index: usize) -> Difference {
+    let number = index / 2;
     let (kind, entity, fields) = match number % 4 {
         0 | 1 => (
             Kind::Partitions,
@@ -65,16 +69,16 @@ fn difference(at: usize) -> Difference {
         kind,
         path: format!("/brokers/topics/{entity}"),
         entity,
-        what: What::Different,
-        field: Some(fields[at % 2].to_owned()),
-        zookeeper: Some(format!("{},{},{}", at % 9, at % 7, at % 5)),
-        kraft: Some(format!("{},{}", at % 9, at % 7)),
+        what: DifferenceKind::Different,
+        field: Some(fields[index % 2].to_owned()),
+        zookeeper: Some(format!("{},{},{}", index % 9, index % 7, index % 5)),
+        kraft: Some(format!("{},{}", index % 9, index % 7)),
         rule: None,
     }
 }
 
-fn make_page(report: &Path, page: &Path) -> PathBuf {
-    // 1, because the report is not signed.
+fn render(report: &Path, page: &Path) -> PathBuf {
+    // Exit code 1, because the report is not signed.
     Command::cargo_bin("kraft-bridge")
         .unwrap()
         .arg("verify-report")

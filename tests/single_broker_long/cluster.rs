@@ -23,7 +23,7 @@ pub(crate) enum Mode {
     Kraft,
 }
 
-/// The servers, which are killed when it is dropped.
+/// The servers of the cluster, killed on drop.
 pub(crate) struct Cluster {
     pub(crate) dir: PathBuf,
     pub(crate) zookeeper: Zookeeper,
@@ -70,7 +70,7 @@ impl Cluster {
     }
 
     pub(crate) fn cluster_id(&self) -> String {
-        let znode = Znodes::of(self.connect("/kafka")).get("/cluster/id").unwrap();
+        let znode = Znodes::new(self.connect("/kafka")).get("/cluster/id").unwrap();
         let znode: Value = serde_json::from_str(&znode).unwrap();
         znode["id"].as_str().unwrap().to_owned()
     }
@@ -79,7 +79,7 @@ impl Cluster {
         format!("kafka://127.0.0.1:{}", self.controller_port)
     }
 
-    /// Stops the broker if it runs, and starts it in this release and mode.
+    /// Stops the broker if it is running, and starts it with this release and mode.
     pub(crate) fn restart_broker(&mut self, release: &str, mode: Mode) {
         if let Some(broker) = self.broker.take() {
             broker.stop().unwrap();
@@ -105,7 +105,7 @@ impl Cluster {
                 "org.apache.kafka.common.security.scram.ScramLoginModule required;",
             );
         }
-        let of_mode = match mode {
+        let mode_settings = match mode {
             Mode::Zookeeper => Properties::new()
                 .with("zookeeper.connect", self.connect("/kafka"))
                 .with("broker.id", 1),
@@ -116,7 +116,7 @@ impl Cluster {
                 .with("node.id", 1),
         };
         let path = self.dir.join(format!("broker-{mode:?}.properties"));
-        settings.and(of_mode).write(&path).unwrap();
+        settings.and(mode_settings).write(&path).unwrap();
         path
     }
 
@@ -136,7 +136,7 @@ impl Cluster {
         path
     }
 
-    /// Stops the controller if it runs, and starts it with this chroot.
+    /// Stops the controller if it is running, and starts it with this chroot.
     pub(crate) fn restart_controller(&mut self, chroot: &str) {
         self.stop_controller();
         let mut serve = Command::new(PROGRAM);
@@ -147,7 +147,7 @@ impl Cluster {
         self.controller = Some(Process::start("the controller", serve, &output).unwrap());
     }
 
-    /// Sends SIGTERM to the controller if it runs, and asserts that it exits cleanly.
+    /// Sends SIGTERM to the controller if it is running, and asserts that it exits cleanly.
     pub(crate) fn stop_controller(&mut self) {
         let Some(controller) = self.controller.take() else {
             return;
@@ -208,10 +208,11 @@ impl Cluster {
 }
 
 pub(crate) fn tools() -> Tools {
-    Tools::of(BRIDGE_RELEASE).unwrap()
+    Tools::new(BRIDGE_RELEASE).unwrap()
 }
 
-/// Runs kraft-bridge with `--json`. Returns its exit code and its output, or its stderr as a string if there is no output.
+/// Runs kraft-bridge with `--json`. Returns its exit code and its output, or its stderr as a string if there
+/// is no output.
 pub(crate) fn run(arguments: &str) -> (i32, Value) {
     let mut command = Command::new(PROGRAM);
     let output = command.args(arguments.split(' ')).arg("--json").output().unwrap();

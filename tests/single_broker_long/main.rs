@@ -1,4 +1,5 @@
-//! Online migrations of a single real broker: SCRAM users after a replay of the log, and the runbook's exit codes.
+//! Online migrations of a single real broker: SCRAM users after a replay of the log, and the runbook's exit
+//! codes.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

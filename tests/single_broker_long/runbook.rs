@@ -1,4 +1,5 @@
-//! The steps of docs/online-migration.md: exit code 0 on a healthy cluster, and another one after an operator's mistake.
+//! The steps of docs/online-migration.md exit with 0 on a healthy cluster, and nonzero after an operator
+//! error.
 
 use kraft_bridge_harness::Znodes;
 use serde_json::{Value, json};
@@ -48,7 +49,7 @@ fn prepare_broker(cluster: &Cluster) -> (i32, Value) {
 
 /// Creates an empty chroot, one of another cluster, and one with this cluster's id but without its broker.
 fn create_other_chroots(cluster: &Cluster) {
-    let znodes = Znodes::of(&cluster.zookeeper.address);
+    let znodes = Znodes::new(&cluster.zookeeper.address);
     znodes.create("/empty", "").unwrap();
     for (chroot, id) in [
         ("/other", "bWFkZS11cC1jbHVzdGVyLQ"),

@@ -45,7 +45,8 @@ fn users_authenticate_after_other_users_were_deleted() {
     assert!(!authenticates(&cluster, "temporary-0", SHA_256));
 }
 
-/// Creates the kept users and eight others, then deletes the others. Calls `settle` after each of the two steps.
+/// Creates the kept users and eight others, then deletes the others. Calls `settle` after each of the two
+/// steps.
 fn create_and_delete_users(cluster: &Cluster, mechanism: &str, settle: fn(&Cluster)) {
     let alter = |user: &str, change: String| {
         let server = cluster.bootstrap_server();

@@ -1,4 +1,4 @@
-//! Sides that can't be compared: a clear answer, and never an equality that was not established.
+//! When the two sides cannot be compared, `verify` must report the reason and never report equality.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -8,15 +8,15 @@ use kraft_bridge_harness::{Churn, DualWrite, Proxy, Tool, Tools, pause};
 use serde_json::Value;
 
 use crate::support::{
-    DUAL_WRITE, ensemble, fresh_dir, old_config, quorum, report, verify, verify_finds_equal,
+    DUAL_WRITE, assert_verify_equal, ensemble, fresh_dir, old_config, quorum, report, verify,
 };
-use crate::watching::Watching;
+use crate::watching::VerifyWatch;
 
-/// How long the sessions of these tests outlive their connection.
+/// ZooKeeper session timeout in these tests.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The servers are told whose log is wanted, and refuse to give that of another cluster.
-pub(crate) fn another_cluster_s_quorum_is_refused(cluster: &DualWrite) {
+/// Fetches carry the expected cluster id, so the quorum of another cluster rejects them.
+pub(crate) fn assert_wrong_cluster_is_rejected(cluster: &DualWrite) {
     let other = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/zookeeper/3.9.4");
     let output = verify(cluster, &other.display().to_string(), &quorum(cluster))
         .output()
@@ -24,9 +24,9 @@ pub(crate) fn another_cluster_s_quorum_is_refused(cluster: &DualWrite) {
     assert_not_compared(&output, "the quorum is not that of cluster");
 }
 
-/// A controller's directory is copied while it writes: the report says that ZooKeeper is ahead of it. What has not
-/// changed since is equal all the same.
-pub(crate) fn a_copy_of_the_log_is_said_to_be_behind(cluster: &DualWrite) {
+/// A log directory that was copied during dual write is reported as behind ZooKeeper. It is still equal if
+/// the metadata has not changed since.
+pub(crate) fn assert_stale_log_copy_is_reported(cluster: &DualWrite) {
     let (duration, seed) = (Duration::from_secs(4), 2);
     let copy = std::thread::scope(|scope| {
         let churn = scope.spawn(|| {
@@ -41,22 +41,22 @@ pub(crate) fn a_copy_of_the_log_is_said_to_be_behind(cluster: &DualWrite) {
         churn.join().unwrap().unwrap();
         copy
     });
-    // What came in a few seconds may have cancelled itself out by now.
+    // A few seconds of random changes may have cancelled each other out.
     let topic = "--create --topic after-the-copy --partitions 1 --replication-factor 1";
     let arguments = format!("{} {topic}", cluster.legacy.brokers.connection());
-    let tools = Tools::of(&cluster.legacy.brokers.version).unwrap();
+    let tools = Tools::new(&cluster.legacy.brokers.version).unwrap();
     tools.call(Tool::Topics, &arguments).unwrap();
-    cluster.settle().unwrap();
+    cluster.wait_until_synced().unwrap();
     let early = verify(cluster, &ensemble(cluster), &copy.display().to_string())
         .output()
         .unwrap();
     assert_eq!(early.status.code(), Some(1));
     assert_is_behind(&report(&early));
 
-    cluster.settle().unwrap();
+    cluster.wait_until_synced().unwrap();
     let copy = copy_log(cluster, "at-rest");
-    // The log grows by two records in a second, of which ZooKeeper gets the offset.
-    cluster.settle().unwrap();
+    // The log grows by two no-op records per second, and their offset is written to ZooKeeper.
+    cluster.wait_until_synced().unwrap();
     let late = verify(cluster, &ensemble(cluster), &copy.display().to_string())
         .output()
         .unwrap();
@@ -84,86 +84,86 @@ fn copy_log(cluster: &DualWrite, name: &str) -> PathBuf {
     copy
 }
 
-/// A watch goes on after connections were cut, and after its session has expired, and is right afterwards.
-pub(crate) fn lost_connections_and_an_expired_session_are_survived(cluster: &DualWrite) {
-    let proxy = Proxy::to(&cluster.legacy.zookeeper.address).unwrap();
-    let mut watching = Watching::start(&mut verify_through(cluster, &proxy));
-    assert_eq!(watching.end_of_pass()["verdict"], "equal");
+/// Asserts that a watch recovers from lost connections and from session expiry.
+pub(crate) fn assert_watch_survives_session_loss(cluster: &DualWrite) {
+    let proxy = Proxy::start(&cluster.legacy.zookeeper.address).unwrap();
+    let mut watch = VerifyWatch::start(&mut verify_through(cluster, &proxy));
+    assert_eq!(watch.end_of_pass()["verdict"], "equal");
     let znodes = cluster.legacy.znodes();
     let path = "/config/topics/ledger";
     let text = znodes.get(path).unwrap();
 
     proxy.cut();
     znodes.set(path, r#"{"version":1,"config":{}}"#).unwrap();
-    assert_eq!(watching.whole_pass()["verdict"], "different");
+    assert_eq!(watch.next_full_pass()["verdict"], "different");
 
     proxy.close();
     znodes.set(path, &text).unwrap();
-    let failed = failed_pass(&mut watching);
+    let failed = failed_pass(&mut watch);
     let problem = failed["problem"].as_str().unwrap();
     assert!(problem.contains("no server could be reached within"), "{problem}");
-    outlast_the_session();
+    wait_for_session_expiry();
     proxy.open();
-    let pass = watching.whole_pass();
+    let pass = watch.next_full_pass();
     assert_eq!(pass["verdict"], "equal", "{pass}");
 }
 
-/// Waits for a pass that fails, and returns its line.
-fn failed_pass(watching: &mut Watching) -> Value {
+/// Waits for a failed pass and returns its summary.
+fn failed_pass(watch: &mut VerifyWatch) -> Value {
     loop {
-        let pass = watching.end_of_pass();
+        let pass = watch.end_of_pass();
         if pass["kind"] == "failed" {
             return pass;
         }
     }
 }
 
-/// An ensemble that goes while it is read, and does not come back.
-pub(crate) fn an_ensemble_that_goes_in_mid_pass_ends_it(cluster: &DualWrite) {
-    let proxy = Proxy::to(&cluster.legacy.zookeeper.address).unwrap();
+/// Asserts that `verify` fails if ZooKeeper becomes unreachable during a pass.
+pub(crate) fn assert_zookeeper_loss_fails_the_pass(cluster: &DualWrite) {
+    let proxy = Proxy::start(&cluster.legacy.zookeeper.address).unwrap();
     let mut slow = verify_through(cluster, &proxy);
     slow.args(["--znodes-per-second", "500"]);
     let output = std::thread::scope(|scope| {
-        let running = scope.spawn(|| slow.output().unwrap());
+        let thread = scope.spawn(|| slow.output().unwrap());
         pause(Duration::from_secs(1));
         proxy.close();
-        running.join().unwrap()
+        thread.join().unwrap()
     });
     assert_not_compared(&output, "no server could be reached within");
 }
 
-/// A controller that does not answer, and one that is gone.
-pub(crate) fn a_quorum_without_a_leader_ends_in_bounded_time(cluster: &mut DualWrite) {
-    let impatient = cluster.legacy.brokers.dir.join("impatient.properties");
+/// Asserts that `verify` times out when the controller is paused or stopped.
+pub(crate) fn assert_leaderless_quorum_times_out(cluster: &mut DualWrite) {
+    let short_timeout = cluster.legacy.brokers.dir.join("impatient.properties");
     std::fs::write(
-        &impatient,
+        &short_timeout,
         "request.timeout.ms=1000\ndefault.api.timeout.ms=3000\n",
     )
     .unwrap();
-    let mut impatient = {
+    let mut short_timeout = {
         let mut command = verify(cluster, &ensemble(cluster), &quorum(cluster));
-        command.arg("--command-config").arg(impatient);
+        command.arg("--command-config").arg(short_timeout);
         command
     };
     cluster.kraft.pause_controllers().unwrap();
-    let held = impatient.output();
+    let paused = short_timeout.output();
     cluster.kraft.resume_controllers().unwrap();
-    assert_not_compared(&held.unwrap(), "no leader of the quorum");
-    verify_finds_equal(cluster, DUAL_WRITE);
+    assert_not_compared(&paused.unwrap(), "no leader of the quorum");
+    assert_verify_equal(cluster, DUAL_WRITE);
 
     cluster.kraft.stop_controllers().unwrap();
-    let gone = impatient.output();
+    let stopped = short_timeout.output();
     cluster.kraft.start_controllers().unwrap();
-    assert_not_compared(&gone.unwrap(), "takes no connections");
+    assert_not_compared(&stopped.unwrap(), "takes no connections");
 }
 
-/// `verify` with a proxy on its way to ZooKeeper, and a session that does not last long.
+/// Builds a `verify` command that reaches ZooKeeper through a proxy, with a short session timeout.
 fn verify_through(cluster: &DualWrite, proxy: &Proxy) -> Command {
     let text = std::fs::read_to_string(old_config(cluster)).unwrap();
-    let impatient = cluster.legacy.brokers.dir.join("impatient-broker.properties");
+    let short_timeout = cluster.legacy.brokers.dir.join("impatient-broker.properties");
     let milliseconds = SESSION_TIMEOUT.as_millis();
     std::fs::write(
-        &impatient,
+        &short_timeout,
         format!("{text}zookeeper.session.timeout.ms={milliseconds}\n"),
     )
     .unwrap();
@@ -172,19 +172,19 @@ fn verify_through(cluster: &DualWrite, proxy: &Proxy) -> Command {
         .args(["verify", "--json", "--settle", "2s", "--from"])
         .arg(format!("zk://{}/kafka", proxy.address))
         .arg("--old-config")
-        .arg(impatient)
+        .arg(short_timeout)
         .args(["--with", &quorum(cluster)]);
     command
 }
 
-fn outlast_the_session() {
+fn wait_for_session_expiry() {
     pause(SESSION_TIMEOUT * 2);
 }
 
-/// Fails unless the call ended with status 2 and this text in its error.
+/// Asserts that the command exited with status 2 and this text in its error.
 fn assert_not_compared(output: &Output, text: &str) {
-    let told = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(2), "{told}");
-    assert!(told.contains(text), "{told}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{stderr}");
+    assert!(stderr.contains(text), "{stderr}");
     assert!(!String::from_utf8_lossy(&output.stdout).contains("equal"));
 }

@@ -1,23 +1,23 @@
-//! What Kafka's own tools change while both sides run.
+//! Changes made with Kafka's own tools during dual write.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use kraft_bridge_harness::churn::by_command_line;
+use kraft_bridge_harness::churn::with_cli_tools;
 use kraft_bridge_harness::{Churn, DualWrite};
 use serde_json::{Value, json};
 
-use crate::support::{ensemble, quorum, verify_after};
-use crate::watching::Watching;
+use crate::support::{ensemble, quorum, verify_with_settle};
+use crate::watching::VerifyWatch;
 
-/// Longest time that a controller on a busy machine takes to write a change into ZooKeeper.
-const WRITTEN: &str = "15s";
+/// Settle time: the longest that a controller on a busy machine takes to write a change to ZooKeeper.
+const SETTLE_TIME: &str = "15s";
 
-/// Changes of every kind, one after the other, which the seed decides: each pass ends equal.
-pub(crate) fn no_change_is_taken_for_a_difference(cluster: &DualWrite, duration: Duration, seed: u64) {
-    let mut verify = verify_after(WRITTEN, cluster, &ensemble(cluster), &quorum(cluster));
-    let mut watching = Watching::start(&mut verify);
-    let is_over = AtomicBool::new(false);
+/// Asserts that every pass is equal while random changes of every kind are made.
+pub(crate) fn assert_no_false_differences(cluster: &DualWrite, duration: Duration, seed: u64) {
+    let mut verify = verify_with_settle(SETTLE_TIME, cluster, &ensemble(cluster), &quorum(cluster));
+    let mut watch = VerifyWatch::start(&mut verify);
+    let is_done = AtomicBool::new(false);
     let passes = std::thread::scope(|scope| {
         let churn = scope.spawn(|| {
             let changes = Churn {
@@ -27,18 +27,18 @@ pub(crate) fn no_change_is_taken_for_a_difference(cluster: &DualWrite, duration:
                 ..Churn::default()
             }
             .run(&cluster.legacy.brokers);
-            is_over.store(true, Ordering::SeqCst);
+            is_done.store(true, Ordering::SeqCst);
             changes
         });
         let mut passes = Vec::new();
-        while !is_over.load(Ordering::SeqCst) || passes.len() < 4 {
-            passes.push(watching.end_of_pass());
+        while !is_done.load(Ordering::SeqCst) || passes.len() < 4 {
+            passes.push(watch.end_of_pass());
         }
         churn.join().unwrap().unwrap();
         passes
     });
-    let others: Vec<_> = passes.iter().filter(|pass| pass["verdict"] != "equal").collect();
-    assert!(others.is_empty(), "{others:#?}\n{:#}", watching.report);
+    let unequal: Vec<_> = passes.iter().filter(|pass| pass["verdict"] != "equal").collect();
+    assert!(unequal.is_empty(), "{unequal:#?}\n{:#}", watch.report);
     let ends: Vec<u64> = passes
         .iter()
         .map(|pass| pass["endOffset"].as_u64().unwrap())
@@ -46,10 +46,10 @@ pub(crate) fn no_change_is_taken_for_a_difference(cluster: &DualWrite, duration:
     assert!(ends.first() < ends.last(), "the log was not followed: {ends:?}");
 }
 
-/// The stock command line tools, one change of each kind, reach ZooKeeper as they should.
-pub(crate) fn zookeeper_has_what_the_command_line_tools_changed(cluster: &DualWrite) {
-    by_command_line(&cluster.legacy.brokers).unwrap();
-    cluster.settle().unwrap();
+/// Asserts that one change of each kind by Kafka's command-line tools reaches ZooKeeper.
+pub(crate) fn assert_tool_changes_reach_zookeeper(cluster: &DualWrite) {
+    with_cli_tools(&cluster.legacy.brokers).unwrap();
+    cluster.wait_until_synced().unwrap();
 
     let znodes = cluster.legacy.znodes();
     let controller = znodes.get("/controller").unwrap();
@@ -67,11 +67,11 @@ pub(crate) fn zookeeper_has_what_the_command_line_tools_changed(cluster: &DualWr
     let user = znodes.get("/config/users/by-hand").unwrap();
     assert!(
         user.contains("SCRAM-SHA-512"),
-        "the quota took the credential away"
+        "setting the quota removed the credential"
     );
     assert!(
         user.contains(r#""producer_byte_rate":"1234""#),
-        "the credential took the quota away"
+        "the user's quota is missing"
     );
     let prefixes = znodes.children("/kafka-acl-extended/prefixed/Topic").unwrap();
     assert!(prefixes.contains(&"by-".to_owned()));

@@ -1,8 +1,9 @@
-//! Kafka's own migration (3.9 in dual-write mode) on real servers: `verify` finds no difference while Kafka's tools change
-//! the cluster, every one that is made behind Kafka's back, and gives a clear answer where it can compare nothing.
+//! Tests `verify` against Kafka's own migration (3.9 in dual-write mode). It must report no difference while
+//! Kafka's tools change the cluster, find every direct change to ZooKeeper, and fail clearly when it cannot
+//! compare.
 //!
-//! The servers are started once, for all of it. `cargo test --test verify_dual_write_long` goes on to the end of the
-//! migration, with changes for a minute.
+//! All steps share one cluster. `cargo test --test verify_dual_write_long` continues to finalization, with a
+//! minute of changes.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -15,24 +16,24 @@ mod watching;
 use std::time::Duration;
 
 use kraft_bridge_harness::DualWrite;
-use support::{DUAL_WRITE, fresh_dir, verify_finds_equal};
+use support::{DUAL_WRITE, assert_verify_equal, fresh_dir};
 
 #[test]
-fn verify_tells_the_truth_about_kafka_s_own_migration() {
+fn verify_is_accurate_during_kafka_dual_write() {
     let mut cluster = DualWrite::start(&fresh_dir("cluster")).unwrap();
 
-    verify_finds_equal(&cluster, DUAL_WRITE);
-    by_tools::no_change_is_taken_for_a_difference(&cluster, Duration::from_secs(20), 1);
-    by_tools::zookeeper_has_what_the_command_line_tools_changed(&cluster);
-    by_hand::each_change_is_found_in_one_pass_and_named(&cluster);
-    by_hand::what_cannot_be_decoded_is_named_and_establishes_nothing(&cluster);
-    by_hand::a_quota_that_kafka_loses_is_found(&cluster);
-    verify_finds_equal(&cluster, DUAL_WRITE);
+    assert_verify_equal(&cluster, DUAL_WRITE);
+    by_tools::assert_no_false_differences(&cluster, Duration::from_secs(20), 1);
+    by_tools::assert_tool_changes_reach_zookeeper(&cluster);
+    by_hand::assert_edits_are_reported(&cluster);
+    by_hand::assert_undecodable_znode_is_inconclusive(&cluster);
+    by_hand::assert_stale_quota_is_reported(&cluster);
+    assert_verify_equal(&cluster, DUAL_WRITE);
 
-    bad_input::another_cluster_s_quorum_is_refused(&cluster);
-    bad_input::a_copy_of_the_log_is_said_to_be_behind(&cluster);
-    bad_input::lost_connections_and_an_expired_session_are_survived(&cluster);
-    bad_input::an_ensemble_that_goes_in_mid_pass_ends_it(&cluster);
-    bad_input::a_quorum_without_a_leader_ends_in_bounded_time(&mut cluster);
-    verify_finds_equal(&cluster, DUAL_WRITE);
+    bad_input::assert_wrong_cluster_is_rejected(&cluster);
+    bad_input::assert_stale_log_copy_is_reported(&cluster);
+    bad_input::assert_watch_survives_session_loss(&cluster);
+    bad_input::assert_zookeeper_loss_fails_the_pass(&cluster);
+    bad_input::assert_leaderless_quorum_times_out(&mut cluster);
+    assert_verify_equal(&cluster, DUAL_WRITE);
 }

@@ -1,4 +1,4 @@
-//! What the stages share: how `verify` is called, and its answers.
+//! Shared helpers for running `verify` and parsing its reports.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -6,10 +6,10 @@ use std::process::{Command, Output};
 use kraft_bridge_harness::DualWrite;
 use serde_json::Value;
 
-/// The relation of both sides while the controller writes to both.
+/// The report's `relation` during dual write.
 pub(crate) const DUAL_WRITE: &str = "dual-write";
 
-/// A directory that does not exist yet below the target directory.
+/// Returns a path in the target directory, after removing anything that exists there.
 pub(crate) fn fresh_dir(name: &str) -> PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(env!("CARGO_CRATE_NAME"));
     std::fs::create_dir_all(&dir).unwrap();
@@ -20,36 +20,36 @@ pub(crate) fn fresh_dir(name: &str) -> PathBuf {
     dir
 }
 
-/// `zk://…` of the cluster.
+/// Returns the `zk://…` URI of the cluster.
 pub(crate) fn ensemble(cluster: &DualWrite) -> String {
     format!("zk://{}", cluster.legacy.connect())
 }
 
-/// `kafka://…` of its controllers.
+/// Returns the `kafka://…` URI of the controllers.
 pub(crate) fn quorum(cluster: &DualWrite) -> String {
     format!("kafka://{}", cluster.kraft.controller_addresses())
 }
 
-/// A file of settings that only the broker's own one knows, the password encoder's secret above all.
+/// Returns a broker's configuration file, needed mainly for the password encoder secret.
 pub(crate) fn old_config(cluster: &DualWrite) -> PathBuf {
     cluster.old_config(&cluster.legacy.brokers.members[0])
 }
 
-/// `verify --json` of these two sides.
-pub(crate) fn verify(cluster: &DualWrite, from: &str, with: &str) -> Command {
-    verify_after("2s", cluster, from, with)
+/// Builds a `verify --json` command for these two sides.
+pub(crate) fn verify(cluster: &DualWrite, from: &str, target: &str) -> Command {
+    verify_with_settle("2s", cluster, from, target)
 }
 
-/// The same, which takes for a difference what stays one for so long.
-pub(crate) fn verify_after(settle: &str, cluster: &DualWrite, from: &str, with: &str) -> Command {
+/// Like [`verify`], but reports only differences that persist for `settle`.
+pub(crate) fn verify_with_settle(settle: &str, cluster: &DualWrite, from: &str, target: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
     command.args([
-        "verify", "--json", "--settle", settle, "--from", from, "--with", with,
+        "verify", "--json", "--settle", settle, "--from", from, "--with", target,
     ]);
     if !Path::new(from).exists() {
         command.arg("--old-config").arg(old_config(cluster));
     }
-    if cluster.legacy.brokers.log_in {
+    if cluster.legacy.brokers.zk_sasl {
         command
             .arg("--zookeeper-jaas")
             .arg(cluster.legacy.brokers.jaas_file());
@@ -57,8 +57,8 @@ pub(crate) fn verify_after(settle: &str, cluster: &DualWrite, from: &str, with: 
     command
 }
 
-/// Runs `verify` once, with both sides live: no difference, and everything is compared.
-pub(crate) fn verify_finds_equal(cluster: &DualWrite, relation: &str) {
+/// Runs `verify` once against ZooKeeper and the live quorum, and asserts that they are equal.
+pub(crate) fn assert_verify_equal(cluster: &DualWrite, relation: &str) {
     let output = verify(cluster, &ensemble(cluster), &quorum(cluster))
         .output()
         .unwrap();
@@ -69,8 +69,8 @@ pub(crate) fn verify_finds_equal(cluster: &DualWrite, relation: &str) {
     assert_eq!(output.status.code(), Some(0));
 }
 
-/// The report that a call answered with.
+/// Parses the JSON output of a command.
 pub(crate) fn report(output: &Output) -> Value {
-    let told = String::from_utf8_lossy(&output.stderr);
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {told}"))
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {stderr}"))
 }

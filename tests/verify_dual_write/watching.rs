@@ -1,4 +1,4 @@
-//! `verify --watch` as it runs.
+//! Runs `verify --watch` and reads its output.
 
 use std::io::BufReader;
 use std::process::{Child, ChildStdout, Command, Stdio};
@@ -7,53 +7,54 @@ use jiff::Timestamp;
 use serde_json::de::IoRead;
 use serde_json::{Deserializer, StreamDeserializer, Value};
 
-/// A watch under way; killed when dropped.
-pub(crate) struct Watching {
+/// A running `verify --watch`, killed on drop.
+pub(crate) struct VerifyWatch {
     child: Child,
-    answers: StreamDeserializer<'static, IoRead<BufReader<ChildStdout>>, Value>,
-    /// The report that was given last: it is given anew whenever what differs has changed.
+    objects: StreamDeserializer<'static, IoRead<BufReader<ChildStdout>>, Value>,
+    /// The latest report. A new one is printed whenever the differences change.
     pub(crate) report: Value,
 }
 
-impl Watching {
-    /// Starts `verify` with a pass each second.
-    pub(crate) fn start(verify: &mut Command) -> Watching {
+impl VerifyWatch {
+    /// Starts `verify` with one pass per second.
+    pub(crate) fn start(verify: &mut Command) -> VerifyWatch {
         verify.args(["--watch", "--every", "1s"]).stdout(Stdio::piped());
         let mut child = verify.spawn().unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
-        Watching {
+        VerifyWatch {
             child,
-            answers: Deserializer::from_reader(stdout).into_iter(),
+            objects: Deserializer::from_reader(stdout).into_iter(),
             report: Value::Null,
         }
     }
 
-    /// Waits for the end of the pass that is under way, and returns its line.
+    /// Waits for the current pass to end and returns its summary.
     pub(crate) fn end_of_pass(&mut self) -> Value {
         loop {
-            let answer = self.answers.next().expect("a watch goes on").unwrap();
-            if answer.get("kind").is_some() {
-                return answer;
+            let object = self.objects.next().expect("the watch is still running").unwrap();
+            if object.get("kind").is_some() {
+                return object;
             }
-            self.report = answer;
+            self.report = object;
         }
     }
 
-    /// Waits for the end of the first pass that begins after this call, and returns its line.
-    pub(crate) fn whole_pass(&mut self) -> Value {
-        self.whole_pass_after(|_, _| ())
+    /// Waits for the first pass that starts after this call and returns its summary.
+    pub(crate) fn next_full_pass(&mut self) -> Value {
+        self.next_full_pass_with(|_, _| ())
     }
 
-    /// The same; `earlier` is shown line and report of each pass before it that has not been read yet.
-    pub(crate) fn whole_pass_after(&mut self, earlier: impl Fn(&Value, &Value)) -> Value {
+    /// Like [`VerifyWatch::next_full_pass`], but calls `earlier` with the summary and report of each earlier
+    /// unread pass.
+    pub(crate) fn next_full_pass_with(&mut self, earlier: impl Fn(&Value, &Value)) -> Value {
         let now = Timestamp::now();
         loop {
             let pass = self.end_of_pass();
-            // One that failed tells no time.
-            let begun = pass["time"]
+            // A failed pass has no time.
+            let started = pass["time"]
                 .as_str()
                 .map(|time| time.parse::<Timestamp>().unwrap());
-            if begun > Some(now) {
+            if started > Some(now) {
                 return pass;
             }
             earlier(&pass, &self.report);
@@ -61,9 +62,9 @@ impl Watching {
     }
 }
 
-impl Drop for Watching {
+impl Drop for VerifyWatch {
     fn drop(&mut self) {
-        // It may have ended already; nobody is left to tell if it can't be killed.
+        // The process may have exited already, and `drop` cannot return an error.
         drop(self.child.kill());
         drop(self.child.wait());
     }

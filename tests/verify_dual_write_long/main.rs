@@ -1,5 +1,5 @@
-//! `verify` along the whole of Kafka's own migration, on real servers: changes for a minute in dual write, brokers that
-//! move to KRaft mode one by one, the end of the migration. Takes long, so it has a command of its own:
+//! Tests `verify` through all of Kafka's own migration: a minute of changes in dual write, brokers that move
+//! to KRaft mode one by one, and finalization. Slow, so run separately:
 //!
 //! ```text
 //! cargo test --test verify_dual_write_long
@@ -18,41 +18,41 @@ mod watching;
 
 use std::time::Duration;
 
-use kraft_bridge_harness::{DualWrite, turn, wait_for};
-use support::{DUAL_WRITE, ensemble, fresh_dir, quorum, report, verify, verify_finds_equal};
+use kraft_bridge_harness::{DualWrite, cluster_lock, wait_for};
+use support::{DUAL_WRITE, assert_verify_equal, ensemble, fresh_dir, quorum, report, verify};
 
 #[test]
-fn verify_finds_no_difference_from_dual_write_to_the_end_of_kafka_s_own_migration() {
-    let _turn = turn();
+fn verify_is_accurate_until_kafka_finalizes() {
+    let _guard = cluster_lock();
     let mut cluster = DualWrite::start(&fresh_dir("cluster")).unwrap();
-    by_tools::no_change_is_taken_for_a_difference(&cluster, Duration::from_secs(60), 1);
-    by_tools::zookeeper_has_what_the_command_line_tools_changed(&cluster);
+    by_tools::assert_no_false_differences(&cluster, Duration::from_secs(60), 1);
+    by_tools::assert_tool_changes_reach_zookeeper(&cluster);
 
     for (seed, broker) in (2..).zip(cluster.legacy.brokers.members.clone()) {
         cluster.move_broker(&broker).unwrap();
-        verify_finds_equal(&cluster, DUAL_WRITE);
-        by_tools::no_change_is_taken_for_a_difference(&cluster, Duration::from_secs(20), seed);
+        assert_verify_equal(&cluster, DUAL_WRITE);
+        by_tools::assert_no_false_differences(&cluster, Duration::from_secs(20), seed);
     }
 
-    // Brokers in KRaft mode know nothing of ZooKeeper any more; the controller still writes to it.
-    by_hand::each_change_is_found_in_one_pass_and_named(&cluster);
-    by_hand::what_cannot_be_decoded_is_named_and_establishes_nothing(&cluster);
-    by_hand::a_quota_that_kafka_loses_is_found(&cluster);
+    // Brokers in KRaft mode no longer use ZooKeeper, but the controller still writes to it.
+    by_hand::assert_edits_are_reported(&cluster);
+    by_hand::assert_undecodable_znode_is_inconclusive(&cluster);
+    by_hand::assert_stale_quota_is_reported(&cluster);
 
     cluster.finalize().unwrap();
-    // The log says so once a controller has been elected.
-    let is_over = wait_for(Duration::from_secs(30), || {
+    // The log records the finalization once a controller has been elected.
+    let finalized = wait_for(Duration::from_secs(30), || {
         let mut verify = verify(&cluster, &ensemble(&cluster), &quorum(&cluster));
         let relation = report(&verify.output().unwrap())["relation"].take();
         (relation == "copied").then_some(()).ok_or(relation.to_string())
     });
-    is_over.unwrap();
-    verify_finds_equal(&cluster, "copied");
+    finalized.unwrap();
+    assert_verify_equal(&cluster, "copied");
 }
 
 #[test]
-fn verify_says_that_a_migration_was_rolled_back_and_where_zookeeper_has_moved_on() {
-    let _turn = turn();
+fn verify_reports_rollback_and_later_zookeeper_changes() {
+    let _guard = cluster_lock();
     let cluster = DualWrite::start(&fresh_dir("rolled-back")).unwrap();
     let directory = cluster.controller_dir().display().to_string();
     let mut verify = verify(&cluster, &ensemble(&cluster), &directory);
@@ -64,10 +64,10 @@ fn verify_says_that_a_migration_was_rolled_back_and_where_zookeeper_has_moved_on
     assert_eq!(output.status.code(), Some(1));
     assert_eq!(report["verdict"], "different");
     let notices = report["notices"].as_array().unwrap();
-    let is_told = notices
+    let has_notice = notices
         .iter()
         .any(|notice| notice["code"] == "migration-rolled-back");
-    assert!(is_told, "{notices:#?}");
+    assert!(has_notice, "{notices:#?}");
     for difference in report["differences"].as_array().unwrap() {
         assert_eq!(difference["kind"], "partitions", "{difference}");
     }

@@ -1,13 +1,13 @@
-//! What a controller's listener takes: encryption, logins and limits, from the node's own file.
+//! Settings of a controller's listeners: TLS, SASL and limits.
 //!
-//! `listener.name.<name>.KEY`, the name in small letters, counts before `KEY`.
+//! `listener.name.<name>.KEY` (name in lower case) overrides `KEY`.
 //!
-//! | `listener.security.protocol.map` | TLS | login | the caller's name |
+//! | `listener.security.protocol.map` | TLS | authentication | principal |
 //! |---|---|---|---|
-//! | `PLAINTEXT` | no | no | `User:ANONYMOUS` |
-//! | `SSL` | yes | by certificate, if `ssl.client.auth` asks for one | what the certificate's subject is mapped to, else `User:ANONYMOUS` |
-//! | `SASL_PLAINTEXT` | no | yes | the user |
-//! | `SASL_SSL` | yes | yes | the user |
+//! | `PLAINTEXT` | no | none | `User:ANONYMOUS` |
+//! | `SSL` | yes | client certificate, depending on `ssl.client.auth` | the mapped certificate subject, else `User:ANONYMOUS` |
+//! | `SASL_PLAINTEXT` | no | SASL | the SASL user |
+//! | `SASL_SSL` | yes | SASL | the SASL user |
 
 mod security;
 #[cfg(test)]
@@ -18,38 +18,38 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::Secret;
-use security::{refuse_what_is_not_followed, sasl, tls};
+use security::{reject_unsupported_keys, sasl, tls};
 use tokio_rustls::rustls::SupportedCipherSuite;
 
-use crate::client::Mechanism;
+use crate::client::SaslMechanism;
 use crate::keystore::KeyMaterial;
 use crate::listeners::Listener;
-use crate::principal_mapping::NameRules;
+use crate::principal_mapping::PrincipalMapper;
 use crate::{ConfigError, KafkaConfig, Properties};
 
-/// One listener of a controller.
+/// The settings of one controller listener.
 #[derive(Clone, Debug)]
 pub struct ListenerConfig {
-    /// Name, in capitals.
+    /// Listener name, in upper case.
     pub name: String,
-    /// Where it listens; every interface if `None`.
+    /// Host to bind, or `None` for all interfaces.
     pub host: Option<String>,
-    /// Where it listens; any free port if 0.
+    /// Port to bind, or 0 for any free port.
     pub port: u16,
-    /// Whether, and how, connections are encrypted.
+    /// TLS settings, or `None` for plaintext.
     pub tls: Option<ServerTls>,
-    /// Whether, and how, callers log in.
+    /// SASL settings, or `None` without SASL.
     pub sasl: Option<SaslConfig>,
-    /// What is borne with.
-    pub limits: Limits,
+    /// Size, time and connection limits.
+    pub limits: ListenerLimits,
 }
 
-/// `ssl.*` of a listener.
+/// A listener's `ssl.*` settings.
 #[derive(Clone, Debug)]
 pub struct ServerTls {
-    /// Who we are.
+    /// Key store with the server certificate.
     pub identity: KeyMaterial,
-    /// Whose certificates are taken from callers; those of the system's authorities if `None`.
+    /// Trust store for client certificates, or `None` for the system's CA certificates.
     pub trust: Option<KeyMaterial>,
     /// `ssl.client.auth`
     pub client_auth: ClientAuth,
@@ -57,104 +57,107 @@ pub struct ServerTls {
     pub versions: BTreeSet<TlsVersion>,
     /// `ssl.cipher.suites`
     pub cipher_suites: Vec<SupportedCipherSuite>,
-    /// `ssl.principal.mapping.rules`, for callers that log in by nothing but their certificate.
-    pub names: NameRules,
+    /// `ssl.principal.mapping.rules`, for clients that authenticate by certificate only.
+    pub principal_mapper: PrincipalMapper,
 }
 
-/// Whether callers show a certificate.
+/// Whether clients present a certificate (`ssl.client.auth`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientAuth {
-    /// They are not asked.
+    /// No certificate is requested.
     None,
-    /// They may.
+    /// A certificate is optional.
     Requested,
-    /// They must.
+    /// A certificate is mandatory.
     Required,
 }
 
-/// A version of TLS.
+/// A TLS protocol version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TlsVersion {
+    /// TLS 1.2.
     V1_2,
+    /// TLS 1.3.
     V1_3,
 }
 
-/// `sasl.*` of a listener.
+/// A listener's `sasl.*` settings.
 #[derive(Clone, Debug)]
 pub struct SaslConfig {
     /// `sasl.enabled.mechanisms`
-    pub mechanisms: BTreeSet<Mechanism>,
-    /// Passwords by user, for PLAIN.
+    pub mechanisms: BTreeSet<SaslMechanism>,
+    /// SASL/PLAIN passwords by user name.
     pub plain_users: BTreeMap<String, Secret<String>>,
 }
 
-/// What a listener bears with.
+/// Size, time and connection limits of a listener.
 #[derive(Clone, Copy, Debug)]
-pub struct Limits {
-    /// `socket.request.max.bytes`: longest request.
+pub struct ListenerLimits {
+    /// `socket.request.max.bytes`: maximum size of a request.
     pub request_bytes_max: u32,
-    /// `queued.max.request.bytes`: what all requests that are long may take together.
-    pub requests_bytes_max: u32,
-    /// Longest request of a caller that has not logged in yet.
-    pub login_bytes_max: u32,
-    /// Longest time for the TLS handshake and the login together.
-    pub login_time: Duration,
-    /// Longest time from a request's first byte to its last.
-    pub request_time: Duration,
-    /// Longest time for the caller to take an answer.
-    pub response_time: Duration,
-    /// `connections.max.idle.ms`: longest time without a request.
-    pub idle_time: Duration,
-    /// `connection.failed.authentication.delay.ms`: how long a refused login waits for its answer.
-    pub refusal_delay: Duration,
-    /// `max.connections`, any number by default; fewer if the process may not open twice as many files for all its listeners.
+    /// `queued.max.request.bytes`: maximum total size of the large requests in memory.
+    pub queued_bytes_max: u32,
+    /// Maximum request size before authentication, in bytes.
+    pub auth_bytes_max: u32,
+    /// Timeout for the TLS handshake and SASL authentication together.
+    pub auth_timeout: Duration,
+    /// Timeout for reading a request, from its first byte to its last.
+    pub read_timeout: Duration,
+    /// Timeout for writing a response.
+    pub write_timeout: Duration,
+    /// `connections.max.idle.ms`: maximum time between requests.
+    pub idle_timeout: Duration,
+    /// `connection.failed.authentication.delay.ms`: delay before responding to a failed authentication.
+    pub failed_auth_delay: Duration,
+    /// `max.connections`, unlimited by default. Connections of all listeners are also capped at half the open
+    /// file limit.
     pub connections_max: usize,
-    /// How many listeners the node has, this one among them.
-    pub listeners: usize,
+    /// Total number of controller listeners on this node.
+    pub listener_count: usize,
     /// `max.connections.per.ip`
     pub connections_per_address_max: usize,
 }
 
-impl Default for Limits {
-    /// Kafka's defaults where it has a limit.
-    fn default() -> Limits {
-        Limits {
+impl Default for ListenerLimits {
+    /// Returns Kafka's defaults for the limits that Kafka has.
+    fn default() -> ListenerLimits {
+        ListenerLimits {
             request_bytes_max: 100 * 1024 * 1024,
-            // Kafka has none here.
-            requests_bytes_max: 200 * 1024 * 1024,
-            // A login takes a few hundred bytes.
-            login_bytes_max: 64 * 1024,
-            login_time: Duration::from_secs(30),
-            request_time: Duration::from_secs(60),
-            response_time: Duration::from_secs(60),
-            idle_time: Duration::from_secs(600),
-            refusal_delay: Duration::from_millis(100),
-            // A broker has five, and there may be any number of brokers.
+            // Unlimited in Kafka.
+            queued_bytes_max: 200 * 1024 * 1024,
+            // SASL messages are a few hundred bytes.
+            auth_bytes_max: 64 * 1024,
+            auth_timeout: Duration::from_secs(30),
+            read_timeout: Duration::from_secs(60),
+            write_timeout: Duration::from_secs(60),
+            idle_timeout: Duration::from_secs(600),
+            failed_auth_delay: Duration::from_millis(100),
+            // Each broker opens five connections, and the number of brokers is unbounded.
             connections_max: usize::MAX,
-            listeners: 1,
+            listener_count: 1,
             connections_per_address_max: 2_048,
         }
     }
 }
 
 impl KafkaConfig {
-    /// The listeners that this controller is to open.
+    /// Returns the settings of this controller's listeners.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] if one asks for what is not followed here, or lacks what it needs.
+    /// [`ConfigError`] if a listener has an unsupported setting or is missing a required one.
     pub fn controller_listeners(&self) -> Result<Vec<ListenerConfig>, ConfigError> {
-        let of_controllers = self
+        let controller_listeners = self
             .listeners
             .listeners
             .iter()
             .filter(|listener| self.listeners.is_controller_listener(&listener.name));
-        let listeners = of_controllers.clone().count();
-        of_controllers
+        let listener_count = controller_listeners.clone().count();
+        controller_listeners
             .map(|listener| {
                 let security = self.listeners.security[&listener.name];
-                let mut config = decode(&self.properties.of_listener(&listener.name), listener, security)?;
-                config.limits.listeners = listeners;
+                let mut config = decode(&self.properties.for_listener(&listener.name), listener, security)?;
+                config.limits.listener_count = listener_count;
                 Ok(config)
             })
             .collect()
@@ -174,7 +177,7 @@ fn decode(
         P::SaslSsl => (true, true),
     };
     if is_tls || is_sasl {
-        refuse_what_is_not_followed(properties)?;
+        reject_unsupported_keys(properties)?;
     }
     Ok(ListenerConfig {
         name: listener.name.clone(),
@@ -186,10 +189,10 @@ fn decode(
     })
 }
 
-fn limits(properties: &Properties) -> Result<Limits, ConfigError> {
-    let default = Limits::default();
-    let number = |key| match properties.parsed::<u32>(key, "a number of at least 1")? {
-        Some(0) => Err(properties.invalid(key, "expected a number of at least 1")),
+fn limits(properties: &Properties) -> Result<ListenerLimits, ConfigError> {
+    let default = ListenerLimits::default();
+    let number = |key| match properties.parsed::<u32>(key, "a positive number")? {
+        Some(0) => Err(properties.invalid(key, "expected a positive number")),
         number => Ok(number),
     };
     let count =
@@ -197,37 +200,37 @@ fn limits(properties: &Properties) -> Result<Limits, ConfigError> {
     let milliseconds = |number: u32| Duration::from_millis(u64::from(number));
     let delay = properties.parsed(
         "connection.failed.authentication.delay.ms",
-        "a number of at least 0",
+        "a non-negative number",
     )?;
     let request_bytes_max = number("socket.request.max.bytes")?.unwrap_or(default.request_bytes_max);
-    Ok(Limits {
+    Ok(ListenerLimits {
         request_bytes_max,
-        requests_bytes_max: requests_bytes_max(properties, request_bytes_max)?,
-        idle_time: idle_time(properties)?.unwrap_or(default.idle_time),
-        refusal_delay: delay.map_or(default.refusal_delay, milliseconds),
+        queued_bytes_max: queued_bytes_max(properties, request_bytes_max)?,
+        idle_timeout: idle_timeout(properties)?.unwrap_or(default.idle_timeout),
+        failed_auth_delay: delay.map_or(default.failed_auth_delay, milliseconds),
         connections_max: count("max.connections", default.connections_max)?,
         connections_per_address_max: count("max.connections.per.ip", default.connections_per_address_max)?,
         ..default
     })
 }
 
-/// Below 0 it is for ever, as for Kafka.
-fn idle_time(properties: &Properties) -> Result<Option<Duration>, ConfigError> {
+/// Parses `connections.max.idle.ms`. A negative value disables the timeout, as in Kafka.
+fn idle_timeout(properties: &Properties) -> Result<Option<Duration>, ConfigError> {
     let key = "connections.max.idle.ms";
-    let expected = "a number of at least 1, or -1 for no limit";
+    let expected = "a positive number, or -1 for no limit";
     match properties.parsed::<i64>(key, expected)? {
         Some(0) => Err(properties.invalid(key, format!("expected {expected}"))),
         limit => Ok(limit.map(|limit| u64::try_from(limit).map_or(Duration::MAX, Duration::from_millis))),
     }
 }
 
-/// Kafka has no such limit by default, -1; here it is twice the longest request.
-fn requests_bytes_max(properties: &Properties, request_bytes_max: u32) -> Result<u32, ConfigError> {
+/// Parses `queued.max.request.bytes`. Kafka's default (-1, unlimited) becomes twice the maximum request size.
+fn queued_bytes_max(properties: &Properties, request_bytes_max: u32) -> Result<u32, ConfigError> {
     let key = "queued.max.request.bytes";
     match properties.parsed::<i64>(key, "a number")? {
         Some(bytes) if bytes > 0 && bytes < i64::from(request_bytes_max) => Err(properties.invalid(
             key,
-            format!("a request may be longer, {request_bytes_max} bytes (socket.request.max.bytes)"),
+            format!("must be at least socket.request.max.bytes ({request_bytes_max})"),
         )),
         Some(bytes) if bytes > 0 => Ok(u32::try_from(bytes).unwrap_or(u32::MAX)),
         _ => Ok(request_bytes_max.saturating_mul(2)),

@@ -1,4 +1,4 @@
-//! Encryption and logins of a controller's listener.
+//! TLS and SASL settings of a controller listener.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,119 +7,123 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
-use crate::client::{Mechanism, identity, trust};
-use crate::jaas::inline_login;
-use crate::keystore::STORES_NOT_FOLLOWED;
-use crate::principal_mapping::NameRules;
-use crate::properties::LEFT_OPEN;
+use crate::client::{SaslMechanism, key_store, trust_store};
+use crate::jaas::parse_jaas_config;
+use crate::keystore::UNSUPPORTED_STORE_KEYS;
+use crate::principal_mapping::PrincipalMapper;
+use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
 const PLAIN_JAAS: &str = "plain.sasl.jaas.config";
-/// How an option of Kafka's PLAIN module begins that holds a user's password.
-const PLAIN_USER: &str = "user_";
+/// Prefix of the `PlainLoginModule` options that define a user's password.
+const PLAIN_USER_PREFIX: &str = "user_";
 
-/// Keys that say how a listener works, in ways that are not followed here.
-const NOT_FOLLOWED: [(&str, &str); 5] = [
+/// Unsupported listener keys, each with its error message.
+const UNSUPPORTED_KEYS: [(&str, &str); 5] = [
     (
         "principal.builder.class",
-        "Java classes can't be run here: remove it, and callers have the names that Kafka gives them by default. What brokers hand on is \
-         done only if their class writes names as Kafka's own does",
+        "custom Java classes are not supported; remove this key to use Kafka's default principals. \
+         Forwarded requests work only if the brokers' class serializes principals like Kafka's default \
+         builder",
     ),
     (
         "plain.sasl.server.callback.handler.class",
-        "Java classes can't be run here: name the users in plain.sasl.jaas.config",
+        "custom Java classes are not supported; define the users in plain.sasl.jaas.config",
     ),
     (
         "scram-sha-256.sasl.server.callback.handler.class",
-        "Java classes can't be run here: credentials are those of the metadata log",
+        "custom Java classes are not supported; remove this key to use the SCRAM credentials in the \
+         metadata log",
     ),
     (
         "scram-sha-512.sasl.server.callback.handler.class",
-        "Java classes can't be run here: credentials are those of the metadata log",
+        "custom Java classes are not supported; remove this key to use the SCRAM credentials in the \
+         metadata log",
     ),
     (
         "sasl.server.callback.handler.class",
-        "Java classes can't be run here: use PLAIN or SCRAM as Kafka brings them",
+        "custom Java classes are not supported; remove this key to use Kafka's built-in PLAIN or SCRAM",
     ),
 ];
 
-/// Refuses keys that would have to be followed.
+/// Rejects keys that are set but not supported.
 ///
 /// # Errors
 ///
-/// [`ConfigError::Invalid`] naming the first.
-pub(super) fn refuse_what_is_not_followed(properties: &Properties) -> Result<(), ConfigError> {
-    let found = STORES_NOT_FOLLOWED
+/// [`ConfigError::Invalid`] for the first such key.
+pub(super) fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
+    let found = UNSUPPORTED_STORE_KEYS
         .into_iter()
-        .chain(NOT_FOLLOWED)
+        .chain(UNSUPPORTED_KEYS)
         .find(|(key, _)| {
             let value = properties.get(key).unwrap_or("");
-            // How Kafka names callers by default.
+            // Kafka's default principal builder may be set explicitly.
             !value.is_empty() && !value.ends_with(".DefaultKafkaPrincipalBuilder")
         });
     match found {
-        Some((key, remedy)) => Err(properties.invalid_secret(key, remedy)),
+        Some((key, hint)) => Err(properties.invalid_secret(key, hint)),
         None => Ok(()),
     }
 }
 
-/// `ssl.*`, for a listener with logins by password or without.
+/// Parses a listener's `ssl.*` keys. `is_sasl` is true for a `SASL_SSL` listener.
 ///
 /// # Errors
 ///
 /// [`ConfigError`] if a key is missing or malformed.
 pub(super) fn tls(properties: &Properties, is_sasl: bool) -> Result<ServerTls, ConfigError> {
-    let identity = identity(properties)?.ok_or_else(|| {
+    let identity = key_store(properties)?.ok_or_else(|| {
         properties.missing(
             "ssl.keystore.location",
-            "name the store with this node's certificate and private key",
+            "set it to the key store with this node's certificate and private key",
         )
     })?;
     Ok(ServerTls {
         identity,
-        trust: trust(properties)?,
+        trust: trust_store(properties)?,
         client_auth: client_auth(properties, is_sasl)?,
         versions: tls_versions(properties)?,
         cipher_suites: cipher_suites(properties)?,
-        names: names(properties)?,
+        principal_mapper: principal_mapper(properties)?,
     })
 }
 
-/// Those of the list that are spoken here, all if there is no list.
+/// Returns the supported suites in `ssl.cipher.suites`, or all of them if the key is not set.
 fn cipher_suites(properties: &Properties) -> Result<Vec<SupportedCipherSuite>, ConfigError> {
     let key = "ssl.cipher.suites";
     let listed = properties.list(key)?;
-    // Java has the registered names; rustls tells those of TLS 1.3 apart.
+    // Java uses the IANA names, while rustls prefixes TLS 1.3 suites with `TLS13_`.
     let name = |suite: &SupportedCipherSuite| format!("{:?}", suite.suite()).replace("TLS13_", "TLS_");
-    let spoken = ALL_CIPHER_SUITES.iter().copied();
-    let suites: Vec<_> = spoken
+    let supported = ALL_CIPHER_SUITES.iter().copied();
+    let suites: Vec<_> = supported
         .filter(|suite| listed.is_empty() || listed.contains(&&*name(suite)))
         .collect();
     match suites.is_empty() {
         true => Err(properties.invalid(
             key,
-            "none of these is spoken here: add TLS_AES_256_GCM_SHA384, or TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 for TLS 1.2",
+            "none of these cipher suites is supported; add TLS_AES_256_GCM_SHA384, or \
+             TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 for TLS 1.2",
         )),
         false => Ok(suites),
     }
 }
 
-fn names(properties: &Properties) -> Result<NameRules, ConfigError> {
+fn principal_mapper(properties: &Properties) -> Result<PrincipalMapper, ConfigError> {
     let key = "ssl.principal.mapping.rules";
-    let rules = properties.plain(key)?.map(NameRules::decode).transpose();
+    let rules = properties.string(key)?.map(PrincipalMapper::decode).transpose();
     let rules = rules.map_err(|problem| properties.invalid(key, problem))?;
     Ok(rules.unwrap_or_default())
 }
 
-/// Beside a login by password, as in Kafka, a certificate is asked for only if this very listener says so.
+/// Parses `ssl.client.auth`. As in Kafka, a SASL listener honors only the listener-prefixed key.
 fn client_auth(properties: &Properties, is_sasl: bool) -> Result<ClientAuth, ConfigError> {
-    if is_sasl && !properties.is_of_listener(CLIENT_AUTH) {
+    if is_sasl && !properties.has_listener_override(CLIENT_AUTH) {
         return Ok(ClientAuth::None);
     }
     match properties
-        .plain(CLIENT_AUTH)?
+        .string(CLIENT_AUTH)?
         .map(str::to_ascii_lowercase)
         .as_deref()
     {
@@ -138,28 +142,29 @@ fn tls_versions(properties: &Properties) -> Result<BTreeSet<TlsVersion>, ConfigE
         _ => None,
     });
     let versions: BTreeSet<TlsVersion> = versions.collect();
-    match properties.plain(key)? {
+    match properties.string(key)? {
         None => Ok(BTreeSet::from([TlsVersion::V1_2, TlsVersion::V1_3])),
-        Some(_) if versions.is_empty() => {
-            Err(properties.invalid(key, "none of these is spoken here: add TLSv1.2 or TLSv1.3"))
-        }
+        Some(_) if versions.is_empty() => Err(properties.invalid(
+            key,
+            "none of these protocols is supported; add TLSv1.2 or TLSv1.3",
+        )),
         Some(_) => Ok(versions),
     }
 }
 
-/// `sasl.*`.
+/// Parses a listener's `sasl.*` keys.
 ///
 /// # Errors
 ///
-/// As [`tls`].
+/// Same as [`tls`].
 pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
     let mechanisms = mechanisms(properties)?;
-    let plain_users = match mechanisms.contains(&Mechanism::Plain) {
+    let plain_users = match mechanisms.contains(&SaslMechanism::Plain) {
         true => plain_users(properties)?,
         false => BTreeMap::new(),
     };
     for mechanism in &mechanisms {
-        refuse_renewed_logins(properties, *mechanism)?;
+        reject_reauthentication(properties, *mechanism)?;
     }
     Ok(SaslConfig {
         mechanisms,
@@ -167,75 +172,74 @@ pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
     })
 }
 
-/// Refuses a time after which callers had to log in anew. What this very listener has for the mechanism counts before what it has
-/// for all.
-fn refuse_renewed_logins(properties: &Properties, mechanism: Mechanism) -> Result<(), ConfigError> {
-    let own = match mechanism {
-        Mechanism::Plain => "plain.connections.max.reauth.ms",
-        Mechanism::ScramSha256 => "scram-sha-256.connections.max.reauth.ms",
-        Mechanism::ScramSha512 => "scram-sha-512.connections.max.reauth.ms",
+/// Rejects a positive `connections.max.reauth.ms`. The listener's key for the mechanism takes precedence.
+fn reject_reauthentication(properties: &Properties, mechanism: SaslMechanism) -> Result<(), ConfigError> {
+    let mechanism_key = match mechanism {
+        SaslMechanism::Plain => "plain.connections.max.reauth.ms",
+        SaslMechanism::ScramSha256 => "scram-sha-256.connections.max.reauth.ms",
+        SaslMechanism::ScramSha512 => "scram-sha-512.connections.max.reauth.ms",
     };
-    let key = match properties.is_of_listener(own) {
-        true => own,
+    let key = match properties.has_listener_override(mechanism_key) {
+        true => mechanism_key,
         false => "connections.max.reauth.ms",
     };
     match properties.parsed::<i64>(key, "a number")? {
         Some(1..) => Err(properties.invalid(
             key,
-            "logins are not renewed here: set it to 0 for this listener, so that connections stay",
+            "re-authentication is not supported; set this key to 0 for this listener",
         )),
         _ => Ok(()),
     }
 }
 
-fn mechanisms(properties: &Properties) -> Result<BTreeSet<Mechanism>, ConfigError> {
-    let remedy = "PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are spoken here: set \
-                  listener.name.<name>.sasl.enabled.mechanisms to some of them";
+fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, ConfigError> {
+    let hint = "set listener.name.<name>.sasl.enabled.mechanisms to one or more of PLAIN, SCRAM-SHA-256 and \
+         SCRAM-SHA-512";
     let names = properties.list(ENABLED_MECHANISMS)?;
     if names.is_empty() {
-        return Err(properties.missing(ENABLED_MECHANISMS, remedy));
+        return Err(properties.missing(ENABLED_MECHANISMS, hint));
     }
-    let known = |name: &&str| Mechanism::ALL.into_iter().find(|known| known.name() == *name);
+    let known = |name: &&str| SaslMechanism::ALL.into_iter().find(|known| known.name() == *name);
     match names.iter().find(|name| known(name).is_none()) {
-        Some(name) => Err(properties.invalid(ENABLED_MECHANISMS, format!("{name} is not: {remedy}"))),
+        Some(name) => Err(properties.invalid(ENABLED_MECHANISMS, format!("{name} is not supported; {hint}"))),
         None => Ok(names.iter().filter_map(known).collect()),
     }
 }
 
-/// The users that the login module for PLAIN names: `user_alice="…"`.
+/// Returns the users that the PLAIN login module defines with options such as `user_alice="…"`.
 fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String>>, ConfigError> {
-    let module = Mechanism::Plain.module();
+    let module = SaslMechanism::Plain.login_module();
     let text = properties
         .get(PLAIN_JAAS)
-        .filter(|_| properties.is_of_listener(PLAIN_JAAS));
+        .filter(|_| properties.has_listener_override(PLAIN_JAAS));
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Err(properties.missing(
             PLAIN_JAAS,
             format!(
-                "write {module} required user_NAME=\"…\"; there is no other place for PLAIN's users here"
+                "set it to {module} required user_NAME=\"…\"; (no other source of PLAIN users is supported)"
             ),
         ));
     };
     let invalid = |problem: String| properties.invalid_secret(PLAIN_JAAS, problem);
-    let login = inline_login(text).map_err(invalid)?;
-    if login.class != module {
+    let entry = parse_jaas_config(text).map_err(invalid)?;
+    if entry.class != module {
         return Err(invalid(format!(
-            "{} is not the login module of PLAIN, {module} is",
-            login.class
+            "{} is not the login module for PLAIN; expected {module}",
+            entry.class
         )));
     }
     let mut users = BTreeMap::new();
-    for (option, password) in login.options {
-        let Some(user) = option.strip_prefix(PLAIN_USER) else {
+    for (option, password) in entry.options {
+        let Some(user) = option.strip_prefix(PLAIN_USER_PREFIX) else {
             continue;
         };
-        if properties.is_left_open(&password) {
-            return Err(invalid(format!("{option}: {LEFT_OPEN}")));
+        if properties.is_unresolved(&password) {
+            return Err(invalid(format!("{option}: {UNRESOLVED_REFERENCE}")));
         }
         users.insert(user.to_owned(), Secret(password));
     }
     match users.is_empty() {
-        true => Err(invalid("it names no user: add user_NAME=\"…\"".to_owned())),
+        true => Err(invalid("no users are defined; add user_NAME=\"…\"".to_owned())),
         false => Ok(users),
     }
 }

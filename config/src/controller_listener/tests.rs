@@ -1,4 +1,4 @@
-//! Listeners as files describe them.
+//! Tests of controller listener configuration.
 
 use std::path::Path;
 
@@ -6,25 +6,25 @@ use super::*;
 
 const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
-fn listener(security: &str, more: &str) -> Result<ListenerConfig, ConfigError> {
+fn listener(security: &str, extra: &str) -> Result<ListenerConfig, ConfigError> {
     let text = format!(
         "node.id=1\nprocess.roles=controller\ncontroller.listener.names=INSIDE\n\
          controller.quorum.voters=1@c1:9093\nlisteners=INSIDE://:9093\n\
-         listener.security.protocol.map=INSIDE:{security}\n{more}\n"
+         listener.security.protocol.map=INSIDE:{security}\n{extra}\n"
     );
     let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
     let listeners = KafkaConfig::decode(properties).unwrap().controller_listeners();
     listeners.map(|mut listeners| listeners.remove(0))
 }
 
-fn refusal(security: &str, more: &str) -> String {
-    listener(security, more).unwrap_err().to_string()
+fn error_message(security: &str, extra: &str) -> String {
+    listener(security, extra).unwrap_err().to_string()
 }
 
 const STORE: &str = "ssl.keystore.location=/all.pem\nssl.keystore.type=PEM\n";
 
 #[test]
-fn a_plaintext_listener_has_kafkas_limits_and_needs_nothing() {
+fn plaintext_listener_has_defaults_and_ignores_security_keys() {
     let listener = listener("PLAINTEXT", "ssl.cipher.suites=x\nsasl.enabled.mechanisms=GSSAPI").unwrap();
     assert_eq!(
         (listener.name.as_str(), listener.host, listener.port),
@@ -32,16 +32,16 @@ fn a_plaintext_listener_has_kafkas_limits_and_needs_nothing() {
     );
     assert!(listener.tls.is_none() && listener.sasl.is_none());
     assert_eq!(listener.limits.request_bytes_max, 104_857_600);
-    assert_eq!(listener.limits.idle_time, Duration::from_secs(600));
+    assert_eq!(listener.limits.idle_timeout, Duration::from_secs(600));
     assert_eq!(
         listener.limits.connections_max,
         usize::MAX,
-        "a thousand brokers have five thousand"
+        "1,000 brokers need 5,000 connections"
     );
 }
 
 #[test]
-fn a_broker_s_listeners_are_not_the_controller_s() {
+fn broker_listeners_are_excluded() {
     let text = "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=INSIDE,BESIDE\n\
                 controller.quorum.voters=1@c1:9093\n\
                 listeners=PLAINTEXT://:9092,INSIDE://c1:9093,BESIDE://[::1]:9094";
@@ -52,51 +52,50 @@ fn a_broker_s_listeners_are_not_the_controller_s() {
         .unwrap();
     let ports: Vec<u16> = listeners.iter().map(|listener| listener.port).collect();
     assert_eq!(ports, [9093, 9094]);
-    assert_eq!(listeners[0].limits.listeners, 2);
+    assert_eq!(listeners[0].limits.listener_count, 2);
     assert_eq!(listeners[1].host.as_deref(), Some("::1"));
 }
 
 #[test]
-fn limits_are_kafkas_keys_and_a_listener_s_own_come_first() {
+fn limits_use_kafka_keys_with_listener_overrides() {
     let keys = "socket.request.max.bytes=1000\nconnections.max.idle.ms=2000\nmax.connections=3\n\
                 max.connections.per.ip=2\nconnection.failed.authentication.delay.ms=0\n\
                 listener.name.inside.max.connections=4";
     let limits = listener("PLAINTEXT", keys).unwrap().limits;
     assert_eq!(
-        (limits.request_bytes_max, limits.idle_time),
+        (limits.request_bytes_max, limits.idle_timeout),
         (1000, Duration::from_secs(2))
     );
     assert_eq!(
         (limits.connections_max, limits.connections_per_address_max),
         (4, 2)
     );
-    assert_eq!(limits.refusal_delay, Duration::ZERO);
-    assert_eq!(limits.requests_bytes_max, 2000);
-    let error = refusal("PLAINTEXT", "listener.name.inside.max.connections=0");
-    let expected =
-        "server.properties: listener.name.inside.max.connections=0: expected a number of at least 1";
+    assert_eq!(limits.failed_auth_delay, Duration::ZERO);
+    assert_eq!(limits.queued_bytes_max, 2000);
+    let error = error_message("PLAINTEXT", "listener.name.inside.max.connections=0");
+    let expected = "server.properties: listener.name.inside.max.connections=0: expected a positive number";
     assert_eq!(error, expected);
 }
 
 #[test]
-fn connections_may_lie_still_for_ever() {
-    let idle_time = |value: &str| {
+fn negative_idle_timeout_means_unlimited() {
+    let idle_timeout = |value: &str| {
         let listener = listener("PLAINTEXT", &format!("connections.max.idle.ms={value}"));
-        listener.map(|listener| listener.limits.idle_time)
+        listener.map(|listener| listener.limits.idle_timeout)
     };
-    assert_eq!(idle_time("-1").unwrap(), Duration::MAX);
+    assert_eq!(idle_timeout("-1").unwrap(), Duration::MAX);
     assert_eq!(
-        idle_time("9223372036854775807").unwrap(),
+        idle_timeout("9223372036854775807").unwrap(),
         Duration::from_millis(i64::MAX.cast_unsigned())
     );
-    assert!(idle_time("0").is_err());
+    assert!(idle_timeout("0").is_err());
 }
 
 #[test]
-fn all_requests_together_may_not_be_less_than_one() {
+fn queued_bytes_must_fit_one_request() {
     let limit = |bytes: &str| {
         let keys = format!("socket.request.max.bytes=1000\nqueued.max.request.bytes={bytes}");
-        listener("PLAINTEXT", &keys).map(|listener| listener.limits.requests_bytes_max)
+        listener("PLAINTEXT", &keys).map(|listener| listener.limits.queued_bytes_max)
     };
     assert_eq!(limit("-1").unwrap(), 2000);
     assert_eq!(limit("1000").unwrap(), 1000);
@@ -105,12 +104,12 @@ fn all_requests_together_may_not_be_less_than_one() {
         limit("999")
             .unwrap_err()
             .to_string()
-            .contains("a request may be longer")
+            .contains("must be at least socket.request.max.bytes")
     );
 }
 
 #[test]
-fn a_listener_s_own_store_comes_first() {
+fn listener_key_store_overrides_global_one() {
     let tls = listener(
         "SSL",
         &format!("{STORE}listener.name.inside.ssl.keystore.location=/own.pem"),
@@ -124,7 +123,7 @@ fn a_listener_s_own_store_comes_first() {
 }
 
 #[test]
-fn cipher_suites_have_the_names_that_java_gives_them() {
+fn cipher_suites_use_java_names() {
     let suites = |list: &str| {
         let tls = listener("SSL", &format!("{STORE}ssl.cipher.suites={list}"))
             .unwrap()
@@ -132,16 +131,16 @@ fn cipher_suites_have_the_names_that_java_gives_them() {
         tls.unwrap().cipher_suites.len()
     };
     assert_eq!(suites(""), 9);
-    let of_both_versions = "TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
-    assert_eq!(suites(of_both_versions), 2);
+    let both_versions = "TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
+    assert_eq!(suites(both_versions), 2);
     assert_eq!(
-        suites(&format!("TLS_RSA_WITH_AES_256_CBC_SHA,{of_both_versions}")),
+        suites(&format!("TLS_RSA_WITH_AES_256_CBC_SHA,{both_versions}")),
         2
     );
 }
 
 #[test]
-fn a_certificate_beside_a_password_is_asked_for_only_by_the_listener_itself() {
+fn sasl_listener_honors_only_prefixed_client_auth() {
     let auth = |security, key| {
         let scram = "sasl.enabled.mechanisms=SCRAM-SHA-512\n";
         let tls = listener(security, &format!("{STORE}{scram}{key}=required"))
@@ -149,14 +148,14 @@ fn a_certificate_beside_a_password_is_asked_for_only_by_the_listener_itself() {
             .tls;
         tls.unwrap().client_auth
     };
-    let own = "listener.name.inside.ssl.client.auth";
+    let prefixed = "listener.name.inside.ssl.client.auth";
     assert_eq!(auth("SSL", "ssl.client.auth"), ClientAuth::Required);
     assert_eq!(auth("SASL_SSL", "ssl.client.auth"), ClientAuth::None);
-    assert_eq!(auth("SASL_SSL", own), ClientAuth::Required);
+    assert_eq!(auth("SASL_SSL", prefixed), ClientAuth::Required);
 }
 
 #[test]
-fn users_of_plain_are_those_of_the_login_module() {
+fn plain_users_come_from_login_module() {
     let keys = format!(
         "sasl.enabled.mechanisms=PLAIN\nlistener.name.inside.plain.sasl.jaas.config={PLAIN_MODULE} required \
          username=\"me\" password=\"mine\" user_me=\"mine\" user_you=\"yours\";"
@@ -172,16 +171,16 @@ fn users_of_plain_are_those_of_the_login_module() {
 }
 
 #[test]
-fn what_is_missing_or_not_followed_is_named_with_a_remedy_and_without_secrets() {
+fn errors_name_key_and_fix_without_secrets() {
     let jaas = |text: &str| {
         format!("sasl.enabled.mechanisms=PLAIN\nlistener.name.inside.plain.sasl.jaas.config={text}")
     };
-    let hidden = "listener.name.inside.plain.sasl.jaas.config=[redacted]: ";
+    let redacted = "listener.name.inside.plain.sasl.jaas.config=[redacted]: ";
     for (security, keys, expected) in [
         (
             "SSL",
             String::new(),
-            "listener.name.inside.ssl.keystore.location is missing: name the store".to_owned(),
+            "listener.name.inside.ssl.keystore.location is missing: set it to the key store".to_owned(),
         ),
         (
             "SSL",
@@ -201,56 +200,58 @@ fn what_is_missing_or_not_followed_is_named_with_a_remedy_and_without_secrets() 
         (
             "SSL",
             format!("{STORE}listener.name.inside.ssl.principal.mapping.rules=CN"),
-            "listener.name.inside.ssl.principal.mapping.rules=CN: \"CN\" begins neither with RULE:"
+            "listener.name.inside.ssl.principal.mapping.rules=CN: expected RULE: or DEFAULT at \"CN\""
                 .to_owned(),
         ),
         (
             "SASL_PLAINTEXT",
             String::new(),
-            "listener.name.inside.sasl.enabled.mechanisms is missing: PLAIN, SCRAM".to_owned(),
+            "listener.name.inside.sasl.enabled.mechanisms is missing: set listener.name.".to_owned(),
         ),
         (
             "SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=PLAIN,GSSAPI".to_owned(),
-            "sasl.enabled.mechanisms=PLAIN,GSSAPI: GSSAPI is not: PLAIN, SCRAM".to_owned(),
+            "sasl.enabled.mechanisms=PLAIN,GSSAPI: GSSAPI is not supported".to_owned(),
         ),
         (
             "SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=PLAIN\nplain.sasl.jaas.config=hush".to_owned(),
             format!(
-                "listener.name.inside.plain.sasl.jaas.config is missing: write {PLAIN_MODULE} required user_"
+                "listener.name.inside.plain.sasl.jaas.config is missing: set it to {PLAIN_MODULE} required \
+                 user_"
             ),
         ),
         (
             "SASL_PLAINTEXT",
             jaas("hush"),
-            format!("{hidden}a login module of sasl.jaas.config"),
+            format!("{redacted}a login module in sasl.jaas.config"),
         ),
         (
             "SASL_PLAINTEXT",
             jaas("x required user_a=hush;"),
-            format!("{hidden}x is not the login module"),
+            format!("{redacted}x is not the login module"),
         ),
         (
             "SASL_PLAINTEXT",
             jaas(&format!("{PLAIN_MODULE} required password=hush;")),
-            format!("{hidden}it names no user"),
+            format!("{redacted}no users are defined"),
         ),
         (
             "SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=SCRAM-SHA-256\nconnections.max.reauth.ms=1000".to_owned(),
-            "connections.max.reauth.ms=1000: logins are not renewed here".to_owned(),
+            "connections.max.reauth.ms=1000: re-authentication is not supported".to_owned(),
         ),
         (
             "SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n\
              listener.name.inside.scram-sha-512.connections.max.reauth.ms=1000"
                 .to_owned(),
-            "listener.name.inside.scram-sha-512.connections.max.reauth.ms=1000: logins are not renewed here"
+            "listener.name.inside.scram-sha-512.connections.max.reauth.ms=1000: re-authentication is not \
+             supported"
                 .to_owned(),
         ),
     ] {
-        let error = refusal(security, &keys);
+        let error = error_message(security, &keys);
         assert!(
             error.starts_with(&format!("server.properties: {expected}")),
             "{error}"
@@ -260,7 +261,7 @@ fn what_is_missing_or_not_followed_is_named_with_a_remedy_and_without_secrets() 
 }
 
 #[test]
-fn what_a_listener_has_for_a_mechanism_counts_before_what_it_has_for_all() {
+fn mechanism_reauth_key_overrides_global_key() {
     let keys = "sasl.enabled.mechanisms=SCRAM-SHA-512\nconnections.max.reauth.ms=1000\n\
                 listener.name.inside.scram-sha-512.connections.max.reauth.ms=0\n\
                 listener.name.inside.scram-sha-256.connections.max.reauth.ms=1000";
@@ -268,7 +269,7 @@ fn what_a_listener_has_for_a_mechanism_counts_before_what_it_has_for_all() {
 }
 
 #[test]
-fn kafkas_own_way_of_naming_callers_may_be_written_out() {
+fn default_principal_builder_may_be_explicit() {
     let builder = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
     let keys = format!("{STORE}principal.builder.class={builder}\nssl.principal.mapping.rules=DEFAULT");
     assert!(listener("SSL", &keys).is_ok());

@@ -1,4 +1,4 @@
-//! Location, type and password of a key store or trust store, in a properties file.
+//! Parses the location, type and password of a key store or trust store.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -9,108 +9,109 @@ use kraft_bridge_protocol::Secret;
 use super::{KeyMaterial, KeyMaterialKind};
 use crate::{ConfigError, Properties};
 
-/// What a Java key store of the old kind begins with.
+/// Magic number of the legacy JKS format.
 pub const JKS_MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
 
-/// Keys of Kafka's that give certificates in a way that is not followed here, with what to write instead.
-pub(crate) const STORES_NOT_FOLLOWED: [(&str, &str); 4] = [
+/// Unsupported ways of configuring certificates, each with the fix.
+pub(crate) const UNSUPPORTED_STORE_KEYS: [(&str, &str); 4] = [
     (
         "ssl.truststore.certificates",
-        "write them to a file, name it as ssl.truststore.location and set ssl.truststore.type=PEM",
+        "inline certificates are not supported; write them to a file, set ssl.truststore.location to it and \
+         set ssl.truststore.type=PEM",
     ),
     (
         "ssl.keystore.certificate.chain",
-        "write it and the key to a file, name it as ssl.keystore.location and set ssl.keystore.type=PEM",
+        "inline certificates are not supported; write the chain and the key to a file, set \
+         ssl.keystore.location to it and set ssl.keystore.type=PEM",
     ),
     (
         "ssl.keystore.key",
-        "write it and the certificates to a file, name it as ssl.keystore.location and set ssl.keystore.type=PEM",
+        "inline keys are not supported; write the key and the chain to a file, set ssl.keystore.location to \
+         it and set ssl.keystore.type=PEM",
     ),
     (
         "ssl.engine.factory.class",
-        "Java classes can't be run here: give the stores as files",
+        "custom Java classes are not supported; set ssl.keystore.location and ssl.truststore.location \
+         instead",
     ),
 ];
 
-/// The keys of one store.
+/// The configuration keys of one store.
 #[derive(Clone, Copy, Debug)]
 pub struct StoreKeys {
-    /// Its file.
+    /// Key of the file path.
     pub location: &'static str,
-    /// Its form.
+    /// Key of the store type.
     pub kind: &'static str,
-    /// What opens it.
+    /// Key of the store password.
     pub password: &'static str,
 }
 
-/// What form a store has whose type is not named.
+/// How to determine the store type if it is not configured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum KindByDefault {
-    /// What the file's ending says, as for ZooKeeper's client.
-    ByEnding,
-    /// One of the two that Java reads as `JKS`, as for Kafka.
+pub enum DefaultStoreType {
+    /// From the file extension, like the ZooKeeper client.
+    FromExtension,
+    /// `JKS`, like Kafka. Java reads both JKS and PKCS12 files under this type.
     Jks,
 }
 
-/// The store that the keys describe, if its file is named.
+/// Returns the configured store, or `None` if its location is not set.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if the store is of a form that Java alone reads, or of none that is known.
+/// [`ConfigError`] if the store type is JKS or unknown.
 pub fn key_material(
     properties: &Properties,
     keys: StoreKeys,
-    by_default: KindByDefault,
+    default_type: DefaultStoreType,
 ) -> Result<Option<KeyMaterial>, ConfigError> {
-    let Some(path) = properties.plain(keys.location)?.map(PathBuf::from) else {
+    let Some(path) = properties.string(keys.location)?.map(PathBuf::from) else {
         return Ok(None);
     };
-    let password = properties.plain(keys.password)?;
+    let password = properties.string(keys.password)?;
     Ok(Some(KeyMaterial {
-        kind: kind(properties, keys, by_default, &path)?,
+        kind: kind(properties, keys, default_type, &path)?,
         path,
         password: password.map(|text| Secret(text.to_owned())),
     }))
 }
 
-/// The form of a key store.
+/// Determines the store type.
 fn kind(
     properties: &Properties,
     keys: StoreKeys,
-    by_default: KindByDefault,
+    default_type: DefaultStoreType,
     path: &Path,
 ) -> Result<KeyMaterialKind, ConfigError> {
-    let ending = path.extension().and_then(|ending| ending.to_str());
-    let (named_by, name) = match (properties.plain(keys.kind)?, by_default) {
+    let extension = path.extension().and_then(|extension| extension.to_str());
+    let (source_key, name) = match (properties.string(keys.kind)?, default_type) {
         (Some(name), _) => (keys.kind, name),
-        (None, KindByDefault::ByEnding) => (keys.location, ending.unwrap_or("")),
-        (None, KindByDefault::Jks) => (keys.location, "JKS"),
+        (None, DefaultStoreType::FromExtension) => (keys.location, extension.unwrap_or("")),
+        (None, DefaultStoreType::Jks) => (keys.location, "JKS"),
     };
-    let unreadable = |error| properties.invalid(keys.location, format!("cannot read the store: {error}"));
+    let unreadable = |error| properties.invalid(keys.location, format!("failed to read the store: {error}"));
     match name.to_ascii_uppercase().as_str() {
         "PEM" => Ok(KeyMaterialKind::Pem),
         "PKCS12" | "P12" | "PFX" => Ok(KeyMaterialKind::Pkcs12),
-        // Java reads both forms under this name, and has written the newer one since Java 9.
+        // Java reads both formats as `JKS`, and has written PKCS12 by default since Java 9.
         "JKS" if !is_jks(path).map_err(unreadable)? => Ok(KeyMaterialKind::Pkcs12),
         "JKS" => Err(properties.invalid(keys.location, {
             let path = path.display();
             format!(
-                "only Java reads a JKS store: convert it with `keytool -importkeystore -srckeystore {path} \
-                 -srcstoretype JKS -destkeystore {path}.p12 -deststoretype PKCS12`, and name {path}.p12 in a copy \
-                 of this file"
+                "JKS stores are not supported; convert the store with `keytool -importkeystore -srckeystore \
+                 {path} -srcstoretype JKS -destkeystore {path}.p12 -deststoretype PKCS12` and set this key \
+                 to {path}.p12 in a copy of this file"
             )
         })),
         _ => Err(properties.invalid(
-            named_by,
-            format!(
-                "no form of key store is known by {name:?}: set {} to PEM or PKCS12",
-                keys.kind
-            ),
+            source_key,
+            format!("unknown store type {name:?}; set {} to PEM or PKCS12", keys.kind),
         )),
     }
 }
 
-/// Whether the file is a Java key store of the old kind.
+/// Returns whether the file is in the legacy JKS format.
 fn is_jks(path: &Path) -> io::Result<bool> {
     let mut magic = [0; 4];
     File::open(path)?.read_exact(&mut magic)?;

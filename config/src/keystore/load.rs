@@ -1,12 +1,13 @@
-//! Opens key stores and trust stores: a node's own key material, in the form that TLS libraries take (PEM).
+//! Loads key stores and trust stores and converts them to PEM for the TLS libraries.
 //!
 //! ```text
-//!  PEM       ──────────────────────▶ certificates ─▶ trust
-//!  PKCS#12   ── opened by password ─▶              └▶ identity ◀─ private key (decrypted if it is not yet)
-//!  the system's authorities, if no trust store is named ─▶ trust
+//!  PEM       ─────────────────────────▶ certificates ─▶ trust
+//!  PKCS#12   ── decrypt with password ─▶              └▶ identity ◀─ private key (decrypted if needed)
+//!  system CA certificates, if no trust store is configured ─▶ trust
 //! ```
 //!
-//! Source: Kafka's `ssl.keystore.*` and `ssl.truststore.*`, and ZooKeeper's `ssl.keyStore.*` and `ssl.trustStore.*`.
+//! Source: Kafka's `ssl.keystore.*` and `ssl.truststore.*`, and ZooKeeper's `ssl.keyStore.*` and
+//! `ssl.trustStore.*`.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -18,44 +19,44 @@ use x509_cert::der::Decode;
 
 use super::{KeyMaterial, KeyMaterialKind};
 
-/// What a Java key store of the old kind begins with.
+/// Magic bytes of a JKS key store.
 const JKS_MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
 
 const ENCRYPTED_BEGIN: &str = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
 const ENCRYPTED_END: &str = "-----END ENCRYPTED PRIVATE KEY-----";
 
-/// Why key material can't be used. Never says a password.
+/// Error while loading a key store or trust store. Never contains a password.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyMaterialError {
-    /// The file can't be read.
+    /// The file cannot be read.
     #[error("{path}: {source}")]
     Io {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// The file is not what it should be, or its password is wrong.
+    /// The file is invalid, or its password is wrong.
     #[error("{path}: {problem}")]
     Unusable {
         /// The file.
         path: PathBuf,
-        /// What is wrong and what to do.
+        /// Description of the problem and its remedy.
         problem: String,
     },
 }
 
-/// Certificates of a trust store, in PEM.
+/// Returns the certificates of a trust store, in PEM.
 ///
 /// # Errors
 ///
-/// [`KeyMaterialError`] naming the file.
-pub fn trusted(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
+/// [`KeyMaterialError`] with the path of the file.
+pub fn load_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
     match material.kind {
         KeyMaterialKind::Pem => read_text(material),
         KeyMaterialKind::Pkcs12 => {
             let store = open_pkcs12(material)?;
-            // As Java does: a certificate of our own counts as trusted as well.
+            // As in Java, the certificate of a key entry is trusted too.
             let certificates = store.entries().filter_map(|(_, entry)| match entry {
                 KeyStoreEntry::Certificate(certificate) => Some(certificate),
                 KeyStoreEntry::PrivateKeyChain(chain) => chain.chain().first(),
@@ -63,9 +64,10 @@ pub fn trusted(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
             });
             let text = certificates_to_pem(certificates);
             if text.is_empty() {
-                return Err(damaged(
+                return Err(unusable(
                     &material.path,
-                    "no trusted certificate is in it: import one with keytool -importcert -trustcacerts",
+                    "the trust store contains no certificates; import one with keytool -importcert \
+                     -trustcacerts",
                 ));
             }
             Ok(text)
@@ -73,25 +75,30 @@ pub fn trusted(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
     }
 }
 
-/// Certificate chain and private key of a key store, each in PEM.
+/// Returns the certificate chain and the private key of a key store, both in PEM.
 ///
 /// # Errors
 ///
-/// [`KeyMaterialError`] naming the file.
-pub fn own(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
+/// [`KeyMaterialError`] with the path of the file.
+pub fn load_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
     match material.kind {
         KeyMaterialKind::Pem => {
             let text = read_text(material)?;
-            let key = decrypted(material, &text)?.unwrap_or_else(|| text.clone());
+            let key = decrypt_pem_key(material, &text)?.unwrap_or_else(|| text.clone());
             Ok((text, key))
         }
         KeyMaterialKind::Pkcs12 => {
             let store = open_pkcs12(material)?;
-            // A renewed certificate may lie beside the old one.
+            // The store may contain both a renewed certificate and the old one.
             let now = now();
             let chain = chains(&store)
-                .max_by_key(|chain| standing(chain, now))
-                .ok_or_else(|| damaged(&material.path, "no private key with its certificate is in it"))?;
+                .max_by_key(|chain| rank(chain, now))
+                .ok_or_else(|| {
+                    unusable(
+                        &material.path,
+                        "the key store contains no private key with a certificate",
+                    )
+                })?;
             let certificates = certificates_to_pem(chain.chain());
             Ok((certificates, to_pem("PRIVATE KEY", chain.key())))
         }
@@ -105,31 +112,32 @@ fn chains(store: &KeyStore) -> impl Iterator<Item = &PrivateKeyChain> {
     })
 }
 
-/// How good the certificate of a key is: best is what counts and has begun last, then what ends last. `None` if it cannot be read.
-fn standing(chain: &PrivateKeyChain, now: Duration) -> Option<(bool, Duration)> {
+/// Ranks a key's certificate: valid ones first, by latest start, then the rest by latest expiry. Returns
+/// `None` if it cannot be parsed.
+fn rank(chain: &PrivateKeyChain, now: Duration) -> Option<(bool, Duration)> {
     let certificate = x509_cert::Certificate::from_der(chain.chain().first()?.as_der()).ok()?;
     let validity = certificate.tbs_certificate.validity;
     let [begin, end] = [validity.not_before, validity.not_after].map(|time| time.to_unix_duration());
-    let counts = (begin..=end).contains(&now);
-    Some((counts, if counts { begin } else { end }))
+    let is_valid = (begin..=end).contains(&now);
+    Some((is_valid, if is_valid { begin } else { end }))
 }
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "the edge: what counts depends on the day"
+    reason = "certificate validity depends on the wall clock"
 )]
 fn now() -> Duration {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
     now.unwrap_or_default()
 }
 
-/// The private key of a PEM text, if it is encrypted there.
-fn decrypted(material: &KeyMaterial, text: &str) -> Result<Option<String>, KeyMaterialError> {
+/// Decrypts the private key in a PEM text. Returns `None` if it has no encrypted key.
+fn decrypt_pem_key(material: &KeyMaterial, text: &str) -> Result<Option<String>, KeyMaterialError> {
     let path = &material.path;
     if text.contains("Proc-Type: 4,ENCRYPTED") {
-        return Err(damaged(
+        return Err(unusable(
             path,
-            "its private key is encrypted in OpenSSL's old form: convert it with openssl pkcs8 -topk8",
+            "the private key uses OpenSSL's legacy encryption format; convert it with openssl pkcs8 -topk8",
         ));
     }
     let Some(begin) = text.find(ENCRYPTED_BEGIN) else {
@@ -137,23 +145,25 @@ fn decrypted(material: &KeyMaterial, text: &str) -> Result<Option<String>, KeyMa
     };
     let end = text[begin..]
         .find(ENCRYPTED_END)
-        .ok_or_else(|| damaged(path, "its private key is cut off"))?;
+        .ok_or_else(|| unusable(path, "the private key is truncated"))?;
     let key = &text[begin..begin + end + ENCRYPTED_END.len()];
-    let password = material
-        .password
-        .as_ref()
-        .ok_or_else(|| damaged(path, "its private key is encrypted, and no password is given"))?;
-    let (_, encrypted) =
-        SecretDocument::from_pem(key).map_err(|error| damaged(path, format!("its private key: {error}")))?;
-    let opened = EncryptedPrivateKeyInfo::try_from(encrypted.as_bytes())
+    let password = material.password.as_ref().ok_or_else(|| {
+        unusable(
+            path,
+            "the private key is encrypted, but no password is configured",
+        )
+    })?;
+    let (_, encrypted) = SecretDocument::from_pem(key)
+        .map_err(|error| unusable(path, format!("invalid private key: {error}")))?;
+    let plaintext = EncryptedPrivateKeyInfo::try_from(encrypted.as_bytes())
         .and_then(|encrypted| encrypted.decrypt(password.0.as_bytes()))
         .map_err(|error| {
-            damaged(
+            unusable(
                 path,
-                format!("its private key can't be decrypted, is the password right? ({error})"),
+                format!("cannot decrypt the private key; check the password ({error})"),
             )
         })?;
-    Ok(Some(to_pem("PRIVATE KEY", opened.as_bytes())))
+    Ok(Some(to_pem("PRIVATE KEY", plaintext.as_bytes())))
 }
 
 fn open_pkcs12(material: &KeyMaterial) -> Result<KeyStore, KeyMaterialError> {
@@ -163,19 +173,19 @@ fn open_pkcs12(material: &KeyMaterial) -> Result<KeyStore, KeyMaterialError> {
         .as_ref()
         .map_or("", |password| password.0.as_str());
     KeyStore::from_pkcs12(&bytes, password).map_err(|error| match error {
-        p12_keystore::error::Error::MacError(_) => damaged(&material.path, "the password does not open it"),
-        error => damaged(
+        p12_keystore::error::Error::MacError(_) => unusable(&material.path, "wrong store password"),
+        error => unusable(
             &material.path,
-            format!("not a PKCS#12 store that can be read: {error}"),
+            format!("invalid or unsupported PKCS#12 store: {error}"),
         ),
     })
 }
 
 fn read_text(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
     String::from_utf8(read(material)?).map_err(|_| {
-        damaged(
+        unusable(
             &material.path,
-            "this is no PEM file: name its type, PKCS12 say, beside it",
+            "not a PEM file; set the store type, for example to PKCS12",
         )
     })
 }
@@ -188,22 +198,22 @@ fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
     })?;
     if bytes.starts_with(&JKS_MAGIC) {
         let file = path.display();
-        return Err(damaged(
+        return Err(unusable(
             path,
             format!(
-                "a JKS key store, which Java alone reads: convert it with keytool -importkeystore \
-                 -srckeystore {file} -destkeystore {file}.p12 -deststoretype PKCS12, and name that file"
+                "JKS key stores are not supported. Convert it with keytool -importkeystore -srckeystore \
+                 {file} -destkeystore {file}.p12 -deststoretype PKCS12, and configure the new file"
             ),
         ));
     }
     Ok(bytes)
 }
 
-/// The certificate authorities of this host, in PEM; empty if it has none.
-pub fn system_authorities() -> String {
+/// Returns the system's CA certificates in PEM, or an empty string if there are none.
+pub fn system_ca_certificates() -> String {
     let found = rustls_native_certs::load_native_certs();
     for error in &found.errors {
-        tracing::debug!(%error, "a certificate authority of this host is passed over");
+        tracing::debug!(%error, "Skipped an unreadable system CA certificate");
     }
     found
         .certs
@@ -220,10 +230,10 @@ fn certificates_to_pem<'a>(certificates: impl IntoIterator<Item = &'a Certificat
 }
 
 fn to_pem(label: &'static str, der: &[u8]) -> String {
-    pem::encode_string(label, LineEnding::LF, der).expect("the label is valid and the length fits the memory")
+    pem::encode_string(label, LineEnding::LF, der).expect("the label is valid and the length cannot overflow")
 }
 
-fn damaged(path: &Path, problem: impl Into<String>) -> KeyMaterialError {
+fn unusable(path: &Path, problem: impl Into<String>) -> KeyMaterialError {
     KeyMaterialError::Unusable {
         path: path.to_owned(),
         problem: problem.into(),
@@ -252,28 +262,28 @@ mod tests {
     }
 
     #[test]
-    fn an_encrypted_private_key_is_opened_by_its_password() {
-        let (_, key) = own(&pem(fixture("encrypted-key.pem"), Some("test-password"))).unwrap();
+    fn encrypted_private_key_is_decrypted() {
+        let (_, key) = load_key_store(&pem(fixture("encrypted-key.pem"), Some("test-password"))).unwrap();
         assert_eq!(key, std::fs::read_to_string(fixture("plain-key.pem")).unwrap());
     }
 
     #[test]
-    fn a_wrong_or_missing_password_is_said_and_not_repeated() {
-        let wrong = own(&pem(fixture("encrypted-key.pem"), Some("open-sesame")))
+    fn password_errors_do_not_reveal_password() {
+        let wrong = load_key_store(&pem(fixture("encrypted-key.pem"), Some("open-sesame")))
             .unwrap_err()
             .to_string();
         assert!(
-            wrong.contains("is the password right?") && !wrong.contains("open-sesame"),
+            wrong.contains("check the password") && !wrong.contains("open-sesame"),
             "{wrong}"
         );
-        let missing = own(&pem(fixture("encrypted-key.pem"), None))
+        let missing = load_key_store(&pem(fixture("encrypted-key.pem"), None))
             .unwrap_err()
             .to_string();
-        assert!(missing.contains("no password is given"), "{missing}");
+        assert!(missing.contains("no password is configured"), "{missing}");
     }
 
     #[test]
-    fn a_jks_store_is_refused_with_the_command_that_converts_it() {
+    fn jks_store_is_rejected_with_conversion_command() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("trust.jks");
         std::fs::write(&path, [&JKS_MAGIC[..], &[0, 0, 0, 2]].concat()).unwrap();
@@ -282,7 +292,7 @@ mod tests {
                 kind,
                 ..pem(path.clone(), None)
             };
-            let error = trusted(&material).unwrap_err().to_string();
+            let error = load_trust_store(&material).unwrap_err().to_string();
             assert!(
                 error.contains("keytool -importkeystore") && error.contains("PKCS12"),
                 "{error}"
@@ -291,23 +301,23 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_file_is_named() {
-        let error = trusted(&pem(PathBuf::from("/nowhere/trust.pem"), None)).unwrap_err();
+    fn missing_file_error_contains_path() {
+        let error = load_trust_store(&pem(PathBuf::from("/nowhere/trust.pem"), None)).unwrap_err();
         assert!(error.to_string().starts_with("/nowhere/trust.pem: "), "{error}");
     }
 
     #[test]
-    fn a_pkcs12_store_taken_for_pem_is_refused() {
+    fn pkcs12_store_configured_as_pem_is_rejected() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("trust.p12");
         std::fs::write(&path, [0x30, 0x82, 0xff]).unwrap();
-        let error = trusted(&pem(path, None)).unwrap_err().to_string();
-        assert!(error.contains("no PEM file"), "{error}");
+        let error = load_trust_store(&pem(path, None)).unwrap_err().to_string();
+        assert!(error.contains("not a PEM file"), "{error}");
     }
 
-    /// `keytool -importkeystore` puts it there under another alias.
+    /// `keytool -importkeystore` adds a renewed certificate under a different alias.
     #[test]
-    fn of_several_certificates_in_a_store_the_newest_that_counts_is_ours() {
+    fn newest_valid_certificate_is_selected() {
         const PASSWORD: &str = "changeit";
         let mut store = KeyStore::new();
         let mut newest = String::new();
@@ -336,6 +346,6 @@ mod tests {
             kind: KeyMaterialKind::Pkcs12,
             ..pem(path, Some(PASSWORD))
         };
-        assert_eq!(own(&material).unwrap().0, newest);
+        assert_eq!(load_key_store(&material).unwrap().0, newest);
     }
 }

@@ -1,27 +1,27 @@
-//! Key stores and trust stores, as the configuration files of nodes and clients name them.
+//! Key stores and trust stores, as specified in node and client configuration files.
 
 mod keys;
 mod load;
 
 use std::path::PathBuf;
 
-pub(crate) use keys::STORES_NOT_FOLLOWED;
-pub use keys::{JKS_MAGIC, KindByDefault, StoreKeys, key_material};
+pub(crate) use keys::UNSUPPORTED_STORE_KEYS;
+pub use keys::{DefaultStoreType, JKS_MAGIC, StoreKeys, key_material};
 use kraft_bridge_protocol::Secret;
-pub use load::{KeyMaterialError, own, system_authorities, trusted};
+pub use load::{KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates};
 
 /// A key store or trust store.
 #[derive(Clone, Debug)]
 pub struct KeyMaterial {
-    /// The file.
+    /// Path of the store file.
     pub path: PathBuf,
-    /// How it is written.
+    /// File format.
     pub kind: KeyMaterialKind,
-    /// Opens it.
+    /// Store password, if any.
     pub password: Option<Secret<String>>,
 }
 
-/// Form of a key store.
+/// File format of a key store or trust store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyMaterialKind {
     /// Certificates and a private key in PEM.

@@ -1,4 +1,4 @@
-//! A broker that may not lead or be in sync, or may again.
+//! Fences and unfences brokers. A fenced broker cannot be a leader or join an ISR.
 
 use kraft_bridge_metadata::records::{
     BrokerRegistrationChangeRecord, FenceBrokerRecord, FencingChange, MetadataRecord, UnfenceBrokerRecord,
@@ -9,26 +9,26 @@ use kraft_bridge_protocol::NodeId;
 use crate::draft::Draft;
 use crate::partitions;
 
-/// 3.3-IV2: one record for all changes of a registration.
+/// 3.3-IV2: the first metadata version with `BrokerRegistrationChangeRecord`.
 const REGISTRATION_CHANGES: MetadataVersion = MetadataVersion(6);
 
-/// Takes a broker out of service: out of every ISR first, then fenced.
+/// Removes a broker from all ISRs, then fences it.
 pub(crate) fn fence(draft: &mut Draft<'_>, broker: NodeId) {
     if !mutant!(FencesLeaders) {
         partitions::remove_from_isrs(draft, broker);
     }
-    change(draft, broker, true);
+    set_fenced(draft, broker, true);
 }
 
-/// Takes a broker into service, and elects it where nobody leads.
+/// Unfences a broker and elects leaders for leaderless partitions.
 pub(crate) fn unfence(draft: &mut Draft<'_>, broker: NodeId) {
-    change(draft, broker, false);
+    set_fenced(draft, broker, false);
     partitions::elect_where_needed(draft);
 }
 
-fn change(draft: &mut Draft<'_>, id: NodeId, fenced: bool) {
+fn set_fenced(draft: &mut Draft<'_>, id: NodeId, fenced: bool) {
     let epoch = draft.image.brokers[&id].broker_epoch;
-    let record = match (draft.level() >= REGISTRATION_CHANGES, fenced) {
+    let record = match (draft.metadata_version() >= REGISTRATION_CHANGES, fenced) {
         (true, _) => MetadataRecord::from(BrokerRegistrationChangeRecord {
             broker_id: id,
             broker_epoch: epoch,

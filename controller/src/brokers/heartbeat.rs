@@ -1,7 +1,7 @@
-//! BrokerHeartbeat: a broker lives, and wants to be in service, out of it, or to stop.
+//! BrokerHeartbeat: renews a broker's session and handles fencing, unfencing and controlled shutdown.
 //!
-//! Source: KIP-631; KAFKA-14292 (when a broker may stop), KAFKA-15019 (a late heartbeat is one all the same), KIP-858
-//! (failed directories), KIP-1066 (cordoned ones).
+//! Source: KIP-631; KAFKA-14292 (when a broker may shut down), KAFKA-15019 (late heartbeats still renew the
+//! session), KIP-858 (failed directories), KIP-1066 (cordoned directories).
 
 use std::time::Duration;
 
@@ -15,20 +15,20 @@ use super::{Sessions, check_epoch, fence, unfence};
 use crate::draft::Draft;
 use crate::partitions;
 
-/// 3.3-IV3: a controlled shutdown is written down.
+/// 3.3-IV3: the first metadata version that records controlled shutdowns.
 const CONTROLLED_SHUTDOWN: MetadataVersion = MetadataVersion(7);
 
-/// What a broker is to the controller.
+/// A broker's state, as seen by the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Fenced,
     Active,
     ShuttingDown,
-    /// Fenced, and it may stop.
-    MayStop,
+    /// Fenced and allowed to shut down.
+    ShutdownNow,
 }
 
-/// Takes note of a heartbeat, and changes what the broker is.
+/// Handles a heartbeat: renews the session and applies the broker's state transition.
 pub(crate) fn heartbeat(
     draft: &mut Draft<'_>,
     sessions: &mut Sessions,
@@ -45,34 +45,34 @@ pub(crate) fn heartbeat(
     let offset = request.current_metadata_offset;
     let session = sessions.touch(id, request.broker_epoch, offset, now);
     let state = state(&draft.image.brokers[&id]);
-    if state == State::ShuttingDown && session.shutdown.is_none() {
-        // It began under another leader, which may have died before all was moved.
+    if state == State::ShuttingDown && session.shutdown_offset.is_none() {
+        // The shutdown began under a previous controller, which may not have moved all leaderships.
         move_leaders(draft, sessions, id);
     }
-    let next = next(draft, sessions, state, request);
-    change(draft, sessions, id, state, next);
-    take_directories(draft, request);
+    let next = next_state(draft, sessions, state, request);
+    transition(draft, sessions, id, state, next);
+    update_directories(draft, request);
     BrokerHeartbeatResponse {
         is_caught_up: is_caught_up(request),
-        is_fenced: matches!(next, State::Fenced | State::MayStop),
-        should_shut_down: next == State::MayStop,
+        is_fenced: matches!(next, State::Fenced | State::ShutdownNow),
+        should_shut_down: next == State::ShutdownNow,
         ..Default::default()
     }
 }
 
-/// What a broker is told that is in service and stays so: its heartbeat changes nothing of the image. `None` if the
-/// controller has to decide. It must hear of the heartbeat in any case, or the broker's session ends.
-pub fn unchanged_by(
+/// Returns the response to an active broker's heartbeat if it changes no metadata, and `None` otherwise. The
+/// controller must receive the heartbeat in either case, or the session expires.
+pub fn fast_heartbeat_response(
     image: &MetadataImage,
     request: &BrokerHeartbeatRequest,
 ) -> Option<BrokerHeartbeatResponse> {
     let broker = image.brokers.get(&request.broker_id)?;
-    let is_same_run = broker.broker_epoch == request.broker_epoch;
-    let wants_nothing = !request.want_fence && !request.want_shut_down;
-    let is_unchanged = is_same_run
-        && wants_nothing
+    let is_same_epoch = broker.broker_epoch == request.broker_epoch;
+    let stays_active = !request.want_fence && !request.want_shut_down;
+    let is_unchanged = is_same_epoch
+        && stays_active
         && state(broker) == State::Active
-        && News::of(image, broker, request).is_none();
+        && DirectoryChanges::from_heartbeat(image, broker, request).is_none();
     is_unchanged.then(|| BrokerHeartbeatResponse {
         is_caught_up: is_caught_up(request),
         is_fenced: false,
@@ -88,32 +88,37 @@ fn state(broker: &BrokerRegistration) -> State {
     }
 }
 
-/// A broker's epoch is the offset of its registration.
+/// Returns true if the broker has replayed its registration, whose offset is the broker epoch.
 fn is_caught_up(request: &BrokerHeartbeatRequest) -> bool {
     request.current_metadata_offset.0 >= request.broker_epoch.0 || mutant!(UnfencesUncaught)
 }
 
-fn next(draft: &Draft<'_>, sessions: &Sessions, state: State, request: &BrokerHeartbeatRequest) -> State {
-    let leads = || partitions::leads_any(draft, request.broker_id);
+fn next_state(
+    draft: &Draft<'_>,
+    sessions: &Sessions,
+    state: State,
+    request: &BrokerHeartbeatRequest,
+) -> State {
+    let is_leader = || partitions::leads_any(draft, request.broker_id);
     match state {
-        State::Fenced if request.want_shut_down => State::MayStop,
+        State::Fenced if request.want_shut_down => State::ShutdownNow,
         State::Fenced if !request.want_fence && is_caught_up(request) => State::Active,
-        State::Fenced | State::MayStop => State::Fenced,
-        State::Active if request.want_shut_down && (request.want_fence || !leads()) => State::MayStop,
+        State::Fenced | State::ShutdownNow => State::Fenced,
+        State::Active if request.want_shut_down && (request.want_fence || !is_leader()) => State::ShutdownNow,
         State::Active if request.want_shut_down => State::ShuttingDown,
         State::Active if request.want_fence => State::Fenced,
         State::Active => State::Active,
-        State::ShuttingDown if leads() || !others_have_followed(draft, sessions, request) => {
+        State::ShuttingDown if is_leader() || !others_are_caught_up(draft, sessions, request) => {
             State::ShuttingDown
         }
-        State::ShuttingDown => State::MayStop,
+        State::ShuttingDown => State::ShutdownNow,
     }
 }
 
-/// Whether every broker in service knows that this one leads no more.
-fn others_have_followed(draft: &Draft<'_>, sessions: &Sessions, request: &BrokerHeartbeatRequest) -> bool {
+/// Returns true if every active broker has replayed this broker's leadership changes.
+fn others_are_caught_up(draft: &Draft<'_>, sessions: &Sessions, request: &BrokerHeartbeatRequest) -> bool {
     let own = sessions.get(request.broker_id, request.broker_epoch);
-    let since = own.and_then(|session| session.shutdown);
+    let shutdown_offset = own.and_then(|session| session.shutdown_offset);
     let mut others = draft
         .image
         .brokers
@@ -121,14 +126,14 @@ fn others_have_followed(draft: &Draft<'_>, sessions: &Sessions, request: &Broker
         .filter(|broker| state(broker) == State::Active);
     others.all(|broker| {
         let session = sessions.get(broker.broker_id, broker.broker_epoch);
-        session.is_none_or(|session| Some(session.metadata_offset) >= since)
+        session.is_none_or(|session| Some(session.metadata_offset) >= shutdown_offset)
     })
 }
 
-fn change(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId, state: State, next: State) {
+fn transition(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId, state: State, next: State) {
     match (state, next) {
         (State::Fenced, State::Active) => unfence(draft, id),
-        (State::Active | State::ShuttingDown, State::Fenced | State::MayStop) => {
+        (State::Active | State::ShuttingDown, State::Fenced | State::ShutdownNow) => {
             fence(draft, id);
         }
         (State::Active, State::ShuttingDown) => begin_shutdown(draft, sessions, id),
@@ -138,7 +143,7 @@ fn change(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId, state: Sta
 
 fn begin_shutdown(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId) {
     let epoch = draft.image.brokers[&id].broker_epoch;
-    if draft.level() >= CONTROLLED_SHUTDOWN {
+    if draft.metadata_version() >= CONTROLLED_SHUTDOWN {
         draft.push(BrokerRegistrationChangeRecord {
             broker_id: id,
             broker_epoch: epoch,
@@ -149,7 +154,7 @@ fn begin_shutdown(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId) {
     move_leaders(draft, sessions, id);
 }
 
-/// Moves what the broker leads to others, as far as there are any.
+/// Moves the broker's leaderships to other replicas, where possible.
 fn move_leaders(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId) {
     let epoch = draft.image.brokers[&id].broker_epoch;
     partitions::remove_from_isrs(draft, id);
@@ -157,10 +162,12 @@ fn move_leaders(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId) {
     sessions.begin_shutdown(id, epoch, Offset(end.0 - 1));
 }
 
-/// Writes down which directories have failed, or shall get no new replicas.
-fn take_directories(draft: &mut Draft<'_>, request: &BrokerHeartbeatRequest) {
+/// Records the broker's failed and cordoned directories.
+fn update_directories(draft: &mut Draft<'_>, request: &BrokerHeartbeatRequest) {
     let id = request.broker_id;
-    let Some(News { failed, cordoned }) = News::of(draft.image, &draft.image.brokers[&id], request) else {
+    let Some(DirectoryChanges { failed, cordoned }) =
+        DirectoryChanges::from_heartbeat(draft.image, &draft.image.brokers[&id], request)
+    else {
         return;
     };
     partitions::take_offline(draft, id, &failed);
@@ -180,20 +187,20 @@ fn take_directories(draft: &mut Draft<'_>, request: &BrokerHeartbeatRequest) {
     draft.push(change);
 }
 
-/// What a heartbeat tells of the broker's directories that is not known.
-struct News {
+/// New information about log directories in a heartbeat.
+struct DirectoryChanges {
     failed: Vec<Uuid>,
-    /// All that are cordoned, if they are others than before.
+    /// All cordoned directories, or `None` if the list is unchanged.
     cordoned: Option<Vec<Uuid>>,
 }
 
-impl News {
-    fn of(
+impl DirectoryChanges {
+    fn from_heartbeat(
         image: &MetadataImage,
         broker: &BrokerRegistration,
         request: &BrokerHeartbeatRequest,
-    ) -> Option<News> {
-        if image.level() < MetadataVersion::DIRECTORIES {
+    ) -> Option<DirectoryChanges> {
+        if image.metadata_version() < MetadataVersion::DIRECTORIES {
             return None;
         }
         let known = broker.log_dirs.iter().copied();
@@ -201,9 +208,9 @@ impl News {
             .filter(|directory| request.offline_log_dirs.contains(directory))
             .collect();
         let cordoned = request.cordoned_log_dirs.clone().filter(|directories| {
-            image.level() >= MetadataVersion::CORDONED_DIRECTORIES
+            image.metadata_version() >= MetadataVersion::CORDONED_DIRECTORIES
                 && broker.cordoned_log_dirs.as_ref() != Some(directories)
         });
-        (!failed.is_empty() || cordoned.is_some()).then_some(News { failed, cordoned })
+        (!failed.is_empty() || cordoned.is_some()).then_some(DirectoryChanges { failed, cordoned })
     }
 }

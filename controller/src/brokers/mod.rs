@@ -1,14 +1,15 @@
-//! Brokers: who they are, whether they live, and what they may do.
+//! Broker registration, liveness and fencing.
 //!
 //! ```text
-//!               registration                    wants to, and has caught up
+//!               registration                  requests unfencing and is caught up
 //!  unknown ───────────────────▶ fenced ───────────────────────────────────▶ active
-//!                                 ▲  ▲          asked for, or silent           │ │
-//!                                 │  └─────────────────────────────────────────┘ │ wants to stop
-//!                                 └──────────── may stop now ◀── shutting down ◀─┘
+//!                                 ▲  ▲   requests fencing, or session expires   │ │
+//!                                 │  └──────────────────────────────────────────┘ │ requests shutdown
+//!                                 └──────── shutdown allowed ◀── shutting down ◀──┘
 //! ```
 //!
-//! Source: KIP-631, KIP-841 (controlled shutdown in the log), KIP-858 (directories), KIP-966 (unclean shutdowns).
+//! Source: KIP-631, KIP-841 (controlled shutdown in the log), KIP-858 (directories), KIP-966 (unclean
+//! shutdowns).
 
 mod fencing;
 mod heartbeat;
@@ -17,8 +18,8 @@ mod sessions;
 mod unregistration;
 
 pub(crate) use fencing::{fence, unfence};
+pub use heartbeat::fast_heartbeat_response;
 pub(crate) use heartbeat::heartbeat;
-pub use heartbeat::unchanged_by;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 pub(crate) use registration::register;
@@ -27,7 +28,7 @@ pub(crate) use unregistration::unregister;
 
 use crate::draft::Draft;
 
-/// Whether the broker is registered, in this very run.
+/// Checks that the broker is registered with this broker epoch.
 pub(crate) fn check_epoch(draft: &Draft<'_>, broker: NodeId, epoch: BrokerEpoch) -> Result<(), ErrorCode> {
     let registration = draft.image.brokers.get(&broker);
     let is_known =

@@ -1,6 +1,6 @@
-//! BrokerRegistration: a run of a broker is taken into the cluster, fenced.
+//! BrokerRegistration: registers a broker incarnation, initially fenced.
 //!
-//! Source: KIP-631; KAFKA-16952, KAFKA-17305; KIP-966 (how the last run ended).
+//! Source: KIP-631; KAFKA-16952, KAFKA-17305; KIP-966 (unclean shutdown detection).
 
 use std::time::Duration;
 
@@ -14,17 +14,17 @@ use kraft_bridge_protocol::{BrokerEpoch, Offset};
 
 use super::{Sessions, fence};
 use crate::draft::Draft;
-use crate::partitions::Disks;
+use crate::partitions::DirectoryTracker;
 use crate::{migration, partitions, registrations};
 
-/// Registers a broker's run, or says why not.
+/// Handles BrokerRegistration.
 pub(crate) fn register(
     draft: &mut Draft<'_>,
-    (sessions, disks): (&mut Sessions, &mut Disks),
+    (sessions, dirs): (&mut Sessions, &mut DirectoryTracker),
     now: Duration,
     request: &BrokerRegistrationRequest,
 ) -> BrokerRegistrationResponse {
-    match try_register(draft, (sessions, disks), now, request) {
+    match try_register(draft, (sessions, dirs), now, request) {
         Ok(broker_epoch) => BrokerRegistrationResponse {
             broker_epoch,
             ..Default::default()
@@ -38,7 +38,7 @@ pub(crate) fn register(
 
 fn try_register(
     draft: &mut Draft<'_>,
-    (sessions, disks): (&mut Sessions, &mut Disks),
+    (sessions, dirs): (&mut Sessions, &mut DirectoryTracker),
     now: Duration,
     request: &BrokerRegistrationRequest,
 ) -> Result<BrokerEpoch, ErrorCode> {
@@ -51,29 +51,29 @@ fn try_register(
     let end_points =
         registrations::listeners(&request.listeners).map_err(|_| ErrorCode::InvalidRegistration)?;
     let id = request.broker_id;
-    let known = draft.image.brokers.get(&id).cloned();
-    if let Some(known) = &known
-        && known.incarnation_id == request.incarnation_id
+    let previous = draft.image.brokers.get(&id).cloned();
+    if let Some(previous) = &previous
+        && previous.incarnation_id == request.incarnation_id
     {
-        // Only what it says of itself changes (KAFKA-16952): it may be in service.
-        let record = record(draft, request, end_points, known.broker_epoch);
+        // Same incarnation: update the registration but keep its fencing state (KAFKA-16952).
+        let record = record(draft, request, end_points, previous.broker_epoch);
         draft.push(RegisterBrokerRecord {
-            fenced: known.fenced,
-            in_controlled_shutdown: known.in_controlled_shutdown,
+            fenced: previous.fenced,
+            in_controlled_shutdown: previous.in_controlled_shutdown,
             ..record
         });
-        return Ok(known.broker_epoch);
+        return Ok(previous.broker_epoch);
     }
-    if let Some(known) = &known
-        && !known.fenced
+    if let Some(previous) = &previous
+        && !previous.fenced
     {
-        // One that was stopping may have been killed, and come back at once (KAFKA-19047).
-        if !known.in_controlled_shutdown && sessions.is_live(id, known.broker_epoch, now) {
+        // A broker in controlled shutdown may have been killed and restarted immediately (KAFKA-19047).
+        if !previous.in_controlled_shutdown && sessions.is_live(id, previous.broker_epoch, now) {
             return Err(ErrorCode::DuplicateBrokerRegistration);
         }
         fence(draft, id);
     }
-    lose(draft, disks, known.as_ref(), request);
+    handle_restart(draft, dirs, previous.as_ref(), request);
     let epoch = BrokerEpoch(draft.next_offset().0);
     let record = record(draft, request, end_points, epoch);
     draft.push(record);
@@ -82,28 +82,29 @@ fn try_register(
     Ok(epoch)
 }
 
-/// Takes a broker that comes back out of where it may lack records, and notes which replicas it makes anew.
-fn lose(
+/// Removes a restarted broker from ISRs and ELRs where it may have lost records, and tracks the replicas that
+/// it recreates.
+fn handle_restart(
     draft: &mut Draft<'_>,
-    disks: &mut Disks,
-    known: Option<&BrokerRegistration>,
+    dirs: &mut DirectoryTracker,
+    previous: Option<&BrokerRegistration>,
     request: &BrokerRegistrationRequest,
 ) {
     let (id, log_dirs) = (request.broker_id, &request.log_dirs);
-    let stopped = known.filter(|known| known.broker_epoch == request.previous_broker_epoch);
+    let clean_shutdown = previous.filter(|previous| previous.broker_epoch == request.previous_broker_epoch);
     if draft.image.features.levels.contains_key(ELR_FEATURE) {
-        match known {
-            Some(_) if stopped.is_some() => {
-                partitions::remove_gone(draft, id, &|directory| {
-                    disks.is_gone(log_dirs, stopped, directory)
+        match previous {
+            Some(_) if clean_shutdown.is_some() => {
+                partitions::remove_from_lost_dirs(draft, id, &|directory| {
+                    dirs.is_gone(log_dirs, clean_shutdown, directory)
                 });
             }
-            Some(_) => partitions::remove_lost(draft, id),
-            // What an ISR says of one that never registered is from before this log; an ELR knew it, or has forgotten.
-            None => partitions::remove_eligible(draft, id),
+            Some(_) => partitions::remove_unclean(draft, id),
+            // ISR entries of an unregistered broker predate this log and are kept; ELR entries are stale.
+            None => partitions::remove_from_elrs(draft, id),
         }
     }
-    disks.come_back(draft.image, id, log_dirs, stopped);
+    dirs.record_restart(draft.image, id, log_dirs, clean_shutdown);
 }
 
 fn record(
@@ -113,7 +114,7 @@ fn record(
     broker_epoch: BrokerEpoch,
 ) -> RegisterBrokerRecord {
     let mut log_dirs = Vec::new();
-    if draft.level() >= MetadataVersion::DIRECTORIES {
+    if draft.metadata_version() >= MetadataVersion::DIRECTORIES {
         log_dirs.clone_from(&request.log_dirs);
     }
     RegisterBrokerRecord {
@@ -130,33 +131,33 @@ fn record(
     }
 }
 
-/// Directories are of one broker, and each is named once.
+/// Checks that the directory ids are valid, unique and not registered to another broker.
 fn check_directories(draft: &Draft<'_>, request: &BrokerRegistrationRequest) -> Result<(), ErrorCode> {
-    if draft.level() < MetadataVersion::DIRECTORIES {
+    if draft.metadata_version() < MetadataVersion::DIRECTORIES {
         return Ok(());
     }
     let directories = &request.log_dirs;
-    let is_anothers = |directory| {
+    let is_claimed = |directory| {
         let others = draft.image.brokers.values();
         others
             .filter(|other| other.broker_id != request.broker_id)
             .any(|other| other.log_dirs.contains(directory))
     };
-    let is_bad = |at: usize| {
-        let directory = &directories[at];
-        directory.is_reserved_directory() || directories[..at].contains(directory) || is_anothers(directory)
+    let is_invalid = |index: usize| {
+        let directory = &directories[index];
+        directory.is_reserved_directory() || directories[..index].contains(directory) || is_claimed(directory)
     };
-    if directories.is_empty() || (0..directories.len()).any(is_bad) {
+    if directories.is_empty() || (0..directories.len()).any(is_invalid) {
         return Err(ErrorCode::InvalidRegistration);
     }
     Ok(())
 }
 
-/// A broker must know every level that the cluster is at; of a feature that it does not name it knows level 0 alone.
+/// Checks that the broker supports every finalized feature level. An omitted feature supports only level 0.
 fn check_features(draft: &Draft<'_>, features: &[SupportedFeature]) -> Result<(), ErrorCode> {
     let range = |name: &str| {
-        let named = features.iter().find(|feature| feature.name == name);
-        named.map(|feature| feature.min_version..=feature.max_version)
+        let supported = features.iter().find(|feature| feature.name == name);
+        supported.map(|feature| feature.min_version..=feature.max_version)
     };
     if range(METADATA_VERSION).is_none() {
         return Err(ErrorCode::InvalidRegistration);

@@ -1,4 +1,4 @@
-//! When each broker was heard of last. Nothing of it is in the log: after a change of leader all begin anew.
+//! Broker sessions. They are not stored in the log, so they restart when the active controller changes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,11 +10,11 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Session {
     epoch: BrokerEpoch,
-    contact: Duration,
-    /// Up to where it has applied the log, as it said last.
+    last_contact: Duration,
+    /// Highest metadata offset that the broker has applied, from its last heartbeat.
     pub(crate) metadata_offset: Offset,
-    /// Where the log ended when it began to shut down.
-    pub(crate) shutdown: Option<Offset>,
+    /// Offset of the last record written when its controlled shutdown began.
+    pub(crate) shutdown_offset: Option<Offset>,
 }
 
 /// The sessions of all brokers.
@@ -25,7 +25,7 @@ pub(crate) struct Sessions {
 }
 
 impl Sessions {
-    /// Those of a controller that has just begun to lead: brokers that are not fenced have this moment as their last.
+    /// Creates the sessions on activation. Every unfenced broker gets one that starts at `now`.
     pub(crate) fn new<'a>(
         timeout: Duration,
         brokers: impl Iterator<Item = &'a BrokerRegistration>,
@@ -41,7 +41,7 @@ impl Sessions {
         sessions
     }
 
-    /// A broker was heard of.
+    /// Starts or renews a broker's session.
     pub(crate) fn touch(
         &mut self,
         broker: NodeId,
@@ -49,58 +49,61 @@ impl Sessions {
         metadata_offset: Offset,
         now: Duration,
     ) -> &mut Session {
-        let begun = || Session {
+        let new_session = || Session {
             epoch,
-            contact: now,
+            last_contact: now,
             metadata_offset,
-            shutdown: None,
+            shutdown_offset: None,
         };
-        let session = self.by_broker.entry(broker).or_insert_with(begun);
+        let session = self.by_broker.entry(broker).or_insert_with(new_session);
         if session.epoch != epoch {
-            *session = begun();
+            *session = new_session();
         }
         if !mutant!(IgnoresHeartbeats) {
-            session.contact = now;
+            session.last_contact = now;
         }
         session.metadata_offset = metadata_offset;
         session
     }
 
-    /// A broker begins to shut down; all that moves with it is in the log up to this offset.
+    /// Records the start of a controlled shutdown. `last` is the offset of its last leadership change.
     pub(crate) fn begin_shutdown(&mut self, broker: NodeId, epoch: BrokerEpoch, last: Offset) {
         let session = self.by_broker.get_mut(&broker);
         if let Some(session) = session.filter(|session| session.epoch == epoch) {
-            session.shutdown = Some(last);
+            session.shutdown_offset = Some(last);
         }
     }
 
-    /// The session of a broker's run.
+    /// Returns the session for this broker epoch.
     pub(crate) fn get(&self, broker: NodeId, epoch: BrokerEpoch) -> Option<&Session> {
         self.by_broker
             .get(&broker)
             .filter(|session| session.epoch == epoch)
     }
 
-    /// Whether a broker's run was heard of recently.
+    /// Returns true if this broker epoch has an unexpired session.
     pub(crate) fn is_live(&self, broker: NodeId, epoch: BrokerEpoch, now: Duration) -> bool {
         let session = self.get(broker, epoch);
-        session.is_some_and(|session| now < session.contact + self.timeout)
+        session.is_some_and(|session| now < session.last_contact + self.timeout)
     }
 
-    /// A broker's session ends.
+    /// Removes a broker's session.
     pub(crate) fn end(&mut self, broker: NodeId) {
         self.by_broker.remove(&broker);
     }
 
-    /// Who has been silent for too long; the one that was heard of first.
+    /// Returns the broker with the oldest session, if that session has expired.
     pub(crate) fn expired(&self, now: Duration) -> Option<NodeId> {
-        let (broker, session) = self.by_broker.iter().min_by_key(|(_, session)| session.contact)?;
-        (session.contact + self.timeout <= now).then_some(*broker)
+        let (broker, session) = self
+            .by_broker
+            .iter()
+            .min_by_key(|(_, session)| session.last_contact)?;
+        (session.last_contact + self.timeout <= now).then_some(*broker)
     }
 
-    /// When the next session ends unless its broker is heard of.
+    /// Returns the time at which the next session expires.
     pub(crate) fn deadline(&self) -> Option<Duration> {
-        let contacts = self.by_broker.values().map(|session| session.contact);
+        let contacts = self.by_broker.values().map(|session| session.last_contact);
         contacts.min().map(|contact| contact + self.timeout)
     }
 }

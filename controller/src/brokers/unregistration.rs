@@ -1,4 +1,4 @@
-//! UnregisterBroker: a broker that will not come back is forgotten.
+//! UnregisterBroker: removes the registration of a decommissioned broker.
 
 use kraft_bridge_metadata::records::UnregisterBrokerRecord;
 use kraft_bridge_protocol::rpc::{ErrorCode, UnregisterBrokerRequest, UnregisterBrokerResponse};
@@ -7,7 +7,7 @@ use super::Sessions;
 use crate::draft::Draft;
 use crate::partitions;
 
-/// Forgets a broker, even one that lives: its heartbeats are refused from now on.
+/// Unregisters a broker. If it is still running, its heartbeats are rejected from now on.
 pub(crate) fn unregister(
     draft: &mut Draft<'_>,
     sessions: &mut Sessions,
@@ -22,7 +22,7 @@ pub(crate) fn unregister(
         };
     };
     let broker_epoch = broker.broker_epoch;
-    partitions::remove_forgotten(draft, broker_id);
+    partitions::remove_unregistered(draft, broker_id);
     draft.push(UnregisterBrokerRecord {
         broker_id,
         broker_epoch,

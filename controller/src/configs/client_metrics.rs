@@ -1,4 +1,4 @@
-//! What a subscription to clients' metrics may be configured to.
+//! Validates the configs of client metrics subscriptions.
 //!
 //! Source: KIP-714; `ClientMetricsConfigs` of Kafka 3.9 and 4.3.
 
@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::rpc::ErrorCode;
 
 use super::value::parse;
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 
 const METRICS: &str = "metrics";
 const INTERVAL: &str = "interval.ms";
 const MATCH: &str = "match";
-/// From a tenth of a second to an hour.
+/// Allowed push intervals in milliseconds: 100 ms to 1 hour.
 const INTERVALS: std::ops::RangeInclusive<i32> = 100..=3_600_000;
-/// What clients can be told apart by.
+/// Client attributes that a subscription can match on.
 const SELECTORS: [&str; 6] = [
     "client_instance_id",
     "client_id",
@@ -24,15 +24,15 @@ const SELECTORS: [&str; 6] = [
     "client_source_port",
 ];
 
-/// Whether a subscription can be configured so.
-pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result<(), Refusal> {
+/// Validates a subscription's configs.
+pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
     for (name, value) in configs {
         match name.as_str() {
             METRICS => {}
             INTERVAL => check_interval(value)?,
             MATCH => check_patterns(value)?,
             _ => {
-                return Err(Refusal::new(
+                return Err(ApiError::new(
                     ErrorCode::InvalidRequest,
                     format!("Unknown client metrics configuration: {name}"),
                 ));
@@ -42,12 +42,12 @@ pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result
     Ok(())
 }
 
-fn check_interval(value: &str) -> Result<(), Refusal> {
+fn check_interval(value: &str) -> Result<(), ApiError> {
     let interval =
-        parse(INTERVAL, value, "INT").map_err(|why| Refusal::new(ErrorCode::InvalidConfig, why))?;
+        parse(INTERVAL, value, "INT").map_err(|reason| ApiError::new(ErrorCode::InvalidConfig, reason))?;
     match INTERVALS.contains(&interval) {
         true => Ok(()),
-        false => Err(Refusal::new(
+        false => Err(ApiError::new(
             ErrorCode::InvalidRequest,
             format!(
                 "Invalid value {interval} for {INTERVAL}, interval must be between 100 and 3600000 (1 hour)"
@@ -56,14 +56,14 @@ fn check_interval(value: &str) -> Result<(), Refusal> {
     }
 }
 
-/// `selector=expression` each.
-fn check_patterns(value: &str) -> Result<(), Refusal> {
+/// Validates a comma-separated list of `selector=expression` patterns.
+fn check_patterns(value: &str) -> Result<(), ApiError> {
     let patterns = value
         .split(',')
         .map(str::trim)
         .filter(|pattern| !pattern.is_empty());
     for pattern in patterns {
-        let is_known = match pattern.split('=').collect::<Vec<_>>()[..] {
+        let is_valid = match pattern.split('=').collect::<Vec<_>>()[..] {
             [selector, expression] => {
                 SELECTORS.contains(&selector.trim())
                     && !expression.is_empty()
@@ -71,8 +71,8 @@ fn check_patterns(value: &str) -> Result<(), Refusal> {
             }
             _ => false,
         };
-        if !is_known {
-            return Err(Refusal::new(
+        if !is_valid {
+            return Err(ApiError::new(
                 ErrorCode::InvalidConfig,
                 format!("Illegal client matching pattern: {pattern}"),
             ));
@@ -81,8 +81,8 @@ fn check_patterns(value: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Whether brokers may be able to compile an expression. Theirs are Java's, so only what no dialect knows is refused: a broker
-/// that cannot compile one ignores the whole subscription.
+/// Returns false if brokers certainly cannot compile the regex, which would make them ignore the whole
+/// subscription. They use Java's syntax, so only errors common to all dialects are rejected.
 fn may_compile(expression: &str) -> bool {
     use regex_syntax::ast::ErrorKind::{
         ClassRangeInvalid, ClassUnclosed, EscapeUnexpectedEof, GroupUnclosed, GroupUnopened,
@@ -108,20 +108,20 @@ fn may_compile(expression: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn matching(value: &str) -> Result<(), Refusal> {
+    fn check_match(value: &str) -> Result<(), ApiError> {
         check_client_metrics(&BTreeMap::from([(MATCH.to_owned(), value.to_owned())]))
     }
 
     #[test]
-    fn expressions_that_no_broker_can_compile_are_refused() {
+    fn malformed_regex_is_rejected() {
         for expression in ["*", "[", "(a", "a)", "a{2", "[b-a]", "a\\"] {
-            let refused = matching(&format!("client_id={expression}")).unwrap_err();
-            assert_eq!(refused.error, ErrorCode::InvalidConfig, "{expression}");
+            let error = check_match(&format!("client_id={expression}")).unwrap_err();
+            assert_eq!(error.code, ErrorCode::InvalidConfig, "{expression}");
         }
     }
 
     #[test]
-    fn expressions_that_java_alone_knows_are_taken() {
+    fn java_only_regex_is_accepted() {
         for expression in [
             "a.*",
             "(?!a)b",
@@ -139,7 +139,7 @@ mod tests {
             "\\p{javaLowerCase}",
         ] {
             assert_eq!(
-                matching(&format!("client_id={expression}")),
+                check_match(&format!("client_id={expression}")),
                 Ok(()),
                 "{expression}"
             );

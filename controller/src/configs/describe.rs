@@ -1,12 +1,13 @@
-//! DescribeConfigs: what resources are configured to, and every place that says so.
+//! DescribeConfigs: the effective configs of a resource and their synonyms, in this order of precedence:
 //!
 //! ```text
-//! topic ▸ this node's own dynamic configs ▸ those of all brokers ▸ this node's file ▸ Kafka's default
+//! topic ▸ this node's dynamic configs ▸ cluster-wide defaults ▸ this node's configuration file ▸ Kafka's default
 //! ```
 //!
-//! What configs are for is not told: `documentation` stays empty.
+//! `documentation` is always empty.
 //!
-//! Source: KIP-133, KIP-226 (places), KIP-569 (types), KIP-919 (at controllers); what controllers of 3.9 and 4.3 answer.
+//! Source: KIP-133, KIP-226 (synonyms), KIP-569 (types), KIP-919 (requests to controllers); the responses of
+//! Kafka 3.9 and 4.3.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,58 +21,58 @@ use kraft_bridge_protocol::rpc::{
     DescribeConfigsResponse, DescribedConfig, DescribedResource, ErrorCode,
 };
 
-use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, of_all_listeners};
-use super::effective::{Places, inherited, inherited_from, stand_ins};
-use super::resource::{check_named, check_topic_exists};
+use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, strip_listener_prefix};
+use super::effective::{ConfigLayers, inherited, inherited_from, with_fallbacks};
+use super::resource::{check_not_empty, check_topic_exists};
 use super::topic::{KAFKA_4, topic_configs};
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::topics;
 
-/// What a node knows of configs.
-pub struct KnownConfigs<'a> {
-    /// The node.
-    pub own: NodeId,
-    /// What is committed.
+/// The sources from which a node serves DescribeConfigs.
+pub struct ConfigDescriber<'a> {
+    /// This node's id.
+    pub node_id: NodeId,
+    /// The committed metadata.
     pub image: &'a MetadataImage,
-    /// All that the node's own file says.
+    /// All properties in this node's configuration file.
     pub file: &'a BTreeMap<String, String>,
 }
 
-/// Dynamic configs of brokers, as far as they count while a broker runs.
-struct Dynamic {
-    own: BTreeMap<String, String>,
-    of_all: BTreeMap<String, String>,
+/// The dynamic broker configs that take effect at runtime.
+struct DynamicConfigs {
+    per_broker: BTreeMap<String, String>,
+    cluster_wide: BTreeMap<String, String>,
 }
 
-impl KnownConfigs<'_> {
-    /// The answer, with each resource that the requester may see. One that is named twice is refused, since what is told of it is
-    /// a thousand times as long as its name.
+impl ConfigDescriber<'_> {
+    /// Handles DescribeConfigs for the resources that the requester is authorized for. Duplicate resources
+    /// are rejected, because a result is about a thousand times larger than its name.
     pub fn describe(
         &self,
         requester: &dyn Requester,
         request: &DescribeConfigsRequest,
     ) -> DescribeConfigsResponse {
-        let named = distinct(
+        let resources = distinct(
             &request.resources,
             |resource| (resource.resource_type, &resource.resource_name),
             |_| DUPLICATE_RESOURCE,
         );
-        let results = named.into_iter().map(|(resource, once)| {
-            let described = once.and_then(|()| self.resource(requester, resource));
-            let refusal = described.as_ref().err().cloned();
-            let wanted = |config: &DescribedConfig| {
+        let results = resources.into_iter().map(|(resource, unique)| {
+            let described = unique.and_then(|()| self.resource(requester, resource));
+            let error = described.as_ref().err().cloned();
+            let is_requested = |config: &DescribedConfig| {
                 let names = resource.configuration_keys.as_ref();
                 names.is_none_or(|names| names.contains(&config.name))
             };
             let mut configs = described.unwrap_or_default();
-            configs.retain(wanted);
+            configs.retain(is_requested);
             if !request.include_synonyms {
                 configs.iter_mut().for_each(|config| config.synonyms.clear());
             }
             DescribedResource {
-                error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
-                error_message: refusal.and_then(|refusal| refusal.message),
+                error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
+                error_message: error.and_then(|error| error.message),
                 resource_type: resource.resource_type,
                 resource_name: resource.resource_name.clone(),
                 configs,
@@ -88,10 +89,10 @@ impl KnownConfigs<'_> {
         &self,
         requester: &dyn Requester,
         resource: &DescribableResource,
-    ) -> Result<Vec<DescribedConfig>, Refusal> {
+    ) -> Result<Vec<DescribedConfig>, ApiError> {
         let kind = ConfigResource::from_code(resource.resource_type);
         let name = resource.resource_name.as_str();
-        let (of, named, error) = match kind {
+        let (acl_type, acl_name, error) = match kind {
             Some(ConfigResource::Topic) => (ResourceType::Topic, name, ErrorCode::TopicAuthorizationFailed),
             Some(ConfigResource::Group) => (ResourceType::Group, name, ErrorCode::GroupAuthorizationFailed),
             _ => (
@@ -100,7 +101,7 @@ impl KnownConfigs<'_> {
                 ErrorCode::ClusterAuthorizationFailed,
             ),
         };
-        if !requester.may(AclOperation::DescribeConfigs, of, named) {
+        if !requester.authorize(AclOperation::DescribeConfigs, acl_type, acl_name) {
             return Err(error.into());
         }
         match kind {
@@ -110,106 +111,106 @@ impl KnownConfigs<'_> {
                 Ok(self.topic(name))
             }
             Some(kind @ ConfigResource::ClientMetrics) => {
-                check_named(name, "Client metrics subscription name must not be empty")?;
-                Ok(self.changed(kind, name, ConfigSource::ClientMetrics))
+                check_not_empty(name, "Client metrics subscription name must not be empty")?;
+                Ok(self.overrides(kind, name, ConfigSource::ClientMetrics))
             }
             Some(kind @ ConfigResource::Group) => {
-                check_named(name, "Group name must not be empty")?;
-                Ok(self.changed(kind, name, ConfigSource::Group))
+                check_not_empty(name, "Group name must not be empty")?;
+                Ok(self.overrides(kind, name, ConfigSource::Group))
             }
-            Some(ConfigResource::Broker) if name.is_empty() => Ok(self.all_brokers()),
-            // Not in other digits, such as 01: they would name it once more.
-            Some(ConfigResource::Broker) if name == self.own.to_string() => Ok(self.own_node()),
-            Some(ConfigResource::Broker) => Err(Refusal::new(
+            Some(ConfigResource::Broker) if name.is_empty() => Ok(self.cluster_defaults()),
+            // Compare as strings: accepting `01` would bypass the duplicate check.
+            Some(ConfigResource::Broker) if name == self.node_id.to_string() => Ok(self.local_node()),
+            Some(ConfigResource::Broker) => Err(ApiError::new(
                 ErrorCode::InvalidRequest,
                 match name.parse::<i32>() {
                     Ok(_) => format!(
                         "Unexpected broker id, expected {} or empty string, but received {name}",
-                        self.own
+                        self.node_id
                     ),
                     Err(_) => format!("Broker id must be an integer, but it is: {name}"),
                 },
             )),
-            Some(ConfigResource::BrokerLogger) | None => Err(Refusal::new(
+            Some(ConfigResource::BrokerLogger) | None => Err(ApiError::new(
                 ErrorCode::InvalidRequest,
-                "there are no such configs at this controller",
+                "this controller does not support this resource type",
             )),
         }
     }
 
-    /// All that a topic is configured to.
+    /// Describes all effective configs of a topic.
     fn topic(&self, topic: &str) -> Vec<DescribedConfig> {
-        let own = self.image.configs.get(ConfigResource::Topic, topic);
+        let overrides = self.image.configs.get(ConfigResource::Topic, topic);
         let dynamic = self.dynamic();
-        let places = self.places(&dynamic);
+        let layers = self.layers(&dynamic);
         let config = |(name, config_type, default): (&str, ConfigType, &str)| {
-            let set = own.and_then(|own| own.get(name));
+            let set = overrides.and_then(|overrides| overrides.get(name));
             let value = match set {
                 Some(value) => value.as_str().into(),
-                None => inherited(&places, name).map_or(default.into(), |(_, value)| value),
+                None => inherited(&layers, name).map_or(default.into(), |(_, value)| value),
             };
-            let value = written(config_type, &value);
-            let of_topic = set.map(|_| synonym(name, &value, ConfigSource::Topic));
-            let of_brokers = self.said(&inherited_from(name), &places);
+            let value = normalize(config_type, &value);
+            let topic_synonym = set.map(|_| synonym(name, &value, ConfigSource::Topic));
+            let broker_synonyms = self.synonyms(&inherited_from(name), &layers);
             described(
                 name,
                 Some(value),
                 config_type,
-                of_topic.into_iter().chain(of_brokers),
+                topic_synonym.into_iter().chain(broker_synonyms),
             )
         };
         topic_configs(self.is_kafka_4()).map(config).collect()
     }
 
-    /// What somebody has set of a resource that has no place but the metadata.
-    fn changed(&self, kind: ConfigResource, name: &str, source: ConfigSource) -> Vec<DescribedConfig> {
+    /// Describes the configs that are set on a resource which has only dynamic configs.
+    fn overrides(&self, kind: ConfigResource, name: &str, source: ConfigSource) -> Vec<DescribedConfig> {
         let configs = self.image.configs.get(kind, name).into_iter().flatten();
         let config = |(name, value): (&String, &String)| {
-            let said = [synonym(name, value, source)];
-            described(name, Some(value.clone()), ConfigType::Unknown, said)
+            let synonyms = [synonym(name, value, source)];
+            described(name, Some(value.clone()), ConfigType::Unknown, synonyms)
         };
         configs.map(config).collect()
     }
 
-    /// What somebody has set of all brokers.
-    fn all_brokers(&self) -> Vec<DescribedConfig> {
-        let configs = self.dynamic().of_all;
+    /// Describes the cluster-wide broker defaults.
+    fn cluster_defaults(&self) -> Vec<DescribedConfig> {
+        let configs = self.dynamic().cluster_wide;
         let config = |(name, value): (&String, &String)| {
-            let said = [synonym(name, value, ConfigSource::DefaultBroker)];
-            self.of_broker(name, Some(value.clone()), said)
+            let synonyms = [synonym(name, value, ConfigSource::DefaultBroker)];
+            self.broker_config(name, Some(value.clone()), synonyms)
         };
         configs.iter().map(config).collect()
     }
 
-    /// All that this node is configured to.
-    fn own_node(&self) -> Vec<DescribedConfig> {
+    /// Describes all effective configs of this node.
+    fn local_node(&self) -> Vec<DescribedConfig> {
         let dynamic = self.dynamic();
-        let places = self.places(&dynamic);
-        let set = places
+        let layers = self.layers(&dynamic);
+        let set = layers
             .iter()
             .filter_map(|(_, configs)| *configs)
             .flat_map(BTreeMap::keys);
         let names: BTreeSet<&str> = set
             .map(String::as_str)
-            .chain(self.known().keys().copied())
+            .chain(self.definitions().keys().copied())
             .collect();
         let config = |name: &str| {
-            let keys = match of_all_listeners(self.known(), name) {
-                Some(of_all) => vec![name, of_all],
-                None => stand_ins(name),
+            let keys = match strip_listener_prefix(self.definitions(), name) {
+                Some(base) => vec![name, base],
+                None => with_fallbacks(name),
             };
-            let said = self.said(&keys, &places);
-            let value = said.first().and_then(|said| said.value.as_deref());
-            let value = value.map(|value| written(self.config_type(name), value));
-            self.of_broker(name, value, said)
+            let found = self.synonyms(&keys, &layers);
+            let value = found.first().and_then(|found| found.value.as_deref());
+            let value = value.map(|value| normalize(self.config_type(name), value));
+            self.broker_config(name, value, found)
         };
         names.into_iter().map(config).collect()
     }
 
-    /// What each place says by one of these names, that which counts first. As Kafka has it, nothing is told of places
-    /// before the one that says the first of the names: a file with `log.retention.hours` is none of `log.retention.ms`.
-    fn said(&self, names: &[&str], places: &Places<'_>) -> Vec<ConfigSynonym> {
-        let set = places.iter().flat_map(|(source, configs)| {
+    /// Returns the values of `names` in each source, in order of precedence. Like Kafka, skips entries before
+    /// the first one for `names[0]`: a static `log.retention.hours` is not a source of `log.retention.ms`.
+    fn synonyms(&self, names: &[&str], layers: &ConfigLayers<'_>) -> Vec<ConfigSynonym> {
+        let set = layers.iter().flat_map(|(source, configs)| {
             let values = names
                 .iter()
                 .filter_map(|name| Some((*name, configs.as_ref()?.get(*name)?)));
@@ -217,76 +218,79 @@ impl KnownConfigs<'_> {
         });
         let defaults = names
             .iter()
-            .filter_map(|name| Some((*name, self.known().get(name)?.default?)));
+            .filter_map(|name| Some((*name, self.definitions().get(name)?.default?)));
         let defaults = defaults.map(|(name, value)| synonym(name, value, ConfigSource::Default));
         set.chain(defaults)
-            .skip_while(|said| names.first().is_none_or(|first| said.name != *first))
+            .skip_while(|entry| names.first().is_none_or(|first| entry.name != *first))
             .collect()
     }
 
-    fn places<'a>(&'a self, dynamic: &'a Dynamic) -> Places<'a> {
+    fn layers<'a>(&'a self, dynamic: &'a DynamicConfigs) -> ConfigLayers<'a> {
         [
-            (ConfigSource::Broker, Some(&dynamic.own)),
-            (ConfigSource::DefaultBroker, Some(&dynamic.of_all)),
+            (ConfigSource::Broker, Some(&dynamic.per_broker)),
+            (ConfigSource::DefaultBroker, Some(&dynamic.cluster_wide)),
             (ConfigSource::StaticBroker, Some(self.file)),
         ]
     }
 
-    fn dynamic(&self) -> Dynamic {
-        let counts = |name: &String| self.config(name).is_none_or(|config| config.is_dynamic);
-        let of = |broker: &str| {
+    fn dynamic(&self) -> DynamicConfigs {
+        let is_dynamic = |name: &String| self.config(name).is_none_or(|config| config.is_dynamic);
+        let configs_for = |broker: &str| {
             let configs = self.image.configs.get(ConfigResource::Broker, broker);
             let mut configs = configs.cloned().unwrap_or_default();
-            configs.retain(|name, _| counts(name));
+            configs.retain(|name, _| is_dynamic(name));
             configs
         };
-        let mut of_all = of("");
-        of_all.retain(|name, _| !self.is_of_single_nodes(name));
-        Dynamic {
-            own: of(&self.own.to_string()),
-            of_all,
+        let mut cluster_wide = configs_for("");
+        cluster_wide.retain(|name, _| !self.is_per_broker(name));
+        DynamicConfigs {
+            per_broker: configs_for(&self.node_id.to_string()),
+            cluster_wide,
         }
     }
 
-    /// A config of brokers; one that nobody knows may be a secret.
-    fn of_broker(
+    /// Describes a broker config. Unknown configs are treated as sensitive.
+    fn broker_config(
         &self,
         name: &str,
         value: Option<String>,
-        said: impl IntoIterator<Item = ConfigSynonym>,
+        synonyms: impl IntoIterator<Item = ConfigSynonym>,
     ) -> DescribedConfig {
         let config_type = self.config_type(name);
         let is_sensitive = matches!(config_type, ConfigType::Unknown | ConfigType::Password);
-        let mut config = described(name, value, config_type, said);
-        config.read_only = match self.known().get(name) {
+        let mut config = described(name, value, config_type, synonyms);
+        config.read_only = match self.definitions().get(name) {
             Some(config) => !config.is_dynamic,
             None => !(self.is_kafka_4() && THROTTLES.contains(&name)),
         };
         config.is_sensitive = is_sensitive;
         if is_sensitive {
             config.value = None;
-            config.synonyms.iter_mut().for_each(|said| said.value = None);
+            config
+                .synonyms
+                .iter_mut()
+                .for_each(|synonyms| synonyms.value = None);
         }
         config
     }
 
-    /// Whether a node heeds the config only if it was set for that node, and passes over what is set for all.
-    fn is_of_single_nodes(&self, name: &str) -> bool {
-        const OF_SINGLE_NODES: [&str; 5] = [
+    /// Returns true if the config can be set only per broker; a cluster-wide value is ignored.
+    fn is_per_broker(&self, name: &str) -> bool {
+        const PER_BROKER: [&str; 5] = [
             "advertised.listeners",
             "cordoned.log.dirs",
             "listener.security.protocol.map",
             "listeners",
             "principal.builder.class",
         ];
-        const OF_ALL_THOUGH_OF_A_LISTENER: [&str; 3] = [
+        const CLUSTER_WIDE_LISTENER_CONFIGS: [&str; 3] = [
             "max.connection.creation.rate",
             "max.connections",
             "num.network.threads",
         ];
-        match of_all_listeners(self.known(), name) {
-            Some(of_all) => !OF_ALL_THOUGH_OF_A_LISTENER.contains(&of_all),
-            None => name.starts_with("ssl.") || name.starts_with("sasl.") || OF_SINGLE_NODES.contains(&name),
+        match strip_listener_prefix(self.definitions(), name) {
+            Some(base) => !CLUSTER_WIDE_LISTENER_CONFIGS.contains(&base),
+            None => name.starts_with("ssl.") || name.starts_with("sasl.") || PER_BROKER.contains(&name),
         }
     }
 
@@ -298,13 +302,13 @@ impl KnownConfigs<'_> {
         }
     }
 
-    /// What is known of a config of brokers, or of one of their listeners.
+    /// Returns the definition of a broker config, with or without a listener prefix.
     fn config(&self, name: &str) -> Option<&'static BrokerConfig> {
-        let known = self.known();
-        known.get(of_all_listeners(known, name).unwrap_or(name))
+        let definitions = self.definitions();
+        definitions.get(strip_listener_prefix(definitions, name).unwrap_or(name))
     }
 
-    fn known(&self) -> &'static BrokerConfigs {
+    fn definitions(&self) -> &'static BrokerConfigs {
         broker_configs(self.is_kafka_4())
     }
 
@@ -314,18 +318,20 @@ impl KnownConfigs<'_> {
     }
 }
 
-/// A config that can be changed and is no secret.
+/// Describes a config that is neither read-only nor sensitive.
 fn described(
     name: &str,
     value: Option<String>,
     config_type: ConfigType,
-    said: impl IntoIterator<Item = ConfigSynonym>,
+    entries: impl IntoIterator<Item = ConfigSynonym>,
 ) -> DescribedConfig {
-    let synonyms: Vec<ConfigSynonym> = said.into_iter().collect();
+    let synonyms: Vec<ConfigSynonym> = entries.into_iter().collect();
     DescribedConfig {
         name: name.to_owned(),
         value,
-        config_source: synonyms.first().map_or(ConfigSource::Default, |said| said.source),
+        config_source: synonyms
+            .first()
+            .map_or(ConfigSource::Default, |entries| entries.source),
         synonyms,
         config_type,
         ..Default::default()
@@ -341,8 +347,8 @@ fn synonym(name: &str, value: &str, source: ConfigSource) -> ConfigSynonym {
     }
 }
 
-/// A value as Java writes it once it has read it.
-fn written(config_type: ConfigType, value: &str) -> String {
+/// Formats a value as Kafka does after parsing it.
+fn normalize(config_type: ConfigType, value: &str) -> String {
     let value = value.trim();
     let canonical = match config_type {
         ConfigType::Boolean => Some(value.to_ascii_lowercase()),

@@ -1,7 +1,7 @@
-//! What a topic is configured to, from all the places that say.
+//! Resolves a topic's effective configuration, in this order of precedence:
 //!
 //! ```text
-//! topic ▸ this controller's own dynamic configs ▸ those of all brokers ▸ its configuration file ▸ Kafka's default
+//! topic ▸ this controller's dynamic configs ▸ cluster-wide defaults ▸ its configuration file ▸ Kafka's default
 //! ```
 
 use std::borrow::Cow;
@@ -14,31 +14,31 @@ use super::{KAFKA_4, topic_configs};
 use crate::draft::Draft;
 use crate::partitions::Election;
 
-/// Whether a replica that lacks records may lead if no other can.
+/// Allows an out-of-sync replica to become leader if no in-sync replica is available.
 const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
-/// So many replicas must be in sync for a write to be acknowledged.
+/// Minimum number of in-sync replicas required to acknowledge a write.
 pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
-/// What a broker's key counts in.
+/// Unit of a broker config.
 #[derive(Clone, Copy)]
 enum Unit {
-    /// The same as the topic's.
+    /// Same unit as the topic config.
     Same,
-    /// Where the topic's counts milliseconds.
+    /// Minutes; the topic config is in milliseconds.
     Minutes,
-    /// Where the topic's counts milliseconds.
+    /// Hours; the topic config is in milliseconds.
     Hours,
 }
 
 use Unit::{Hours, Minutes, Same};
 
-/// A topic's key, the broker's that it inherits from, and what that counts in.
-type Inherited = (&'static str, &'static str, Unit);
+/// A topic config, the broker config that it inherits from, and the latter's unit.
+type Synonym = (&'static str, &'static str, Unit);
 
-/// Keys of brokers that topics inherit from, the first of a topic's key before the next. Topics' keys rise.
+/// Broker synonyms of topic configs, sorted by topic config and then by precedence.
 ///
 /// Source: `ServerTopicConfigSynonyms` of Kafka 3.9 and 4.3.
-const INHERITED: &[Inherited] = &[
+const SYNONYMS: &[Synonym] = &[
     ("cleanup.policy", "log.cleanup.policy", Same),
     ("compression.gzip.level", "compression.gzip.level", Same),
     ("compression.lz4.level", "compression.lz4.level", Same),
@@ -97,84 +97,86 @@ const INHERITED: &[Inherited] = &[
     (UNCLEAN_ELECTIONS, UNCLEAN_ELECTIONS, Same),
 ];
 
-/// Keys of a node's file that topics inherit from.
+/// Returns the static broker configs that topics inherit from.
 pub fn inherited_keys() -> impl Iterator<Item = &'static str> {
-    INHERITED.iter().map(|(_, key, _)| *key)
+    SYNONYMS.iter().map(|(_, key, _)| *key)
 }
 
 /// Returns the topic config whose default this broker config sets, in the same unit.
 pub fn inheriting_topic_config(broker_key: &str) -> Option<&'static str> {
-    let mut rows = INHERITED.iter();
+    let mut rows = SYNONYMS.iter();
     let row = rows.find(|(_, key, unit)| *key == broker_key && matches!(unit, Same));
     row.map(|(topic_key, _, _)| *topic_key)
 }
 
 impl Unit {
-    fn to_topics(self, value: &str) -> Cow<'_, str> {
+    fn to_topic_unit(self, value: &str) -> Cow<'_, str> {
         let millis: i64 = match self {
             Same => return value.into(),
             Minutes => 60_000,
             Hours => 3_600_000,
         };
         match value.trim().parse::<i64>() {
-            // Whatever is negative means for ever.
+            // Any negative value means unlimited.
             Ok(number) => number.saturating_mul(millis).max(-1).to_string().into(),
             Err(_) => value.into(),
         }
     }
 }
 
-/// What a topic's key inherits from, the first before the next.
-fn rows(topics: &str) -> &'static [Inherited] {
-    let from = INHERITED.partition_point(|(known, _, _)| *known < topics);
-    let rows = &INHERITED[from..];
-    &rows[..rows.partition_point(|(known, _, _)| *known == topics)]
+/// Returns the synonyms of a topic config, in order of precedence.
+fn synonyms(topic_key: &str) -> &'static [Synonym] {
+    let from = SYNONYMS.partition_point(|(name, _, _)| *name < topic_key);
+    let rows = &SYNONYMS[from..];
+    &rows[..rows.partition_point(|(name, _, _)| *name == topic_key)]
 }
 
-/// The keys of brokers that a topic's key inherits from, the first before the next.
-pub(crate) fn inherited_from(topics: &str) -> Vec<&'static str> {
-    rows(topics).iter().map(|(_, key, _)| *key).collect()
+/// Returns the broker configs that a topic config inherits from, in order of precedence.
+pub(crate) fn inherited_from(topic_key: &str) -> Vec<&'static str> {
+    synonyms(topic_key).iter().map(|(_, key, _)| *key).collect()
 }
 
-/// A key of brokers, and those that say the same where it says nothing.
-pub(crate) fn stand_ins(key: &str) -> Vec<&str> {
-    let row = INHERITED.iter().find(|(_, known, _)| *known == key);
+/// Returns a broker config followed by its lower-precedence synonyms.
+pub(crate) fn with_fallbacks(key: &str) -> Vec<&str> {
+    let row = SYNONYMS.iter().find(|(_, name, _)| *name == key);
     match row {
-        Some((topics, _, _)) => inherited_from(topics)
+        Some((topic_key, _, _)) => inherited_from(topic_key)
             .into_iter()
-            .skip_while(|known| *known != key)
+            .skip_while(|name| *name != key)
             .collect(),
         None => vec![key],
     }
 }
 
-/// A place that configures brokers, and what it says.
-pub(crate) type Place<'a> = (ConfigSource, Option<&'a BTreeMap<String, String>>);
+/// A source of broker configs, with its values.
+pub(crate) type ConfigLayer<'a> = (ConfigSource, Option<&'a BTreeMap<String, String>>);
 
-/// All of them; that which counts first.
-pub(crate) type Places<'a> = [Place<'a>; 3];
+/// All sources of broker configs, in order of precedence.
+pub(crate) type ConfigLayers<'a> = [ConfigLayer<'a>; 3];
 
-/// What a topic's key is where the topic itself says nothing, and where that is said.
-pub(crate) fn inherited<'a>(places: &[Place<'a>], name: &str) -> Option<(ConfigSource, Cow<'a, str>)> {
-    let rows = rows(name);
-    places.iter().find_map(|(source, configs)| {
+/// Returns the source and value that a topic config inherits if the topic does not override it.
+pub(crate) fn inherited<'a>(layers: &[ConfigLayer<'a>], name: &str) -> Option<(ConfigSource, Cow<'a, str>)> {
+    let rows = synonyms(name);
+    layers.iter().find_map(|(source, configs)| {
         let configs = configs.filter(|configs| !configs.is_empty())?;
-        let said = rows
+        let value = rows
             .iter()
-            .find_map(|(_, key, unit)| Some(unit.to_topics(configs.get(*key)?)));
-        Some((*source, said?))
+            .find_map(|(_, key, unit)| Some(unit.to_topic_unit(configs.get(*key)?)));
+        Some((*source, value?))
     })
 }
 
 impl Draft<'_> {
-    /// All that a topic is configured to whose own configs are these, and where it is said. Names rise.
-    pub(crate) fn topic_configs(&self, own: &BTreeMap<String, String>) -> Vec<CreatedConfig> {
-        let places = self.places();
-        topic_configs(self.level() >= KAFKA_4)
+    /// Returns all effective configs and their sources for a topic with these overrides, sorted by name.
+    pub(crate) fn topic_configs(&self, overrides: &BTreeMap<String, String>) -> Vec<CreatedConfig> {
+        let layers = self.config_layers();
+        topic_configs(self.metadata_version() >= KAFKA_4)
             .map(|(name, _, default)| {
-                let own = own.get(name).map(|value| (ConfigSource::Topic, value.into()));
-                // Defaults are most of what is told, and are not copied.
-                let (config_source, value) = match own.or_else(|| inherited(&places, name)) {
+                let overrides = overrides
+                    .get(name)
+                    .map(|value| (ConfigSource::Topic, value.into()));
+                // Most values are defaults, which are borrowed rather than copied.
+                let (config_source, value) = match overrides.or_else(|| inherited(&layers, name)) {
                     Some((source, value)) => (source, value.into_owned().into()),
                     None => (ConfigSource::Default, default.into()),
                 };
@@ -188,31 +190,33 @@ impl Draft<'_> {
             .collect()
     }
 
-    /// How leaders of the topic's partitions are elected when they must be.
+    /// Returns the election type to use when a partition of `topic` needs a new leader.
     pub(crate) fn election(&self, topic: &str) -> Election {
-        let unclean = self.value_of(topic, UNCLEAN_ELECTIONS);
+        let unclean = self.effective_value(topic, UNCLEAN_ELECTIONS);
         match unclean.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
             true => Election::Unclean,
             false => Election::Online,
         }
     }
 
-    /// How many replicas must be in sync for a write to be acknowledged.
+    /// Returns the topic's effective `min.insync.replicas`.
     pub(crate) fn min_insync_replicas(&self, topic: &str) -> usize {
-        let value = self.value_of(topic, MIN_INSYNC_REPLICAS);
+        let value = self.effective_value(topic, MIN_INSYNC_REPLICAS);
         value.and_then(|value| value.trim().parse().ok()).unwrap_or(1)
     }
 
-    /// What is said for a topic of a key that brokers call the same.
-    fn value_of(&self, topic: &str, key: &str) -> Option<&str> {
-        let own = self.image.configs.get(ConfigResource::Topic, topic);
-        let places = [(ConfigSource::Topic, own)].into_iter().chain(self.places());
-        let mut values = places.filter_map(|(_, configs)| configs?.get(key));
+    /// Returns the effective value of a topic config whose broker synonym has the same name.
+    fn effective_value(&self, topic: &str, key: &str) -> Option<&str> {
+        let overrides = self.image.configs.get(ConfigResource::Topic, topic);
+        let layers = [(ConfigSource::Topic, overrides)]
+            .into_iter()
+            .chain(self.config_layers());
+        let mut values = layers.filter_map(|(_, configs)| configs?.get(key));
         values.next().map(String::as_str)
     }
 
-    /// The places that topics inherit from.
-    fn places(&self) -> Places<'_> {
+    /// Returns the config sources that topics inherit from.
+    fn config_layers(&self) -> ConfigLayers<'_> {
         let brokers = |name: &str| self.image.configs.get(ConfigResource::Broker, name);
         [
             (ConfigSource::Broker, brokers(&self.settings.node_id.to_string())),
@@ -224,21 +228,21 @@ impl Draft<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Hours, INHERITED, Same, inherited_from};
+    use super::{Hours, SYNONYMS, Same, inherited_from};
 
     #[test]
-    fn what_a_topic_inherits_is_found_by_its_key() {
-        assert!(INHERITED.is_sorted_by_key(|(topics, _, _)| topics));
+    fn synonyms_are_found_by_topic_config() {
+        assert!(SYNONYMS.is_sorted_by_key(|(topic_key, _, _)| topic_key));
         let retention = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"];
         assert_eq!(inherited_from("retention.ms"), retention);
         assert!(inherited_from("follower.replication.throttled.replicas").is_empty());
     }
 
     #[test]
-    fn what_is_kept_for_ever_is_so_in_any_unit() {
-        assert_eq!(Hours.to_topics("2"), "7200000");
+    fn unlimited_value_is_preserved_in_any_unit() {
+        assert_eq!(Hours.to_topic_unit("2"), "7200000");
         assert_eq!(
-            (Hours.to_topics("-1"), Same.to_topics("-1")),
+            (Hours.to_topic_unit("-1"), Same.to_topic_unit("-1")),
             ("-1".into(), "-1".into())
         );
     }

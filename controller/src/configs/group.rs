@@ -1,6 +1,6 @@
-//! What a consumer group may be configured to.
+//! Validates group configs.
 //!
-//! Source: KIP-848, KIP-932, KIP-1071; `GroupConfig` of Kafka 4.3, and the limits that its brokers have by default.
+//! Source: KIP-848, KIP-932, KIP-1071; `GroupConfig` of Kafka 4.3, and its default broker limits.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,22 @@ use kraft_bridge_protocol::rpc::ErrorCode;
 use super::broker::broker_configs;
 use super::topic::KAFKA_4;
 use super::value::{self, check_range, parse};
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::draft::Draft;
 
 enum Kind {
-    /// At least this, and within what brokers' configs allow: see [`limit_key`].
+    /// An integer with this minimum, also bounded by broker configs: see [`limit_key`].
     Number(i32),
     Boolean,
-    /// Exactly one of these: in other letters brokers cannot read it.
+    /// One of these values. Brokers compare them case-sensitively.
     OneOf(&'static [&'static str]),
-    /// `latest`, `earliest`, or `by_duration:` and a duration of ISO 8601.
+    /// `latest`, `earliest`, or `by_duration:` followed by an ISO 8601 duration.
     OffsetReset,
 }
 
 use Kind::{Boolean, Number, OffsetReset, OneOf};
 
-/// Every config of groups.
+/// All group configs.
 const GROUP_CONFIGS: &[(&str, Kind)] = &[
     ("consumer.assignment.interval.ms", Number(0)),
     ("consumer.heartbeat.interval.ms", Number(1)),
@@ -48,15 +48,15 @@ const GROUP_CONFIGS: &[(&str, Kind)] = &[
     ("streams.session.timeout.ms", Number(1)),
 ];
 
-/// How long a session lasts, and how often it is heard of meanwhile, behind the name of the protocol.
+/// Session timeout and heartbeat interval keys, without their protocol prefix.
 const TIMEOUTS: [&str; 2] = ["session.timeout.ms", "heartbeat.interval.ms"];
 
-/// Keys of a node's file that say how far groups may go.
+/// Returns the static broker configs that bound group configs.
 pub fn group_limit_keys() -> impl Iterator<Item = &'static str> {
     let brokers = broker_configs(true).keys().copied();
     brokers.filter(|key| {
-        let limits = |name| ["min", "max"].map(|end| limit_key(name, end));
-        // One timeout of a group is held against the other, which may be the file's.
+        let limits = |name| ["min", "max"].map(|bound| limit_key(name, bound));
+        // A group's timeouts are compared with each other, and either may come from the file.
         let is_timeout = |name: &str| {
             TIMEOUTS.iter().any(|timeout| name.ends_with(timeout)) && key.strip_prefix("group.") == Some(name)
         };
@@ -65,20 +65,20 @@ pub fn group_limit_keys() -> impl Iterator<Item = &'static str> {
     })
 }
 
-/// The key of brokers with the lowest or highest value of a group's config, if there is one: `group.share.max.session.timeout.ms`
-/// for `share.session.timeout.ms`.
-fn limit_key(name: &str, end: &str) -> String {
+/// Returns the broker config that bounds a group config, such as `group.share.max.session.timeout.ms` for
+/// `share.session.timeout.ms`. The key may not exist.
+fn limit_key(name: &str, bound: &str) -> String {
     let (protocol, rest) = name.split_once('.').unwrap_or((name, ""));
     let rest = rest.strip_prefix("num.").unwrap_or(rest);
-    format!("group.{protocol}.{end}.{rest}")
+    format!("group.{protocol}.{bound}.{rest}")
 }
 
-/// Whether a group can be configured so.
-pub(crate) fn check_group(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), Refusal> {
-    if draft.level() < KAFKA_4 {
-        return Err(Refusal::new(
+/// Validates a group's configs.
+pub(crate) fn check_group(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
+    if draft.metadata_version() < KAFKA_4 {
+        return Err(ApiError::new(
             ErrorCode::InvalidRequest,
-            "groups have configs from Kafka 4.0 on",
+            "group configs require Kafka 4.0 or later",
         ));
     }
     let limits = &draft.settings.group_limits;
@@ -86,16 +86,16 @@ pub(crate) fn check_group(draft: &Draft<'_>, configs: &BTreeMap<String, String>)
         .iter()
         .try_for_each(|(name, value)| check(limits, name, value))
         .and_then(|()| check_timeouts(limits, configs))
-        .map_err(|why| Refusal::new(ErrorCode::InvalidConfig, why))
+        .map_err(|reason| ApiError::new(ErrorCode::InvalidConfig, reason))
 }
 
-/// Whether members are heard of before their sessions end.
+/// Checks that each session timeout is greater than its heartbeat interval.
 fn check_timeouts(limits: &BTreeMap<String, i32>, configs: &BTreeMap<String, String>) -> Result<(), String> {
     for protocol in ["consumer", "share", "streams"] {
         let [session, heartbeat] = TIMEOUTS.map(|timeout| format!("{protocol}.{timeout}"));
         let millis = |name: &String| match configs.get(name) {
             Some(value) => value.trim().parse().ok(),
-            None => of_brokers(limits, &format!("group.{name}")),
+            None => broker_value(limits, &format!("group.{name}")),
         };
         let both = millis(&session).zip(millis(&heartbeat));
         if both.is_some_and(|(session, heartbeat)| session <= heartbeat) {
@@ -109,9 +109,9 @@ fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), 
     let known = GROUP_CONFIGS.iter().find(|(known, _)| *known == name);
     let (_, kind) = known.ok_or_else(|| format!("Unknown group config name: {name}"))?;
     match kind {
-        Number(lowest) => {
+        Number(min) => {
             let number = parse(name, value, "INT")?;
-            check_range(name, number, &(*lowest..=i32::MAX))?;
+            check_range(name, number, &(*min..=i32::MAX))?;
             check_limits(limits, name, number)
         }
         Boolean => value::Kind::Boolean.check(name, value, true),
@@ -121,8 +121,8 @@ fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), 
             name,
             value.trim(),
             format!(
-                "Invalid value `{}` for configuration {name}. The value must be either 'earliest', 'latest' or of the \
-                 format 'by_duration:<PnDTnHnMn.nS>'.",
+                "Invalid value `{}` for configuration {name}. The value must be either 'earliest', 'latest' \
+                 or of the format 'by_duration:<PnDTnHnMn.nS>'.",
                 value.trim()
             ),
         )),
@@ -131,18 +131,18 @@ fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), 
 
 /// Checks a number against the minimum and the maximum in the broker configs.
 fn check_limits(limits: &BTreeMap<String, i32>, name: &str, number: i32) -> Result<(), String> {
-    let [min, max] = ["min", "max"].map(|end| limit_key(name, end));
-    if of_brokers(limits, &min).is_some_and(|limit| number < limit) {
+    let [min, max] = ["min", "max"].map(|bound| limit_key(name, bound));
+    if broker_value(limits, &min).is_some_and(|limit| number < limit) {
         return Err(format!("{name} must be greater than or equal to {min}"));
     }
-    if of_brokers(limits, &max).is_some_and(|limit| number > limit) {
+    if broker_value(limits, &max).is_some_and(|limit| number > limit) {
         return Err(format!("{name} must be less than or equal to {max}"));
     }
     Ok(())
 }
 
-/// A key of brokers: what this node's file says, or what they have by default.
-fn of_brokers(limits: &BTreeMap<String, i32>, key: &str) -> Option<i32> {
+/// Returns a broker config from this node's configuration file, or its default.
+fn broker_value(limits: &BTreeMap<String, i32>, key: &str) -> Option<i32> {
     let default = || broker_configs(true).get(key)?.default?.parse().ok();
     limits.get(key).copied().or_else(default)
 }
@@ -153,7 +153,7 @@ fn is_offset_reset(value: &str) -> bool {
         || duration.is_some_and(|text| is_duration(&text.to_ascii_lowercase()))
 }
 
-/// Whether a text is a duration of ISO 8601, in lower case: days, and hours, minutes and seconds behind a `t`.
+/// Returns true for a lowercase ISO 8601 duration: days, then `t` with hours, minutes and seconds.
 fn is_duration(text: &str) -> bool {
     let Some(text) = text.strip_prefix('p') else {
         return false;
@@ -166,16 +166,17 @@ fn is_duration(text: &str) -> bool {
     is_date && is_time && !(date.is_empty() && time.is_none())
 }
 
-/// Whether a text is numbers, each with one of the units, in their order. Only seconds have a fraction, down to the nanosecond.
+/// Returns true if `text` is a sequence of numbers with `units` in order. Only seconds can have a fraction,
+/// of up to nine digits.
 fn is_units(mut text: &str, units: &[char]) -> bool {
-    let is_whole = |number: &str| !number.starts_with('+') && number.parse::<u32>().is_ok();
+    let is_integer = |number: &str| !number.starts_with('+') && number.parse::<u32>().is_ok();
     let is_fraction = |digits: &str| digits.len() <= 9 && digits.bytes().all(|digit| digit.is_ascii_digit());
     let mut found = false;
     for unit in units {
         if let Some((number, rest)) = text.split_once(*unit) {
             let is_number = match number.split_once('.') {
-                Some((whole, fraction)) => *unit == 's' && is_whole(whole) && is_fraction(fraction),
-                None => is_whole(number),
+                Some((integer, fraction)) => *unit == 's' && is_integer(integer) && is_fraction(fraction),
+                None => is_integer(number),
             };
             if !is_number {
                 return false;
@@ -190,17 +191,17 @@ fn is_units(mut text: &str, units: &[char]) -> bool {
 mod tests {
     use super::*;
 
-    fn taken<'a>(limits: &BTreeMap<String, i32>, name: &str, values: &[&'a str]) -> Vec<&'a str> {
-        let is_taken = |value: &&&str| check(limits, name, value).is_ok();
-        values.iter().filter(is_taken).copied().collect()
+    fn accepted<'a>(limits: &BTreeMap<String, i32>, name: &str, values: &[&'a str]) -> Vec<&'a str> {
+        let is_accepted = |value: &&&str| check(limits, name, value).is_ok();
+        values.iter().filter(is_accepted).copied().collect()
     }
 
-    /// What they cannot read they leave out, with all else that the group is configured to.
+    /// A broker that cannot parse one value ignores all configs of the group.
     #[test]
-    fn a_group_is_configured_to_what_brokers_can_read() {
-        let of = |name, values: &[&'static str]| taken(&BTreeMap::new(), name, values);
+    fn only_values_that_brokers_can_parse_are_accepted() {
+        let filter = |name, values: &[&'static str]| accepted(&BTreeMap::new(), name, values);
         let levels = ["read_committed", " read_committed ", "READ_COMMITTED"];
-        assert_eq!(of("share.isolation.level", &levels), levels[..2]);
+        assert_eq!(filter("share.isolation.level", &levels), levels[..2]);
         let resets = [
             "latest",
             "by_duration:PT1H",
@@ -214,11 +215,11 @@ mod tests {
             "by_duration:P1DT",
             "by_duration:PT99999999999999999999S",
         ];
-        assert_eq!(of("share.auto.offset.reset", &resets), resets[..4]);
+        assert_eq!(filter("share.auto.offset.reset", &resets), resets[..4]);
     }
 
     #[test]
-    fn a_session_lasts_longer_than_from_heartbeat_to_heartbeat() {
+    fn session_timeout_must_exceed_heartbeat_interval() {
         let check = |file: &[(&str, i32)], configs: &[(&str, &str)]| {
             let file = file.iter().map(|(key, value)| ((*key).to_owned(), *value));
             let configs = configs
@@ -231,7 +232,7 @@ mod tests {
         assert!(!check(&[], &[(session, "45000"), (heartbeat, "45000")]));
         assert!(
             !check(&[], &[(heartbeat, "45000")]),
-            "sessions last 45 s by default"
+            "the default session timeout is 45 s"
         );
         let file = [("group.share.heartbeat.interval.ms", 10_000)];
         assert!(!check(&file, &[(session, "9000")]));
@@ -239,24 +240,27 @@ mod tests {
     }
 
     #[test]
-    fn a_groups_numbers_go_as_far_as_the_file_says() {
+    fn numbers_are_bounded_by_static_broker_configs() {
         let values = ["0", "1", "2", "5", "15000", "45000", "60000", "300000"];
-        for (name, usual) in [
+        for (name, expected) in [
             ("consumer.assignment.interval.ms", &values[..5]),
             ("share.delivery.count.limit", &values[2..4]),
             ("streams.initial.rebalance.delay.ms", &values[..]),
             ("streams.num.standby.replicas", &values[..3]),
             ("streams.session.timeout.ms", &values[5..7]),
         ] {
-            assert_eq!(taken(&BTreeMap::new(), name, &values), usual, "{name}");
+            assert_eq!(accepted(&BTreeMap::new(), name, &values), expected, "{name}");
         }
         let limits = BTreeMap::from([
             ("group.streams.max.session.timeout.ms".to_owned(), 300_000),
             ("group.streams.max.standby.replicas".to_owned(), 5),
         ]);
-        assert_eq!(taken(&limits, "streams.session.timeout.ms", &values), values[5..]);
         assert_eq!(
-            taken(&limits, "streams.num.standby.replicas", &values),
+            accepted(&limits, "streams.session.timeout.ms", &values),
+            values[5..]
+        );
+        assert_eq!(
+            accepted(&limits, "streams.num.standby.replicas", &values),
             values[..4]
         );
     }

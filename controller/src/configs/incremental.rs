@@ -1,4 +1,4 @@
-//! IncrementalAlterConfigs: some configs of resources are set, removed, or added to.
+//! IncrementalAlterConfigs: sets, deletes, appends to or subtracts from individual configs.
 //!
 //! Source: KIP-339.
 
@@ -9,19 +9,19 @@ use kraft_bridge_protocol::rpc::{
     IncrementalAlterConfigsResponse,
 };
 
-use super::resource::{Changes, change_each};
+use super::resource::{Changes, alter_resources};
 use super::topic::KAFKA_4;
 use super::{broker, topic};
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::draft::Draft;
 
-/// Changes configs, or says of each resource why not.
+/// Handles IncrementalAlterConfigs, with one result per resource.
 pub(crate) fn alter(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
     request: &IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
-    let responses = change_each(
+    let responses = alter_resources(
         draft,
         requester,
         &request.resources,
@@ -35,30 +35,30 @@ pub(crate) fn alter(
     }
 }
 
-/// What the operations come to.
+/// Resolves a resource's operations to new values.
 fn changes(
     draft: &Draft<'_>,
     kind: ConfigResource,
     resource: &AlterableResource,
-) -> Result<Changes, Refusal> {
+) -> Result<Changes, ApiError> {
     let mut changes = Changes::new();
     for config in &resource.configs {
         let change = match config.config_operation {
-            // Set to nothing is removed.
+            // Setting a null value deletes the config.
             SET => config.value.clone(),
             DELETE => None,
-            APPEND | SUBTRACT => Some(of_list(draft, kind, &resource.resource_name, config)?),
+            APPEND | SUBTRACT => Some(edit_list(draft, kind, &resource.resource_name, config)?),
             other => {
-                return Err(Refusal::new(
+                return Err(ApiError::new(
                     ErrorCode::InvalidRequest,
-                    format!("{other} is no operation on a config"),
+                    format!("unknown config operation {other}"),
                 ));
             }
         };
         if changes.insert(config.name.clone(), change).is_some() {
-            return Err(Refusal::new(
+            return Err(ApiError::new(
                 ErrorCode::InvalidRequest,
-                format!("{} is changed twice", config.name),
+                format!("duplicate config key {}", config.name),
             ));
         }
     }
@@ -70,19 +70,19 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-/// A list with something added or taken away.
-fn of_list(
+/// Applies an APPEND or SUBTRACT operation and returns the new list.
+fn edit_list(
     draft: &Draft<'_>,
     kind: ConfigResource,
     resource: &str,
     config: &AlterableConfig,
-) -> Result<String, Refusal> {
+) -> Result<String, ApiError> {
     let name = config.name.as_str();
-    let is_kafka_4 = draft.level() >= KAFKA_4;
+    let is_kafka_4 = draft.metadata_version() >= KAFKA_4;
     let default = match kind {
         ConfigResource::Topic => topic::default_list(name, is_kafka_4),
         ConfigResource::Broker => broker::default_list(name, is_kafka_4),
-        // As lists they are known to brokers alone.
+        // Only brokers know which of these configs are lists.
         ConfigResource::BrokerLogger | ConfigResource::ClientMetrics | ConfigResource::Group => None,
     };
     let Some(default) = default else {
@@ -91,17 +91,17 @@ fn of_list(
         } else {
             "APPEND"
         };
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::InvalidConfig,
             format!("Can't {operation} to key {name} because its type is not LIST."),
         ));
     };
-    let now = draft
+    let current = draft
         .image
         .configs
         .get(kind, resource)
         .and_then(|configs| configs.get(name));
-    let now = now.map_or(default, String::as_str);
+    let current = current.map_or(default, String::as_str);
     let elements = |list: &str| -> Vec<String> {
         let elements = list
             .split(',')
@@ -109,16 +109,16 @@ fn of_list(
             .filter(|element| !element.is_empty());
         elements.map(str::to_owned).collect()
     };
-    let (mut list, others) = (
-        elements(now),
+    let (mut list, operands) = (
+        elements(current),
         elements(config.value.as_deref().unwrap_or_default()),
     );
     if config.config_operation == SUBTRACT {
-        list.retain(|element| !others.contains(element));
+        list.retain(|element| !operands.contains(element));
     } else {
-        for other in others {
-            if !list.contains(&other) {
-                list.push(other);
+        for operand in operands {
+            if !list.contains(&operand) {
+                list.push(operand);
             }
         }
     }

@@ -2,10 +2,10 @@
 
 use kraft_bridge_metadata::release::Release;
 
-use super::broker::{THROTTLES, broker_configs, of_all_listeners};
+use super::broker::{THROTTLES, broker_configs, strip_listener_prefix};
 use super::topic_configs;
 
-/// Keys of topics and brokers that are in the tables of 3.9, with the release that introduced them.
+/// Topic and broker configs in the 3.9 tables that older releases do not have, with their first release.
 const INTRODUCED: [(&str, Release); 5] = [
     ("compression.gzip.level", Release::V3_8),
     ("compression.lz4.level", Release::V3_8),
@@ -22,7 +22,7 @@ pub fn is_topic_config(key: &str, release: Release) -> bool {
 /// Returns whether the release defines this broker config, with or without a listener prefix.
 pub fn is_broker_config(key: &str, release: Release) -> bool {
     let configs = broker_configs(release.is_at_least_4());
-    let key = of_all_listeners(configs, key).unwrap_or(key);
+    let key = strip_listener_prefix(configs, key).unwrap_or(key);
     !is_newer(key, release) && (configs.contains_key(key) || THROTTLES.contains(&key))
 }
 

@@ -1,4 +1,4 @@
-//! AlterConfigs: all configs of resources at once; what is not named is removed.
+//! AlterConfigs: replaces all configs of a resource. Configs that the request omits are removed.
 //!
 //! Source: KIP-133.
 
@@ -8,17 +8,17 @@ use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResponse, ErrorCode, ReplacedResource};
 
-use super::resource::{Changes, change_each};
-use crate::decision::Refusal;
+use super::resource::{Changes, alter_resources};
+use crate::decision::ApiError;
 use crate::draft::Draft;
 
-/// Replaces configs, or says of each resource why not.
+/// Handles AlterConfigs, with one result per resource.
 pub(crate) fn replace(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
     request: &AlterConfigsRequest,
 ) -> AlterConfigsResponse {
-    let responses = change_each(
+    let responses = alter_resources(
         draft,
         requester,
         &request.resources,
@@ -32,15 +32,19 @@ pub(crate) fn replace(
     }
 }
 
-/// What makes a resource's configs those that are named, and no others.
-fn changes(draft: &Draft<'_>, kind: ConfigResource, resource: &ReplacedResource) -> Result<Changes, Refusal> {
-    // What is there now is removed, unless it is named.
-    let now = draft.image.configs.get(kind, &resource.resource_name);
-    let now = now.into_iter().flat_map(BTreeMap::keys);
-    let mut changes: Changes = now.map(|key| (key.clone(), None)).collect();
+/// Returns the changes that replace a resource's configs with those in the request.
+fn changes(
+    draft: &Draft<'_>,
+    kind: ConfigResource,
+    resource: &ReplacedResource,
+) -> Result<Changes, ApiError> {
+    // Remove every existing config unless the request sets it.
+    let current = draft.image.configs.get(kind, &resource.resource_name);
+    let current = current.into_iter().flat_map(BTreeMap::keys);
+    let mut changes: Changes = current.map(|key| (key.clone(), None)).collect();
     for config in &resource.configs {
         let value = config.value.clone().ok_or_else(|| {
-            Refusal::new(
+            ApiError::new(
                 ErrorCode::InvalidConfig,
                 format!("Null value not supported for: {}", config.name),
             )

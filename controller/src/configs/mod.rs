@@ -1,11 +1,9 @@
-//! Configs: what topics, brokers, groups and subscriptions to metrics may be configured to, how that changes, and what is
-//! told of it.
+//! Validates, alters and describes the configs of topics, brokers, groups and client metrics subscriptions.
 
 mod broker;
 mod client_metrics;
 mod describe;
 mod effective;
-mod for_zookeeper;
 mod group;
 mod incremental;
 mod known;
@@ -14,10 +12,11 @@ mod remote_storage;
 mod resource;
 mod topic;
 mod value;
+mod zk_compat;
 
-pub use broker::is_untold_by_brokers;
+pub use broker::is_sensitive_broker_config;
 pub(crate) use client_metrics::check_client_metrics;
-pub use describe::KnownConfigs;
+pub use describe::ConfigDescriber;
 pub(crate) use effective::MIN_INSYNC_REPLICAS;
 pub use effective::{inherited_keys, inheriting_topic_config};
 pub(crate) use group::check_group;
@@ -25,5 +24,5 @@ pub use group::group_limit_keys;
 pub(crate) use incremental::alter;
 pub use known::{is_broker_config, is_topic_config};
 pub(crate) use legacy_alter::replace;
-pub use topic::is_taken_by_brokers;
+pub use topic::is_accepted_by_brokers;
 pub(crate) use topic::{KAFKA_4, check_topic, check_topic_change, topic_configs};

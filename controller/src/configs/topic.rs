@@ -1,4 +1,4 @@
-//! What a topic may be configured to: names, types and values, as Kafka takes them.
+//! Definitions and validation of topic configs.
 //!
 //! Source: `LogConfig` of Kafka 3.9 and 4.3, whose definitions are in `fixtures/configs`.
 
@@ -14,34 +14,34 @@ use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType, ErrorCode};
 use super::effective::inherited;
 use super::remote_storage;
 use super::value::{Kind, VALUE_TOO_LONG};
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::draft::Draft;
 
-/// 4.0-IV0: the first level that no broker of 3.9 reads.
+/// 4.0-IV0: the first metadata version that 3.9 brokers do not support.
 pub(crate) const KAFKA_4: MetadataVersion = MetadataVersion(22);
-/// Longest value in characters.
+/// Maximum length of a value, in characters.
 const VALUE_MAX: usize = 32_767;
 
-/// Which releases have it.
+/// The releases that define a config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum In {
+enum Releases {
     Both,
     Only3,
     Only4,
 }
 
-use In::{Both, Only3, Only4};
 use Kind::{Boolean, GzipLevel, Int, Long, MessageFormat, OneOf, Ratio, Replicas, SomeOf};
+use Releases::{Both, Only3, Only4};
 
 const ANY_LONG: RangeInclusive<i64> = i64::MIN..=i64::MAX;
 const NOT_NEGATIVE: RangeInclusive<i64> = 0..=i64::MAX;
 const POSITIVE: RangeInclusive<i64> = 1..=i64::MAX;
 const COMPRESSIONS: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
-/// A config: its name, what it takes, which releases have it, and what it is if nobody says anything.
-type Row = (&'static str, Kind, In, &'static str);
+/// A config's name, validator, releases and default value.
+type Row = (&'static str, Kind, Releases, &'static str);
 
-/// Every config of topics.
+/// All topic configs.
 const TOPIC_CONFIGS: &[Row] = &[
     ("cleanup.policy", SomeOf(&["compact", "delete"]), Both, "delete"),
     ("compression.gzip.level", GzipLevel, Both, "-1"),
@@ -113,67 +113,69 @@ const TOPIC_CONFIGS: &[Row] = &[
     ("unclean.leader.election.enable", Boolean, Both, "false"),
 ];
 
-/// Whether a topic can be configured so: every config by itself, and all of them together.
-pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), Refusal> {
-    let is_kafka_4 = draft.level() >= KAFKA_4;
-    let newest = newest_known(draft);
+/// Validates a topic's configs, individually and in combination.
+pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
+    let is_kafka_4 = draft.metadata_version() >= KAFKA_4;
+    let newest = newest_supported(draft);
     for (name, value) in configs {
         check_value(name, value, is_kafka_4)?;
-        if !is_taken_by_brokers(name, value, newest) {
-            return Err(Refusal::new(
+        if !is_accepted_by_brokers(name, value, newest) {
+            return Err(ApiError::new(
                 ErrorCode::InvalidConfig,
                 format!(
-                    "Invalid value {value} for configuration {name}: brokers of Kafka 4 would not start any more"
+                    "Invalid value {value} for configuration {name}: Kafka 4 brokers would fail to start"
                 ),
             ));
         }
     }
-    check_together(draft, configs)
+    check_combination(draft, configs)
 }
 
-/// The newest level that a broker knows: an upgrade begins with the brokers, and the level rises last.
-fn newest_known(draft: &Draft<'_>) -> MetadataVersion {
+/// Returns the highest metadata version that any broker supports. Brokers are upgraded before the version is
+/// raised.
+fn newest_supported(draft: &Draft<'_>) -> MetadataVersion {
     let features = draft.image.brokers.values().flat_map(|broker| &broker.features);
-    let known = features.filter(|feature| feature.name == METADATA_VERSION);
-    let newest = known
+    let ranges = features.filter(|feature| feature.name == METADATA_VERSION);
+    let newest = ranges
         .map(|feature| MetadataVersion(feature.max_supported_version))
         .max();
-    newest.unwrap_or_else(|| draft.level())
+    newest.unwrap_or_else(|| draft.metadata_version())
 }
 
-/// The same of a topic that is there, and is configured otherwise.
+/// Validates the new configs of an existing topic.
 pub(crate) fn check_topic_change(
     draft: &Draft<'_>,
     topic: &str,
     mut configs: BTreeMap<String, String>,
-) -> Result<(), Refusal> {
-    let own = draft.image.configs.get(ConfigResource::Topic, topic);
-    let was = |name: &str| own.and_then(|own| own.get(name));
-    // What only an earlier release has known is passed over by brokers, and must not be in the way of anything.
-    let is_kafka_4 = draft.level() >= KAFKA_4;
-    configs.retain(|name, value| kind(name, is_kafka_4).is_some() || was(name) != Some(value));
+) -> Result<(), ApiError> {
+    let overrides = draft.image.configs.get(ConfigResource::Topic, topic);
+    let previous = |name: &str| overrides.and_then(|overrides| overrides.get(name));
+    // Brokers ignore configs that were removed from Kafka, so an unchanged one must not fail the request.
+    let is_kafka_4 = draft.metadata_version() >= KAFKA_4;
+    configs.retain(|name, value| kind(name, is_kafka_4).is_some() || previous(name) != Some(value));
     check_topic(draft, &configs)?;
-    remote_storage::check_end(was, &configs)
+    remote_storage::check_disable(previous, &configs)
 }
 
-/// Whether brokers of this level start while a topic is configured so. They pass over names that they do not know.
-pub fn is_taken_by_brokers(name: &str, value: &str, level: MetadataVersion) -> bool {
+/// Returns true if brokers at this metadata version can start with this topic config. They ignore unknown
+/// keys.
+pub fn is_accepted_by_brokers(name: &str, value: &str, level: MetadataVersion) -> bool {
     kind(name, level >= KAFKA_4).is_none_or(|kind| kind.check(name, value, level >= KAFKA_4).is_ok())
 }
 
-/// What a list of topics is that nobody has set; `None` for a config that is none.
+/// Returns the default of a list config, or `None` if `name` is not a list config.
 pub(super) fn default_list(name: &str, is_kafka_4: bool) -> Option<&'static str> {
     let (_, kind, _, default) = row(name, is_kafka_4)?;
     (config_type(kind) == ConfigType::List).then_some(default)
 }
 
-/// What a config is of which nobody says anything.
+/// Returns a config's default value.
 fn default(draft: &Draft<'_>, name: &str) -> &'static str {
-    let row = row(name, draft.level() >= KAFKA_4);
+    let row = row(name, draft.metadata_version() >= KAFKA_4);
     row.map_or("", |(_, _, _, default)| default)
 }
 
-/// Every config that topics have, with what its values are, and what it is if nobody says anything; names rise.
+/// Returns the name, type and default of every topic config, sorted by name.
 pub(crate) fn topic_configs(
     is_kafka_4: bool,
 ) -> impl Iterator<Item = (&'static str, ConfigType, &'static str)> {
@@ -199,20 +201,20 @@ fn row(name: &str, is_kafka_4: bool) -> Option<&'static Row> {
     rows(is_kafka_4).find(|(known, _, _, _)| *known == name)
 }
 
-/// What a release has.
+/// Returns the definitions for Kafka 3 or Kafka 4.
 fn rows(is_kafka_4: bool) -> impl Iterator<Item = &'static Row> {
-    let has = move |release: In| match release {
+    let applies = move |release: Releases| match release {
         Both => true,
         Only3 => !is_kafka_4,
         Only4 => is_kafka_4,
     };
     TOPIC_CONFIGS
         .iter()
-        .filter(move |(_, _, release, _)| has(*release))
+        .filter(move |(_, _, release, _)| applies(*release))
 }
 
-fn check_value(name: &str, value: &str, is_kafka_4: bool) -> Result<(), Refusal> {
-    let invalid = |message: String| Err(Refusal::new(ErrorCode::InvalidConfig, message));
+fn check_value(name: &str, value: &str, is_kafka_4: bool) -> Result<(), ApiError> {
+    let invalid = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
     let Some(kind) = kind(name, is_kafka_4) else {
         return invalid(format!("Unknown topic config name: {name}"));
     };
@@ -222,13 +224,13 @@ fn check_value(name: &str, value: &str, is_kafka_4: bool) -> Result<(), Refusal>
     kind.check(name, value, is_kafka_4).or_else(invalid)
 }
 
-/// What goes together, of the values that count.
-fn check_together(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), Refusal> {
+/// Validates constraints between configs, using their effective values.
+fn check_combination(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
     let lag = |name| number(draft, configs, name);
     if let (Some(min), Some(max)) = (lag("min.compaction.lag.ms"), lag("max.compaction.lag.ms"))
         && min > max
     {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::InvalidConfig,
             format!(
                 "conflict topic config setting min.compaction.lag.ms ({min}) > max.compaction.lag.ms ({max})"
@@ -238,21 +240,22 @@ fn check_together(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Resu
     remote_storage::check(draft, configs)
 }
 
-/// What a config is of a topic whose own configs are these. As in stock controllers, what brokers were told while they ran
-/// does not count, but this node's file.
+/// Returns a config's value for a topic with these overrides. As in Apache Kafka, the fallback is this node's
+/// configuration file; dynamic broker configs are ignored.
 pub(super) fn value<'a>(
     draft: &'a Draft<'_>,
     configs: &'a BTreeMap<String, String>,
     name: &str,
 ) -> Cow<'a, str> {
-    let own = configs.get(name).map(|value| value.as_str().into());
+    let overrides = configs.get(name).map(|value| value.as_str().into());
     let file = [(ConfigSource::StaticBroker, Some(&draft.settings.inherited))];
     let inherited = || inherited(&file, name).map(|(_, value)| value);
-    own.or_else(inherited)
+    overrides
+        .or_else(inherited)
         .unwrap_or_else(|| default(draft, name).into())
 }
 
-/// The same of one that is a number.
+/// Like [`value`], but parses the value as an integer.
 pub(super) fn number(draft: &Draft<'_>, configs: &BTreeMap<String, String>, name: &str) -> Option<i64> {
     value(draft, configs, name).trim().parse().ok()
 }
@@ -271,32 +274,32 @@ mod tests {
     ];
 
     #[test]
-    fn there_are_the_configs_that_kafkas_topics_have() {
-        for (is_kafka_4, kafkas) in NAMES {
-            let kafkas: Vec<(&str, String, &str)> = kafkas
+    fn definitions_match_apache_kafka() {
+        for (is_kafka_4, expected) in NAMES {
+            let expected: Vec<(&str, String, &str)> = expected
                 .lines()
                 .map(|line| line.split('\t').collect::<Vec<_>>())
                 .map(|fields| (fields[0], fields[1].to_owned(), fields[3]))
                 .collect();
-            let ours = topic_configs(is_kafka_4);
-            let ours = ours.map(|(name, kind, default)| (name, kind.name().to_uppercase(), default));
-            assert_eq!(ours.collect::<Vec<_>>(), kafkas);
+            let actual = topic_configs(is_kafka_4);
+            let actual = actual.map(|(name, kind, default)| (name, kind.name().to_uppercase(), default));
+            assert_eq!(actual.collect::<Vec<_>>(), expected);
         }
     }
 
     #[test]
-    fn a_message_format_may_be_named_by_a_whole_release() {
+    fn message_format_accepts_full_release_numbers() {
         for release in ["0.11.0", "0.11.0.3", "0.10.2-IV0", "2.8", "2.8.1"] {
             assert!(
-                is_taken_by_brokers("message.format.version", release, MetadataVersion(21)),
+                is_accepted_by_brokers("message.format.version", release, MetadataVersion(21)),
                 "{release}"
             );
         }
     }
 
     #[test]
-    fn values_get_the_verdict_and_error_message_of_kafka() {
-        let mut tried = 0;
+    fn validation_and_error_messages_match_apache_kafka() {
+        let mut count = 0;
         for (is_kafka_4, values) in VALUES {
             for line in values.lines() {
                 let fields: Vec<&str> = line.split('\t').collect();
@@ -307,9 +310,9 @@ mod tests {
                     fields.get(3).copied(),
                     "{line:?}, Kafka 4: {is_kafka_4}"
                 );
-                tried += 1;
+                count += 1;
             }
         }
-        assert!(tried > 3000, "{tried}");
+        assert!(count > 3000, "{count}");
     }
 }

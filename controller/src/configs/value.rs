@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-/// Kafka's error message for a value that no record can hold.
+/// Kafka's error message for a value that does not fit in a record.
 pub(super) const VALUE_TOO_LONG: &str =
     "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.";
 
@@ -15,17 +15,17 @@ pub(super) const VALUE_TOO_LONG: &str =
 pub(super) enum Kind {
     Boolean,
     Int(RangeInclusive<i32>),
-    /// A level of gzip, or −1 for its own default.
+    /// A gzip level, or −1 for gzip's default.
     GzipLevel,
     Long(RangeInclusive<i64>),
-    /// From 0 to 1.
+    /// A number from 0 to 1.
     Ratio,
     OneOf(&'static [&'static str]),
-    /// Each of a list.
+    /// A list whose elements are among these values.
     SomeOf(&'static [&'static str]),
-    /// `partition:broker` each, or `*`.
+    /// A list of `partition:broker` pairs, or `*`.
     Replicas,
-    /// A release that wrote messages in a form of its own: `2.8`, `3.0-IV1`.
+    /// A message format version, such as `2.8` or `3.0-IV1`.
     MessageFormat,
 }
 
@@ -35,7 +35,7 @@ impl Kind {
         let trimmed = value.trim();
         let mut elements = trimmed.split(',').map(str::trim).filter(|_| !trimmed.is_empty());
         match self {
-            Kind::Boolean if boolean(value).is_some() => Ok(()),
+            Kind::Boolean if parse_boolean(value).is_some() => Ok(()),
             Kind::Boolean => Err(invalid_value(
                 name,
                 value,
@@ -139,13 +139,13 @@ fn check_one_of(name: &str, value: &str, allowed: &[&str]) -> Result<(), String>
     }
 }
 
-pub(super) fn boolean(value: &str) -> Option<bool> {
+pub(super) fn parse_boolean(value: &str) -> Option<bool> {
     [true, false]
         .into_iter()
         .find(|known| value.trim().eq_ignore_ascii_case(&known.to_string()))
 }
 
-/// `partition:broker`, or nothing.
+/// Returns true for `partition:broker` or an empty string.
 fn is_replica(text: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     text.is_empty()
@@ -154,9 +154,9 @@ fn is_replica(text: &str) -> bool {
             .is_some_and(|(partition, broker)| is_number(partition) && is_number(broker))
 }
 
-/// A release from 0.8 to 3.9, and perhaps one of its steps.
+/// Returns true for a release from 0.8 to 4.0, with an optional `-IV` suffix.
 fn is_message_format(text: &str) -> bool {
-    let (release, step) = text.split_once("-IV").unwrap_or((text, "0"));
+    let (release, internal_version) = text.split_once("-IV").unwrap_or((text, "0"));
     let numbers: Vec<u32> = release.split('.').filter_map(|part| part.parse().ok()).collect();
     let parts = release.split('.').count();
     let is_release = match numbers[..] {
@@ -166,5 +166,5 @@ fn is_message_format(text: &str) -> bool {
         }
         _ => false,
     };
-    numbers.len() == parts && is_release && step.parse::<u8>().is_ok()
+    numbers.len() == parts && is_release && internal_version.parse::<u8>().is_ok()
 }

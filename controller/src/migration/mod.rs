@@ -1,213 +1,229 @@
-//! A migration from ZooKeeper while the brokers run: how far the log says it is, and what may be done meanwhile.
+//! Online migration from ZooKeeper: the migration state in the log, and the operations that each state
+//! allows.
 //!
 //! ```text
 //!  empty log ─ bootstrap ─▶ PRE_MIGRATION ─ copy ─▶ MIGRATION ─ finalize ─▶ POST_MIGRATION
-//!                           brokers in              all is done,            no broker in
-//!                           ZooKeeper mode          in either mode          ZooKeeper mode
-//!                           register, and no more;
-//!                           the copy is made ahead
+//!                           ZooKeeper-mode          all operations,         no ZooKeeper-mode
+//!                           broker registration     brokers in either       brokers
+//!                           only; metadata is       mode
+//!                           copied in advance
 //! ```
 //!
-//! The record that says MIGRATION is what puts the copy in force. Whatever is in the log before it is brought up to date by
-//! whoever leads next, and no broker that would act on it gets it or may register. So no transaction is needed, and none is ever
-//! aborted: brokers of 3.9 that replay one at their start take what it holds for true all the same.
+//! The MIGRATION state record makes KRaft the source of truth. Until it is written, the next active
+//! controller brings the copy up to date, and brokers that would act on the copy can neither fetch it nor
+//! register. The copy therefore needs no transaction, and none is ever aborted. This matters because 3.9
+//! brokers that replay an aborted transaction at startup still apply its records.
 //!
-//! Until it is final the cluster can go back: `going_back.rs`.
+//! The migration can be rolled back until it is finalized.
 //!
-//! Source: KIP-866; KAFKA-14805 (nothing changes before the copy), KAFKA-17457 (levels that can migrate), KAFKA-16468.
+//! Source: KIP-866; KAFKA-14805 (no changes before the copy), KAFKA-17457 (supported metadata versions),
+//! KAFKA-16468.
 
 mod rollback;
-pub use readiness::{Waiting, readiness};
+pub use readiness::{ReadinessError, check_readiness};
 mod readiness;
 
 use std::ops::RangeInclusive;
 
-use kraft_bridge_metadata::image::{Excerpt, MetadataImage, Topics};
-use kraft_bridge_metadata::records::{MetadataRecord, MigrationState, ZkMigrationStateRecord};
+use kraft_bridge_metadata::image::{MetadataImage, PartialImage, Topics};
+use kraft_bridge_metadata::records::{MetadataRecord, ZkMigrationState, ZkMigrationStateRecord};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, BrokerRegistrationRequest, ErrorCode};
-pub(crate) use rollback::NO_ZNODE;
-pub use rollback::NotGoneBack;
+pub(crate) use rollback::INVALID_ZNODE_NAME;
+pub use rollback::RollbackError;
 
 use crate::controller::Controller;
-use crate::draft::{Draft, Unfit};
-use crate::settings::Settings;
+use crate::draft::{Draft, InvalidRecordError};
+use crate::settings::ControllerSettings;
 use crate::tokens::TokenIds;
 use crate::{features, partitions};
 
-/// Levels that a cluster can migrate at: from the first that takes all that ZooKeeper holds to the last that brokers in
-/// ZooKeeper mode know.
-const LEVELS: RangeInclusive<MetadataVersion> = MetadataVersion::DELEGATION_TOKENS..=MetadataVersion(21);
-/// 3.4-IV0: the first level that says of a broker that it runs in ZooKeeper mode.
+/// Metadata versions that support migration: from the first that can represent all ZooKeeper metadata to the
+/// last that ZooKeeper-mode brokers support.
+const MIGRATION_VERSIONS: RangeInclusive<MetadataVersion> =
+    MetadataVersion::DELEGATION_TOKENS..=MetadataVersion(21);
+/// 3.4-IV0: the first metadata version that can register ZooKeeper-mode brokers.
 const ZOOKEEPER_BROKERS: MetadataVersion = MetadataVersion(8);
 
-/// Why a log does not go with `zookeeper.metadata.migration.enable`.
+/// Conflict between the log and `zookeeper.metadata.migration.enable`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Mismatch {
-    /// It is on, and the log holds a cluster that did not come from ZooKeeper, or came only in part.
+pub enum MigrationConfigError {
+    /// Migration is enabled, but the log holds a cluster that was not fully copied from ZooKeeper.
     #[error(
-        "zookeeper.metadata.migration.enable is true, and the log holds a cluster that was not copied from ZooKeeper \
-         as a whole: if the cluster runs without ZooKeeper, remove the key; if it shall migrate, format the directories \
-         of all controllers anew"
+        "zookeeper.metadata.migration.enable is true, but the log holds a cluster that was not fully copied \
+         from ZooKeeper; remove the key if the cluster runs without ZooKeeper, or reformat the directories \
+         of all controllers to migrate it"
     )]
     InUse,
-    /// It is on, and no cluster can migrate at this level.
+    /// Migration is enabled, but this metadata version does not support it.
     #[error(
-        "zookeeper.metadata.migration.enable is true, and a cluster cannot migrate at metadata.version {0}: format the \
-         directories of all controllers anew, at the inter.broker.protocol.version of the brokers, which must be from \
-         3.6-IV2 to 3.9-IV0; upgrade older brokers first, or stop them and use `kraft-bridge migrate`"
+        "zookeeper.metadata.migration.enable is true, but metadata.version {0} does not support migration; \
+         reformat the directories of all controllers with the brokers' inter.broker.protocol.version, which \
+         must be between 3.6-IV2 and 3.9-IV0; upgrade older brokers first, or stop them and use \
+         `kraft-bridge migrate`"
     )]
-    Level(MetadataVersion),
-    /// It is off, and the log awaits what ZooKeeper holds, or is on its way back there.
+    MetadataVersion(MetadataVersion),
+    /// Migration is disabled, but the log is waiting for the copy or a rollback is in progress.
     #[error(
-        "zookeeper.metadata.migration.enable is not true, and the cluster is on its way from ZooKeeper or back: set it to true, as the \
-         other controllers have it"
+        "zookeeper.metadata.migration.enable is not true, but a migration or rollback is in progress; set \
+         it to true, as on the other controllers"
     )]
-    Off,
-    /// It is on, the cluster has ACLs, and nothing is said of an authorizer.
+    Disabled,
+    /// Migration is enabled and the cluster has ACLs, but `authorizer.class.name` is not set.
     #[error(
-        "the cluster has ACLs, and with this controller's file everybody may do everything: give it the authorizer.class.name and \
-         super.users of the other controllers, or an empty authorizer.class.name if the brokers have none"
+        "the cluster has ACLs, but this controller has no authorizer and would allow every request; set \
+         authorizer.class.name and super.users as on the other controllers, or set an empty \
+         authorizer.class.name if the brokers have no authorizer"
     )]
-    Unguarded,
-    /// It is off, and the migration would end while these brokers need ZooKeeper.
+    NoAuthorizer,
+    /// Migration is disabled, which would finalize it while these brokers still need ZooKeeper.
     #[error(
-        "zookeeper.metadata.migration.enable is not true, and brokers still run in ZooKeeper mode ({}): set it to true \
-         again, until each of them has been restarted in KRaft mode, or unregistered if it is gone",
-        list(.0)
+        "zookeeper.metadata.migration.enable is not true, but some brokers still run in ZooKeeper mode \
+         ({}); set it to true until each has been restarted in KRaft mode, or unregistered if it was \
+         decommissioned",
+        join_ids(.0)
     )]
-    BrokersLeft(Vec<NodeId>),
+    ZkBrokers(Vec<NodeId>),
 }
 
-/// Why what ZooKeeper holds was not copied. Nothing has changed.
+/// Error from copying ZooKeeper metadata into the log. No state was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotCopied {
-    /// The log does not await it: it is copied already, or never will be.
-    #[error("the log is in state {}, and a copy from ZooKeeper needs {}", .0.name(), MigrationState::PreMigration.name())]
-    State(MigrationState),
-    /// The cluster stays in ZooKeeper.
-    #[error("the cluster goes back to ZooKeeper")]
-    GoesBack,
-    /// A record does not go with those before it.
-    #[error("what ZooKeeper holds does not fit into the log: {0}")]
-    Record(#[from] Unfit),
+pub enum CopyError {
+    /// The log is not waiting for a copy: it already has one, or migration is not enabled.
+    #[error("cannot copy from ZooKeeper in migration state {}; expected {}", .0.name(), ZkMigrationState::PreMigration.name())]
+    State(ZkMigrationState),
+    /// A rollback has started.
+    #[error("the migration is being rolled back")]
+    RollingBack,
+    /// A record conflicts with earlier records or with the metadata version.
+    #[error("cannot append the ZooKeeper metadata to the log: {0}")]
+    Record(#[from] InvalidRecordError),
 }
 
-/// Why a migration is not final. Nothing has changed.
+/// Error from finalizing a migration. No state was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotFinalized {
-    /// No migration is under way.
-    #[error("the log is in state {}, and only {} can be made final", .0.name(), MigrationState::Migration.name())]
-    State(MigrationState),
-    /// The cluster stays in ZooKeeper.
-    #[error("the cluster goes back to ZooKeeper")]
-    GoesBack,
-    /// These brokers need ZooKeeper.
+pub enum FinalizeError {
+    /// No migration is in progress.
+    #[error("cannot finalize in migration state {}; expected {}", .0.name(), ZkMigrationState::Migration.name())]
+    State(ZkMigrationState),
+    /// A rollback has started.
+    #[error("the migration is being rolled back")]
+    RollingBack,
+    /// These brokers still run in ZooKeeper mode.
     #[error(
-        "brokers still run in ZooKeeper mode ({}): restart each of them in KRaft mode, or unregister it if it is gone",
-        list(.0)
+        "some brokers still run in ZooKeeper mode ({}); restart each in KRaft mode, or unregister it if it \
+         was decommissioned",
+        join_ids(.0)
     )]
-    BrokersLeft(Vec<NodeId>),
+    ZkBrokers(Vec<NodeId>),
 }
 
-pub(crate) fn list(ids: &[NodeId]) -> String {
+pub(crate) fn join_ids(ids: &[NodeId]) -> String {
     let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
     ids.join(", ")
 }
 
 impl Controller {
-    /// Has the log say what ZooKeeper holds in these parts, while the brokers' own controller still leads them.
+    /// Copies part of the ZooKeeper metadata into the log while the ZooKeeper-mode controller is still
+    /// active.
     ///
     /// # Errors
     ///
-    /// [`NotCopied`], with nothing changed.
-    pub fn copy_ahead(&mut self, excerpt: &Excerpt) -> Result<Vec<BatchBuilder>, NotCopied> {
-        self.decide(|draft| take(draft, excerpt))
+    /// [`CopyError`]. No state is changed.
+    pub fn copy_ahead(&mut self, partial: &PartialImage) -> Result<Vec<BatchBuilder>, CopyError> {
+        self.decide(|draft| append_missing(draft, partial))
     }
 
-    /// The same with the last parts that the log lacks; from then on it counts, and this controller leads the cluster.
-    /// Brokers that are not in service lead and are in sync no more.
+    /// Copies the remaining metadata and makes KRaft the source of truth. Fenced brokers lose their
+    /// leaderships and leave the ISRs.
     ///
     /// # Errors
     ///
-    /// [`NotCopied`], with nothing changed.
-    pub fn copy(&mut self, excerpt: &Excerpt) -> Result<Vec<BatchBuilder>, NotCopied> {
+    /// [`CopyError`]. No state is changed.
+    pub fn copy(&mut self, partial: &PartialImage) -> Result<Vec<BatchBuilder>, CopyError> {
         self.decide(|draft| {
-            take(draft, excerpt)?;
-            partitions::settle(draft);
-            // Last: if it is not in the log, whoever leads next finds a copy that is not in force.
-            draft.push(record(MigrationState::Migration));
+            append_missing(draft, partial)?;
+            partitions::reconcile(draft);
+            // Written last: until this record is in the log, ZooKeeper remains the source of truth.
+            draft.push(state_record(ZkMigrationState::Migration));
             Ok(())
         })
     }
 
-    /// Ends the migration for good: from now on the cluster does without ZooKeeper, and cannot go back.
+    /// Finalizes the migration. The cluster stops using ZooKeeper and can no longer roll back.
     ///
     /// # Errors
     ///
-    /// [`NotFinalized`], with nothing changed.
-    pub fn finalize(&mut self) -> Result<Vec<BatchBuilder>, NotFinalized> {
+    /// [`FinalizeError`]. No state is changed.
+    pub fn finalize(&mut self) -> Result<Vec<BatchBuilder>, FinalizeError> {
         self.decide(finalize)
     }
 }
 
-/// Whether a controller with these settings may lead with this log, which begins with `bootstrap` if it is empty.
+/// Checks that these settings allow activation on this log. An empty log starts with `bootstrap`.
 pub(crate) fn check(
-    settings: &Settings,
+    settings: &ControllerSettings,
     image: &MetadataImage,
     bootstrap: &[MetadataRecord],
-) -> Result<(), Mismatch> {
-    let (state, left) = (state(image), in_mode(image, Mode::Zookeeper));
-    if image.features.goes_back() {
-        let is_back = state == MigrationState::None;
-        return (is_back || settings.migration_enabled)
+) -> Result<(), MigrationConfigError> {
+    let (state, zk_brokers) = (state(image), brokers_in_mode(image, Mode::Zookeeper));
+    if image.features.is_rolling_back() {
+        let is_rolled_back = state == ZkMigrationState::None;
+        return (is_rolled_back || settings.migration_enabled)
             .then_some(())
-            .ok_or(Mismatch::Off);
+            .ok_or(MigrationConfigError::Disabled);
     }
     let level = image.features.metadata_version();
     match (settings.migration_enabled, state) {
-        (false, MigrationState::PreMigration) if is_awaited(image) => Err(Mismatch::Off),
-        (true, MigrationState::Migration)
-            if settings.forgets_acls && image.acls.values().next().is_some() =>
-        {
-            Err(Mismatch::Unguarded)
+        (false, ZkMigrationState::PreMigration) if is_pre_migration(image) => {
+            Err(MigrationConfigError::Disabled)
         }
-        (false, MigrationState::Migration) if !left.is_empty() => Err(Mismatch::BrokersLeft(left)),
-        // Controllers of 4.x forget that there was a migration: the key means nothing any more.
-        (true, MigrationState::None) if level > Some(*LEVELS.end()) => Ok(()),
-        (true, MigrationState::None) if level.is_some() => Err(Mismatch::InUse),
-        (true, MigrationState::None | MigrationState::PreMigration) => {
-            let level = level.unwrap_or_else(|| features::level_of(bootstrap));
-            let can_migrate = LEVELS.contains(&level);
-            can_migrate.then_some(()).ok_or(Mismatch::Level(level))
+        (true, ZkMigrationState::Migration)
+            if settings.lacks_authorizer && image.acls.values().next().is_some() =>
+        {
+            Err(MigrationConfigError::NoAuthorizer)
+        }
+        (false, ZkMigrationState::Migration) if !zk_brokers.is_empty() => {
+            Err(MigrationConfigError::ZkBrokers(zk_brokers))
+        }
+        // Kafka 4.x controllers drop the migration state, so the key no longer has any effect.
+        (true, ZkMigrationState::None) if level > Some(*MIGRATION_VERSIONS.end()) => Ok(()),
+        (true, ZkMigrationState::None) if level.is_some() => Err(MigrationConfigError::InUse),
+        (true, ZkMigrationState::None | ZkMigrationState::PreMigration) => {
+            let level = level.unwrap_or_else(|| features::metadata_version_in(bootstrap));
+            let can_migrate = MIGRATION_VERSIONS.contains(&level);
+            can_migrate
+                .then_some(())
+                .ok_or(MigrationConfigError::MetadataVersion(level))
         }
         _ => Ok(()),
     }
 }
 
-/// A log that begins says whether it awaits what ZooKeeper holds, as 3.9 has it; controllers of 4.x never say.
+/// Writes the initial migration state to a new log, as Kafka 3.9 does. Kafka 4.x writes none.
 pub(crate) fn begin(draft: &mut Draft<'_>) {
     if draft.settings.migration_enabled {
-        draft.push(record(MigrationState::PreMigration));
-    } else if (ZOOKEEPER_BROKERS..=*LEVELS.end()).contains(&draft.level()) {
-        draft.push(record(MigrationState::None));
+        draft.push(state_record(ZkMigrationState::PreMigration));
+    } else if (ZOOKEEPER_BROKERS..=*MIGRATION_VERSIONS.end()).contains(&draft.metadata_version()) {
+        draft.push(state_record(ZkMigrationState::None));
     }
 }
 
-/// Whether the log awaits what ZooKeeper holds. Controllers of 4.x do not heed what a migration has left.
-fn is_awaited(image: &MetadataImage) -> bool {
-    state(image) == MigrationState::PreMigration && image.features.metadata_version() <= Some(*LEVELS.end())
+/// Returns true if the log is waiting for the copy. Like Kafka 4.x, ignores the state at newer versions.
+fn is_pre_migration(image: &MetadataImage) -> bool {
+    state(image) == ZkMigrationState::PreMigration
+        && image.features.metadata_version() <= Some(*MIGRATION_VERSIONS.end())
 }
 
-/// Whether the cluster is changed in ZooKeeper alone: not yet here, or no more.
-pub fn is_zookeepers(image: &MetadataImage) -> bool {
-    is_awaited(image) || image.features.goes_back()
+/// Returns true if ZooKeeper is the source of truth: before the copy, or once a rollback starts.
+pub fn is_zk_authoritative(image: &MetadataImage) -> bool {
+    is_pre_migration(image) || image.features.is_rolling_back()
 }
 
-/// Whether a request is decided upon even then.
-pub(crate) fn is_always_taken(request: &AnyRequest) -> bool {
+/// Returns true if the request is handled even while ZooKeeper is the source of truth.
+pub(crate) fn is_always_allowed(request: &AnyRequest) -> bool {
     matches!(
         request,
         AnyRequest::BrokerRegistration(_)
@@ -217,90 +233,94 @@ pub(crate) fn is_always_taken(request: &AnyRequest) -> bool {
     )
 }
 
-/// Whether a broker may register in the mode that it runs in.
+/// Checks that the migration state allows a broker to register in its mode.
 pub(crate) fn check_broker(draft: &Draft<'_>, request: &BrokerRegistrationRequest) -> Result<(), ErrorCode> {
-    let is_under_way = matches!(
+    let is_in_progress = matches!(
         state(draft.image),
-        MigrationState::PreMigration | MigrationState::Migration
+        ZkMigrationState::PreMigration | ZkMigrationState::Migration
     );
     let may_register = match request.is_migrating_zk_broker {
-        true => draft.settings.migration_enabled && is_under_way && draft.level() >= ZOOKEEPER_BROKERS,
-        false => !is_awaited(draft.image),
+        true => {
+            draft.settings.migration_enabled
+                && is_in_progress
+                && draft.metadata_version() >= ZOOKEEPER_BROKERS
+        }
+        false => !is_pre_migration(draft.image),
     };
-    if !may_register || draft.image.features.goes_back() {
+    if !may_register || draft.image.features.is_rolling_back() {
         return Err(ErrorCode::BrokerIdNotRegistered);
     }
     let mut listeners = request.listeners.iter();
-    let can_be_told = listeners.any(|listener| listener.name == draft.settings.inter_broker_listener);
-    if request.is_migrating_zk_broker && !can_be_told {
+    let has_listener = listeners.any(|listener| listener.name == draft.settings.inter_broker_listener);
+    if request.is_migrating_zk_broker && !has_listener {
         return Err(ErrorCode::InvalidRegistration);
     }
     Ok(())
 }
 
-fn take(draft: &mut Draft<'_>, excerpt: &Excerpt) -> Result<(), NotCopied> {
-    if draft.image.features.goes_back() {
-        return Err(NotCopied::GoesBack);
+fn append_missing(draft: &mut Draft<'_>, partial: &PartialImage) -> Result<(), CopyError> {
+    if draft.image.features.is_rolling_back() {
+        return Err(CopyError::RollingBack);
     }
-    if !is_awaited(draft.image) {
-        return Err(NotCopied::State(state(draft.image)));
+    if !is_pre_migration(draft.image) {
+        return Err(CopyError::State(state(draft.image)));
     }
-    let missing = excerpt.missing_from(draft.image);
+    let missing = partial.missing_from(draft.image);
     if missing.is_empty() {
         return Ok(());
     }
     let before = draft.image.clone();
-    let taken = missing.into_iter().try_for_each(|record| draft.take(record));
-    if taken.is_err() {
+    let result = missing.into_iter().try_for_each(|record| draft.try_push(record));
+    if result.is_err() {
         *draft.image = before;
-        *draft.token_ids = TokenIds::of(draft.settings, draft.image);
+        *draft.token_ids = TokenIds::new(draft.settings, draft.image);
     }
-    Ok(taken?)
+    Ok(result?)
 }
 
-/// Takes away the partitions that another controller still leads, for as long as brokers come and go: it is for that one to
-/// have others lead. They have to be given back.
-pub(crate) fn led_elsewhere(image: &mut MetadataImage) -> Option<Topics> {
-    let is_led_elsewhere = is_awaited(image) && !mutant!(LeadsBeforeTheCopy);
-    is_led_elsewhere.then(|| std::mem::take(&mut image.topics))
+/// Removes and returns the topics while the ZooKeeper-mode controller still manages them, so that fencing a
+/// broker does not elect leaders. The caller must restore them.
+pub(crate) fn take_zk_owned_topics(image: &mut MetadataImage) -> Option<Topics> {
+    let is_zk_owned = is_pre_migration(image) && !mutant!(LeadsBeforeTheCopy);
+    is_zk_owned.then(|| std::mem::take(&mut image.topics))
 }
 
-fn finalize(draft: &mut Draft<'_>) -> Result<(), NotFinalized> {
-    let (state, left) = (state(draft.image), in_mode(draft.image, Mode::Zookeeper));
-    if draft.image.features.goes_back() {
-        return Err(NotFinalized::GoesBack);
+fn finalize(draft: &mut Draft<'_>) -> Result<(), FinalizeError> {
+    let (state, zk_brokers) = (state(draft.image), brokers_in_mode(draft.image, Mode::Zookeeper));
+    if draft.image.features.is_rolling_back() {
+        return Err(FinalizeError::RollingBack);
     }
-    if state != MigrationState::Migration {
-        return Err(NotFinalized::State(state));
+    if state != ZkMigrationState::Migration {
+        return Err(FinalizeError::State(state));
     }
-    if !left.is_empty() {
-        return Err(NotFinalized::BrokersLeft(left));
+    if !zk_brokers.is_empty() {
+        return Err(FinalizeError::ZkBrokers(zk_brokers));
     }
-    draft.push(record(MigrationState::PostMigration));
+    draft.push(state_record(ZkMigrationState::PostMigration));
     Ok(())
 }
 
-/// How far the migration is; a log that does not say has seen none.
-pub(crate) fn state(image: &MetadataImage) -> MigrationState {
-    image.features.migration_state.unwrap_or(MigrationState::None)
+/// Returns the migration state, or `NONE` if the log has no state record.
+pub(crate) fn state(image: &MetadataImage) -> ZkMigrationState {
+    image.features.migration_state.unwrap_or(ZkMigrationState::None)
 }
 
-pub(crate) fn record(zk_migration_state: MigrationState) -> ZkMigrationStateRecord {
+pub(crate) fn state_record(zk_migration_state: ZkMigrationState) -> ZkMigrationStateRecord {
     ZkMigrationStateRecord {
         zk_migration_state,
         ..Default::default()
     }
 }
 
-/// What a broker keeps its metadata in.
+/// The mode that a broker runs in.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mode {
     Zookeeper,
     Kraft,
 }
 
-/// Registered brokers that run in that mode.
-pub(crate) fn in_mode(image: &MetadataImage, mode: Mode) -> Vec<NodeId> {
+/// Returns the registered brokers that run in `mode`.
+pub(crate) fn brokers_in_mode(image: &MetadataImage, mode: Mode) -> Vec<NodeId> {
     let brokers = image.brokers.values();
     brokers
         .filter(|broker| broker.is_migrating_zk_broker == (mode == Mode::Zookeeper))

@@ -1,137 +1,140 @@
-//! What a migration from ZooKeeper waits for before it can begin.
+//! Preconditions for starting a migration from ZooKeeper.
 //!
-//! Source: KIP-866; KIP-919 (controllers tell whether they are ready).
+//! Source: KIP-866, KIP-919 (controllers report their readiness).
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::image::{BACK_TO_ZOOKEEPER, MetadataImage, supported_levels};
+use kraft_bridge_metadata::image::{MetadataImage, ROLLBACK_FEATURE, supported_levels};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 
-/// Something that a migration waits for.
+/// An unmet precondition of the migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Waiting {
+pub enum ReadinessError {
     /// A voter that has not registered.
-    #[error("controller {0} has not registered: start it, with zookeeper.metadata.migration.enable=true")]
+    #[error("controller {0} has not registered; start it with zookeeper.metadata.migration.enable=true")]
     ControllerMissing(NodeId),
-    /// A voter that could not go on with the migration if it led.
+    /// A voter that could not continue the migration if it became the leader.
     #[error(
-        "controller {0} is not ready to migrate: set zookeeper.metadata.migration.enable=true in its configuration, and \
-         restart it"
+        "controller {0} is not ready to migrate; set zookeeper.metadata.migration.enable=true in its \
+         configuration file and restart it"
     )]
     ControllerNotReady(NodeId),
-    /// A voter that would make another migration if it led: it would copy the cluster once more, on top of what the log holds.
+    /// A voter that would copy the metadata again, on top of the existing copy, if it became the leader.
     #[error(
-        "controller {0} is one of Kafka's, which migrates in another way, or of an older build: stop it, and run `kraft-bridge serve` \
-         with its file until the migration is ended"
+        "controller {0} is an Apache Kafka controller or an older kraft-bridge build, and migrates \
+         differently; stop it and run `kraft-bridge serve` with its configuration file until the migration \
+         is finalized"
     )]
-    ControllerOfKafka(NodeId),
-    /// A voter with the id of a broker: each takes the other for itself.
+    ControllerIncompatible(NodeId),
+    /// A voter with the same id as a broker. Each would mistake the other for itself.
     #[error(
-        "controller {0} has the id of a broker: stop it, give it a node.id that no broker has, and format its directory and those of all \
-         other controllers anew, before any broker is restarted"
+        "controller {0} has the same id as a broker; before restarting any broker, stop the controller, \
+         give it an unused node.id, and reformat the directories of all controllers"
     )]
-    ControllerHasIdOfBroker(NodeId),
-    /// ZooKeeper knows of no broker that runs.
+    NodeIdConflict(NodeId),
+    /// No live broker is registered in ZooKeeper.
     #[error(
-        "no broker is registered in ZooKeeper: start the brokers, and check zookeeper.connect and its chroot"
+        "no broker is registered in ZooKeeper; start the brokers, and check zookeeper.connect and its chroot"
     )]
     NoBrokers,
-    /// A broker that runs, and knows nothing of the migration.
+    /// A live broker that does not have migration enabled.
     #[error(
-        "broker {broker} is registered in ZooKeeper and not at the controllers: restart it with \
-         zookeeper.metadata.migration.enable=true, controller.quorum.voters and controller.listener.names; its \
-         inter.broker.protocol.version must be {level}, which is the log's"
+        "broker {broker} is registered in ZooKeeper but not with the controllers; restart it with \
+         zookeeper.metadata.migration.enable=true, controller.quorum.voters and controller.listener.names; \
+         its inter.broker.protocol.version must be {level} to match the metadata log"
     )]
     BrokerNotMigrating {
-        /// The broker.
+        /// Id of the broker.
         broker: NodeId,
-        /// The only one that it may register with (KAFKA-14448).
+        /// The only metadata version that the broker can register with (KAFKA-14448).
         level: MetadataVersion,
     },
-    /// A broker that has registered, and is not in service.
+    /// A broker that is registered but fenced.
     #[error(
-        "broker {0} is registered at the controllers, and fenced: start it in ZooKeeper mode if it is down, else wait until it has \
-         caught up with the metadata log; if that takes long, the log tells why it is not taken in"
+        "broker {0} is registered with the controllers but fenced; start it in ZooKeeper mode if it is \
+         down, or wait until it has caught up with the metadata log; if it stays fenced, see the controller \
+         log for the reason"
     )]
     BrokerFenced(NodeId),
-    /// A broker that has replicas, and does not run.
+    /// A broker that has replicas but is not running.
     #[error(
-        "broker {0} has replicas and is registered nowhere: start it, or move its replicas to others; if it is gone for \
-         good, start the controllers with --decommissioned"
+        "broker {0} has replicas but is not registered; start it or reassign its replicas; if it was \
+         removed permanently, start the controllers with --decommissioned"
     )]
-    ReplicasOfAbsent(NodeId),
+    BrokerMissing(NodeId),
 }
 
-impl Waiting {
-    /// Whether it is for brokers, who take their time: nothing is wrong with the quorum.
-    pub fn is_for_brokers(self) -> bool {
+impl ReadinessError {
+    /// Returns true if the cause is a broker, which is expected for a while, and not the quorum.
+    pub fn is_broker_related(self) -> bool {
         match self {
-            Waiting::ControllerMissing(_)
-            | Waiting::ControllerNotReady(_)
-            | Waiting::ControllerOfKafka(_)
-            | Waiting::ControllerHasIdOfBroker(_) => false,
-            Waiting::NoBrokers
-            | Waiting::BrokerNotMigrating { .. }
-            | Waiting::BrokerFenced(_)
-            | Waiting::ReplicasOfAbsent(_) => true,
+            ReadinessError::ControllerMissing(_)
+            | ReadinessError::ControllerNotReady(_)
+            | ReadinessError::ControllerIncompatible(_)
+            | ReadinessError::NodeIdConflict(_) => false,
+            ReadinessError::NoBrokers
+            | ReadinessError::BrokerNotMigrating { .. }
+            | ReadinessError::BrokerFenced(_)
+            | ReadinessError::BrokerMissing(_) => true,
         }
     }
 }
 
-/// Whether a migration can begin, or all that it waits for.
+/// Checks whether the migration can start.
 ///
-/// `zookeeper_brokers` are those under `/brokers/ids`; `assigned_brokers` those that have replicas, without the ones that
-/// the operator names as decommissioned. Below 3.7-IV0 controllers do not register, and nothing is said of `voters`.
+/// `zookeeper_brokers` are the brokers under `/brokers/ids`. `assigned_brokers` are those with replicas,
+/// excluding decommissioned ones. Below 3.7-IV0 controllers do not register, so the registrations of `voters`
+/// are not checked.
 ///
 /// # Errors
 ///
-/// What is waited for, never empty.
-pub fn readiness(
+/// All unmet preconditions; never empty.
+pub fn check_readiness(
     image: &MetadataImage,
     zookeeper_brokers: &BTreeSet<NodeId>,
     assigned_brokers: &BTreeSet<NodeId>,
     voters: &[NodeId],
-) -> Result<(), Vec<Waiting>> {
+) -> Result<(), Vec<ReadinessError>> {
     let is_broker = |id: &NodeId| zookeeper_brokers.contains(id) || assigned_brokers.contains(id);
-    let shared = voters.iter().copied().filter(is_broker);
-    let mut waiting: Vec<Waiting> = shared.map(Waiting::ControllerHasIdOfBroker).collect();
+    let conflicts = voters.iter().copied().filter(is_broker);
+    let mut errors: Vec<ReadinessError> = conflicts.map(ReadinessError::NodeIdConflict).collect();
     if image.features.metadata_version() >= Some(MetadataVersion::CONTROLLER_REGISTRATIONS) {
-        waiting.extend(voters.iter().filter_map(|id| controller(image, *id)));
+        errors.extend(voters.iter().filter_map(|id| check_controller(image, *id)));
     }
     if zookeeper_brokers.is_empty() {
-        waiting.push(Waiting::NoBrokers);
+        errors.push(ReadinessError::NoBrokers);
     }
     for id in zookeeper_brokers.union(assigned_brokers) {
         let is_known = zookeeper_brokers.contains(id);
-        waiting.extend(broker(image, *id, is_known));
+        errors.extend(check_broker(image, *id, is_known));
     }
-    if waiting.is_empty() { Ok(()) } else { Err(waiting) }
+    if errors.is_empty() { Ok(()) } else { Err(errors) }
 }
 
-fn controller(image: &MetadataImage, id: NodeId) -> Option<Waiting> {
+fn check_controller(image: &MetadataImage, id: NodeId) -> Option<ReadinessError> {
     match image.controllers.get(&id) {
-        None => Some(Waiting::ControllerMissing(id)),
-        Some(controller) if !controller.zk_migration_ready => Some(Waiting::ControllerNotReady(id)),
-        Some(controller) if !supported_levels(&controller.features, BACK_TO_ZOOKEEPER).contains(&1) => {
-            Some(Waiting::ControllerOfKafka(id))
+        None => Some(ReadinessError::ControllerMissing(id)),
+        Some(controller) if !controller.zk_migration_ready => Some(ReadinessError::ControllerNotReady(id)),
+        Some(controller) if !supported_levels(&controller.features, ROLLBACK_FEATURE).contains(&1) => {
+            Some(ReadinessError::ControllerIncompatible(id))
         }
         Some(_) => None,
     }
 }
 
-fn broker(image: &MetadataImage, id: NodeId, is_in_zookeeper: bool) -> Option<Waiting> {
+fn check_broker(image: &MetadataImage, id: NodeId, is_in_zookeeper: bool) -> Option<ReadinessError> {
     let broker = image.brokers.get(&id);
     match broker.filter(|broker| broker.is_migrating_zk_broker) {
-        None if is_in_zookeeper => Some(Waiting::BrokerNotMigrating {
+        None if is_in_zookeeper => Some(ReadinessError::BrokerNotMigrating {
             broker: id,
             level: image
                 .features
                 .metadata_version()
-                .unwrap_or(MetadataVersion::UNTOLD),
+                .unwrap_or(MetadataVersion::INITIAL),
         }),
-        None => Some(Waiting::ReplicasOfAbsent(id)),
-        Some(broker) if broker.fenced => Some(Waiting::BrokerFenced(id)),
+        None => Some(ReadinessError::BrokerMissing(id)),
+        Some(broker) if broker.fenced => Some(ReadinessError::BrokerFenced(id)),
         Some(_) => None,
     }
 }

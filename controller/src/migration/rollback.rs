@@ -1,80 +1,85 @@
-//! Going back to ZooKeeper from a migration that is not final.
+//! Rollback of a migration that is not finalized.
 //!
 //! ```text
-//!  PRE_MIGRATION ─┐            ┌─ brokers come and go,          ZooKeeper has everything,            NONE, and never
-//!                 ├─ go_back ─▶│  nothing else is decided ────▶ and its brokers the role ─ let_go ─▶ anything else
-//!  MIGRATION ─────┘            └─ here any more
+//!  PRE_MIGRATION ─┐                    only broker liveness     ZooKeeper is in sync and
+//!                 ├─ begin_rollback ─▶ changes are        ────▶ a ZooKeeper-mode broker  ─ complete_rollback ─▶ NONE
+//!  MIGRATION ─────┘                    accepted                 is the controller                         (permanent)
 //! ```
 //!
-//! The log says so before anything is done, so that whichever controller leads next goes on from there. Kafka's own
-//! controllers know no such step: KIP-866 has the operator stop them, and delete znodes by hand.
+//! The rollback is recorded in the log first, so the next active controller can resume it. Apache Kafka has
+//! no such step: under KIP-866 the operator stops the controllers and deletes znodes manually.
 
 use kraft_bridge_metadata::image::Features;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::batch::BatchBuilder;
 
-use super::{Mode, in_mode, list, record, state};
+use super::{Mode, brokers_in_mode, join_ids, state, state_record};
 use crate::controller::Controller;
 use crate::draft::Draft;
 
-/// Why nothing of some names is made while [`Draft::may_go_back`].
-pub(crate) const NO_ZNODE: &str = "ZooKeeper can hold nothing of this name, and the cluster may still go back to it: \
-                                    add it once the migration is finalized";
+/// Error message for names that are rejected while [`Draft::can_roll_back`] is true.
+pub(crate) const INVALID_ZNODE_NAME: &str = "This name cannot be stored in ZooKeeper, and the migration can still be rolled back. Retry after the \
+     migration is finalized.";
 
-/// Why a cluster does not go back to ZooKeeper. Nothing has changed.
+/// Error from a rollback step. No state was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotGoneBack {
-    /// There is no way back.
-    #[error("the log is in state {}: only a cluster that is being migrated can go back", .0.name())]
-    State(MigrationState),
-    /// These brokers would be left without a controller.
+pub enum RollbackError {
+    /// The migration state does not allow a rollback.
+    #[error("cannot roll back in migration state {}: no migration is in progress", .0.name())]
+    State(ZkMigrationState),
+    /// These brokers run in KRaft mode and would be left without a controller.
     #[error(
-        "brokers run in KRaft mode ({}): restart each of them in migration mode first, or unregister it if it is gone",
-        list(.0)
+        "some brokers run in KRaft mode ({}); restart each in migration mode, or unregister it if it was \
+         decommissioned",
+        join_ids(.0)
     )]
-    BrokersMoved(Vec<NodeId>),
+    KraftBrokers(Vec<NodeId>),
 }
 
 impl Controller {
-    /// From now on the cluster is changed in ZooKeeper alone. Returns no batch if that was decided before.
+    /// Starts the rollback; from then on, metadata is changed only in ZooKeeper. Returns no batches if it has
+    /// already started.
     ///
     /// # Errors
     ///
-    /// [`NotGoneBack`], with nothing changed.
-    pub fn go_back(&mut self) -> Result<Vec<BatchBuilder>, NotGoneBack> {
-        self.decide(go_back)
+    /// [`RollbackError`] if a rollback is not possible. No state is changed.
+    pub fn begin_rollback(&mut self) -> Result<Vec<BatchBuilder>, RollbackError> {
+        self.decide(begin_rollback)
     }
 
-    /// Takes note that a cluster which goes back has left this quorum: ZooKeeper's brokers have the controller role again.
+    /// Records that the rollback is complete: a ZooKeeper-mode broker is the controller again.
     ///
     /// # Errors
     ///
-    /// [`NotGoneBack`] if it does not go back.
-    pub fn let_go(&mut self) -> Result<Vec<BatchBuilder>, NotGoneBack> {
-        self.decide(let_go)
+    /// [`RollbackError`] if no rollback is in progress.
+    pub fn complete_rollback(&mut self) -> Result<Vec<BatchBuilder>, RollbackError> {
+        self.decide(complete_rollback)
     }
 }
 
-fn go_back(draft: &mut Draft<'_>) -> Result<(), NotGoneBack> {
-    if draft.image.features.goes_back() {
+fn begin_rollback(draft: &mut Draft<'_>) -> Result<(), RollbackError> {
+    if draft.image.features.is_rolling_back() {
         return Ok(());
     }
-    let (state, moved) = (state(draft.image), in_mode(draft.image, Mode::Kraft));
-    if !matches!(state, MigrationState::PreMigration | MigrationState::Migration) {
-        return Err(NotGoneBack::State(state));
+    let (state, kraft_brokers) = (state(draft.image), brokers_in_mode(draft.image, Mode::Kraft));
+    if !matches!(
+        state,
+        ZkMigrationState::PreMigration | ZkMigrationState::Migration
+    ) {
+        return Err(RollbackError::State(state));
     }
-    if !moved.is_empty() {
-        return Err(NotGoneBack::BrokersMoved(moved));
+    if !kraft_brokers.is_empty() {
+        return Err(RollbackError::KraftBrokers(kraft_brokers));
     }
-    draft.push(Features::going_back());
+    draft.push(Features::rollback_record());
     Ok(())
 }
 
-fn let_go(draft: &mut Draft<'_>) -> Result<(), NotGoneBack> {
-    if !draft.image.features.goes_back() {
-        return Err(NotGoneBack::State(state(draft.image)));
+fn complete_rollback(draft: &mut Draft<'_>) -> Result<(), RollbackError> {
+    if !draft.image.features.is_rolling_back() {
+        return Err(RollbackError::State(state(draft.image)));
     }
-    draft.push(record(MigrationState::None));
+    draft.push(state_record(ZkMigrationState::None));
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Log directories of replicas (KIP-858): what a broker tells of them, and what is taken for granted until it does.
+//! Log directories of replicas (KIP-858): assignments from brokers, and the defaults used until then.
 
 use kraft_bridge_metadata::image::BrokerRegistration;
 use kraft_bridge_metadata::release::MetadataVersion;
@@ -8,13 +8,13 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
 
-use super::Change;
-use super::disks::{Disks, elect_other};
+use super::PartitionChangeBuilder;
+use super::lost_directories::{DirectoryTracker, elect_other};
 use crate::brokers::check_epoch;
 use crate::draft::Draft;
 
-/// Where a new replica of a broker lies, as far as can be told. A broker in ZooKeeper mode never says that one lies
-/// elsewhere, not even once another disk has taken the place of its only one.
+/// Returns the initial directory of a new replica. It is left unspecified for ZooKeeper-mode brokers, which
+/// never report a new assignment, even after their only disk is replaced.
 pub(crate) fn default_directory(broker: Option<&BrokerRegistration>) -> Uuid {
     let broker = broker.filter(|broker| !broker.is_migrating_zk_broker);
     match broker.map_or(&[][..], |broker| &broker.log_dirs) {
@@ -24,7 +24,7 @@ pub(crate) fn default_directory(broker: Option<&BrokerRegistration>) -> Uuid {
     }
 }
 
-/// Whether a replica in this directory can be used, on a broker with these directories.
+/// Returns true if `directory` is usable on a broker whose online directories are `directories`.
 pub(crate) fn is_online(directories: &[Uuid], directory: Uuid) -> bool {
     match directory {
         Uuid::LOST => false,
@@ -33,13 +33,13 @@ pub(crate) fn is_online(directories: &[Uuid], directory: Uuid) -> bool {
     }
 }
 
-/// Takes down where a broker's replicas lie.
+/// Handles AssignReplicasToDirs.
 pub(crate) fn assign(
     draft: &mut Draft<'_>,
-    disks: &Disks,
+    dirs: &DirectoryTracker,
     request: &AssignReplicasToDirsRequest,
 ) -> AssignReplicasToDirsResponse {
-    if let Err(error_code) = may_assign(draft, request) {
+    if let Err(error_code) = check_assign(draft, request) {
         return AssignReplicasToDirsResponse {
             error_code,
             ..Default::default()
@@ -52,7 +52,7 @@ pub(crate) fn assign(
             let partitions = topic.partitions.iter().map(|partition| {
                 let partition_index = partition.partition_index;
                 let partition = (topic.topic_id, partition_index);
-                let assigned = assign_one(draft, disks, request.broker_id, directory.id, partition);
+                let assigned = assign_one(draft, dirs, request.broker_id, directory.id, partition);
                 AssignedPartitionResponse {
                     partition_index,
                     error_code: assigned.err().unwrap_or(ErrorCode::None),
@@ -77,8 +77,8 @@ pub(crate) fn assign(
     }
 }
 
-fn may_assign(draft: &Draft<'_>, request: &AssignReplicasToDirsRequest) -> Result<(), ErrorCode> {
-    if draft.level() < MetadataVersion::DIRECTORIES {
+fn check_assign(draft: &Draft<'_>, request: &AssignReplicasToDirsRequest) -> Result<(), ErrorCode> {
+    if draft.metadata_version() < MetadataVersion::DIRECTORIES {
         return Err(ErrorCode::UnsupportedVersion);
     }
     check_epoch(draft, request.broker_id, request.broker_epoch)
@@ -86,7 +86,7 @@ fn may_assign(draft: &Draft<'_>, request: &AssignReplicasToDirsRequest) -> Resul
 
 fn assign_one(
     draft: &mut Draft<'_>,
-    disks: &Disks,
+    dirs: &DirectoryTracker,
     broker: NodeId,
     directory: Uuid,
     (topic_id, partition_id): (Uuid, PartitionId),
@@ -97,7 +97,7 @@ fn assign_one(
         .name(topic_id)
         .ok_or(ErrorCode::UnknownTopicId)?;
     let election = draft.election(name);
-    let change = Change::of(draft, topic_id, partition_id, election);
+    let change = PartitionChangeBuilder::new(draft, topic_id, partition_id, election);
     let change = change.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if !change.has_replica(broker) {
         return Err(ErrorCode::NotLeaderOrFollower);
@@ -106,10 +106,10 @@ fn assign_one(
     let change = change.with_directory(broker, directory);
     let record = if is_online(directories, directory) {
         let partition = (topic_id, partition_id);
-        let other = elect_other(draft, disks, broker, directory, partition);
-        other.or_else(|| change.record())
+        let other = elect_other(draft, dirs, broker, directory, partition);
+        other.or_else(|| change.build())
     } else {
-        change.without(broker).record()
+        change.without(broker).build()
     };
     if let Some(record) = record {
         draft.push(record);
@@ -117,7 +117,7 @@ fn assign_one(
     Ok(())
 }
 
-/// The directories of a broker that a heartbeat says have failed: its replicas there are out of sync.
+/// Removes a broker from the ISRs of its replicas in the `failed` directories.
 pub(crate) fn take_offline(draft: &mut Draft<'_>, broker: NodeId, failed: &[Uuid]) {
     let affected = |partition: &kraft_bridge_metadata::image::Partition| {
         let replicas = partition.replicas.iter().zip(partition.directories.iter());
@@ -126,9 +126,9 @@ pub(crate) fn take_offline(draft: &mut Draft<'_>, broker: NodeId, failed: &[Uuid
             .any(|(_, directory)| failed.contains(directory))
             && (partition.isr.contains(&broker) || partition.leader == Some(broker))
     };
-    for (topic_id, partition_id, election) in super::sweep::found(draft, affected) {
-        let change = Change::of(draft, topic_id, partition_id, election);
-        if let Some(record) = change.and_then(|change| change.without(broker).record()) {
+    for (topic_id, partition_id, election) in super::bulk::find_partitions(draft, affected) {
+        let change = PartitionChangeBuilder::new(draft, topic_id, partition_id, election);
+        if let Some(record) = change.and_then(|change| change.without(broker).build()) {
             draft.push(record);
         }
     }

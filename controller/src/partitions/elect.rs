@@ -1,7 +1,6 @@
-//! ElectLeaders, and the elections that are due by themselves: leaders that are not the preferred ones, and partitions
-//! without a leader that may have an unclean one.
+//! ElectLeaders, and the periodic preferred and unclean leader elections.
 //!
-//! Source: KIP-183, KIP-460; KAFKA-12670 (unclean elections that nothing sets off).
+//! Source: KIP-183, KIP-460; KAFKA-12670 (periodic unclean elections).
 
 use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::PartitionChangeRecord;
@@ -10,40 +9,40 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{PartitionId, Uuid};
 
-use super::{Change, Election};
-use crate::decision::Refusal;
+use super::{Election, PartitionChangeBuilder};
+use crate::decision::ApiError;
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
 
-/// Most changes of one round, so that requests are not held up.
-const ROUND_MAX: usize = 1000;
+/// Maximum number of changes in one periodic run, so that requests are not delayed.
+const ELECTIONS_PER_RUN_MAX: usize = 1000;
 
 const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;
 
-/// Elects other leaders, or says of each partition why not. Asked for all, it tells only of those that needed it.
+/// Handles ElectLeaders. A request for all partitions returns only those that needed an election.
 pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> ElectLeadersResponse {
     let election = match request.election_type {
         PREFERRED => Election::Preferred,
         UNCLEAN => Election::Unclean,
         other => {
             let message = format!("Unknown election type {other}");
-            return rejected(request, &Refusal::new(ErrorCode::InvalidRequest, message));
+            return rejected(request, &ApiError::new(ErrorCode::InvalidRequest, message));
         }
     };
-    let asked: Vec<(String, Vec<PartitionId>)> = match &request.topic_partitions {
+    let requested: Vec<(String, Vec<PartitionId>)> = match &request.topic_partitions {
         Some(topics) => topics
             .iter()
-            .map(|asked| (asked.topic.clone(), asked.partitions.clone()))
+            .map(|requested| (requested.topic.clone(), requested.partitions.clone()))
             .collect(),
-        None => needing(draft, election),
+        None => all_needing_election(draft, election),
     };
-    if let Err(refusal) = check_size(draft, &asked, election) {
-        return rejected(request, &refusal);
+    if let Err(error) = check_size(draft, &requested, election) {
+        return rejected(request, &error);
     }
-    let results = asked.into_iter().map(|(topic, partitions)| ElectedTopic {
+    let results = requested.into_iter().map(|(topic, partitions)| ElectedTopic {
         partition_result: partitions
             .into_iter()
-            .map(|number| elected(draft, &topic, number, election))
+            .map(|index| elect_one(draft, &topic, index, election))
             .collect(),
         topic,
         ..Default::default()
@@ -57,22 +56,23 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
 /// Checks that the elections need no more records than Kafka allows for one request.
 fn check_size(
     draft: &mut Draft<'_>,
-    asked: &[(String, Vec<PartitionId>)],
+    requested: &[(String, Vec<PartitionId>)],
     election: Election,
-) -> Result<(), Refusal> {
-    let partitions = asked
+) -> Result<(), ApiError> {
+    let partitions = requested
         .iter()
-        .flat_map(|(topic, numbers)| numbers.iter().map(move |number| (topic, *number)));
+        .flat_map(|(topic, indexes)| indexes.iter().map(move |index| (topic, *index)));
     if partitions.clone().count() <= BATCH_RECORDS_MAX {
         return Ok(());
     }
-    let records = partitions.filter_map(|(topic, number)| plan(draft, topic, number, election).ok());
+    let records = partitions.filter_map(|(topic, index)| plan(draft, topic, index, election).ok());
     let size: Size = records.map(|_| Size::record(0)).sum();
-    draft.make_room(std::iter::once(size))
+    draft.reserve(std::iter::once(size))
 }
 
-/// Returns the response that rejects the whole request, with the error repeated for each partition in the request.
-fn rejected(request: &ElectLeadersRequest, refusal: &Refusal) -> ElectLeadersResponse {
+/// Returns the response that rejects the whole request, with the error repeated for each partition in the
+/// request.
+fn rejected(request: &ElectLeadersRequest, error: &ApiError) -> ElectLeadersResponse {
     let topics = request
         .topic_partitions
         .iter()
@@ -82,38 +82,38 @@ fn rejected(request: &ElectLeadersRequest, refusal: &Refusal) -> ElectLeadersRes
             partition_result: topic
                 .partitions
                 .iter()
-                .map(|number| result(*number, Some(refusal.clone())))
+                .map(|index| result(*index, Some(error.clone())))
                 .collect(),
             ..Default::default()
         });
     ElectLeadersResponse {
-        error_code: refusal.error,
+        error_code: error.code,
         replica_election_results: topics.collect(),
         ..Default::default()
     }
 }
 
-/// Whether an election of this kind is about anything.
-fn needs(partition: &Partition, election: Election) -> bool {
+/// Returns true if the partition needs an election of this type.
+fn needs_election(partition: &Partition, election: Election) -> bool {
     match election {
         Election::Preferred => partition.leader.as_ref() != partition.replicas.first(),
         Election::Online | Election::Unclean => partition.leader.is_none(),
     }
 }
 
-fn needing(draft: &Draft<'_>, election: Election) -> Vec<(String, Vec<PartitionId>)> {
+fn all_needing_election(draft: &Draft<'_>, election: Election) -> Vec<(String, Vec<PartitionId>)> {
     let topics = draft.image.topics.iter().map(|(name, topic)| {
         let partitions = topic.partitions.iter();
-        let needing = partitions.filter(|(_, partition)| needs(partition, election));
+        let needing = partitions.filter(|(_, partition)| needs_election(partition, election));
         (
             name.to_owned(),
-            needing.map(|(number, _)| *number).collect::<Vec<_>>(),
+            needing.map(|(index, _)| *index).collect::<Vec<_>>(),
         )
     });
-    topics.filter(|(_, numbers)| !numbers.is_empty()).collect()
+    topics.filter(|(_, indexes)| !indexes.is_empty()).collect()
 }
 
-fn elected(
+fn elect_one(
     draft: &mut Draft<'_>,
     topic: &str,
     partition_id: PartitionId,
@@ -123,11 +123,11 @@ fn elected(
     result(partition_id, elected.err())
 }
 
-fn result(partition_id: PartitionId, refusal: Option<Refusal>) -> ElectedPartition {
+fn result(partition_id: PartitionId, error: Option<ApiError>) -> ElectedPartition {
     ElectedPartition {
         partition_id,
-        error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
-        error_message: refusal.and_then(|refusal| refusal.message),
+        error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
+        error_message: error.and_then(|error| error.message),
         ..Default::default()
     }
 }
@@ -136,10 +136,10 @@ fn result(partition_id: PartitionId, refusal: Option<Refusal>) -> ElectedPartiti
 fn plan(
     draft: &Draft<'_>,
     name: &str,
-    number: PartitionId,
+    index: PartitionId,
     election: Election,
-) -> Result<PartitionChangeRecord, Refusal> {
-    let unknown = |what: String| Refusal::new(ErrorCode::UnknownTopicOrPartition, what);
+) -> Result<PartitionChangeRecord, ApiError> {
+    let unknown = |message: String| ApiError::new(ErrorCode::UnknownTopicOrPartition, message);
     let topic = draft
         .image
         .topics
@@ -147,38 +147,40 @@ fn plan(
         .ok_or_else(|| unknown(format!("No such topic as {name}")))?;
     let partition = topic
         .partitions
-        .get(&number)
-        .ok_or_else(|| unknown(format!("No such partition as {name}-{number}")))?;
-    if !needs(partition, election) {
+        .get(&index)
+        .ok_or_else(|| unknown(format!("No such partition as {name}-{index}")))?;
+    if !needs_election(partition, election) {
         return Err(ErrorCode::ElectionNotNeeded.into());
     }
-    let change = Change::of(draft, topic.id, number, election);
-    let record = change.and_then(Change::record).ok_or(match election {
-        Election::Preferred => ErrorCode::PreferredLeaderNotAvailable,
-        Election::Online | Election::Unclean => ErrorCode::EligibleLeadersNotAvailable,
-    })?;
+    let change = PartitionChangeBuilder::new(draft, topic.id, index, election);
+    let record = change
+        .and_then(PartitionChangeBuilder::build)
+        .ok_or(match election {
+            Election::Preferred => ErrorCode::PreferredLeaderNotAvailable,
+            Election::Online | Election::Unclean => ErrorCode::EligibleLeadersNotAvailable,
+        })?;
     Ok(record)
 }
 
-/// Gives partitions back to their preferred leaders, as far as those can lead, and a leader to those that were left without one
-/// when a controller died. Returns whether more may be to do.
+/// Elects preferred leaders where possible, and leaders for partitions that a failed controller left without
+/// one. Returns true if work may remain.
 pub(crate) fn balance(draft: &mut Draft<'_>) -> bool {
     let is_due = |_: &Draft<'_>, _: &str, partition: &Partition| {
         let preferred = partition.replicas.first();
         let can_lead = preferred.is_some_and(|id| partition.isr.contains(id));
-        partition.leader.is_none() || needs(partition, Election::Preferred) && can_lead
+        partition.leader.is_none() || needs_election(partition, Election::Preferred) && can_lead
     };
-    round(draft, Election::Preferred, is_due)
+    run_elections(draft, Election::Preferred, is_due)
 }
 
-/// Elects unclean leaders where nobody leads and the topic allows it. Returns whether more may be to do.
+/// Elects unclean leaders for leaderless partitions whose topic allows it. Returns true if work may remain.
 pub(crate) fn elect_unclean(draft: &mut Draft<'_>) -> bool {
-    round(draft, Election::Unclean, |draft, topic, partition| {
+    run_elections(draft, Election::Unclean, |draft, topic, partition| {
         partition.leader.is_none() && draft.election(topic) == Election::Unclean
     })
 }
 
-fn round(
+fn run_elections(
     draft: &mut Draft<'_>,
     election: Election,
     is_due: impl Fn(&Draft<'_>, &str, &Partition) -> bool,
@@ -190,16 +192,16 @@ fn round(
         .flat_map(|(name, topic)| {
             let partitions = topic.partitions.iter();
             let due = partitions.filter(|(_, partition)| is_due(draft, name, partition));
-            due.map(|(number, _)| (topic.id, *number)).collect::<Vec<_>>()
+            due.map(|(index, _)| (topic.id, *index)).collect::<Vec<_>>()
         })
         .collect();
     let mut changed = 0;
-    for (topic_id, number) in due {
-        if changed == ROUND_MAX {
+    for (topic_id, index) in due {
+        if changed == ELECTIONS_PER_RUN_MAX {
             return true;
         }
-        let change = Change::of(draft, topic_id, number, election);
-        if let Some(record) = change.and_then(Change::record) {
+        let change = PartitionChangeBuilder::new(draft, topic_id, index, election);
+        if let Some(record) = change.and_then(PartitionChangeBuilder::build) {
             draft.push(record);
             changed += 1;
         }

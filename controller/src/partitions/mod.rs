@@ -1,21 +1,21 @@
-//! Partitions: who leads them, who is in sync, and how that changes.
+//! Partition leadership, ISR changes and reassignments.
 
 mod alter;
+mod bulk;
 mod change;
 mod directories;
-mod disks;
 mod elect;
+mod lost_directories;
 mod reassign;
-mod sweep;
 
 pub(crate) use alter::alter;
-pub(crate) use change::{Change, Election};
+pub(crate) use bulk::{
+    clear_elrs, elect_where_needed, leads_any, reconcile, remove_from_elrs, remove_from_isrs,
+    remove_from_lost_dirs, remove_unclean, remove_unregistered,
+};
+pub(crate) use change::{Election, PartitionChangeBuilder};
 pub(crate) use directories::{assign, default_directory, is_online, take_offline};
-pub(crate) use disks::Disks;
 pub(crate) use elect::{balance, elect, elect_unclean};
+pub(crate) use lost_directories::DirectoryTracker;
 pub use reassign::list as list_reassignments;
 pub(crate) use reassign::reassign;
-pub(crate) use sweep::{
-    elect_where_needed, forget_eligible, leads_any, remove_eligible, remove_forgotten, remove_from_isrs,
-    remove_gone, remove_lost, settle,
-};

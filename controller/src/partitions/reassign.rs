@@ -1,8 +1,8 @@
-//! AlterPartitionReassignments and ListPartitionReassignments: replicas move from brokers to others.
+//! AlterPartitionReassignments and ListPartitionReassignments: move replicas between brokers.
 //!
 //! ```text
-//!  asked for 3 4, now 1 2    replicas 3 4 1 2   adding 3 4   removing 1 2
-//!  once 3 and 4 are in sync  replicas 3 4                                    (any change of the partition ends it)
+//!  reassign 1 2 to 3 4       replicas 3 4 1 2   adding 3 4   removing 1 2
+//!  once 3 and 4 are in sync  replicas 3 4       (completed by any partition change)
 //! ```
 //!
 //! Source: KIP-455; KIP-860.
@@ -17,25 +17,30 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, NodeIds, PartitionId};
 
-use super::{Change, Election};
-use crate::decision::Refusal;
+use super::{Election, PartitionChangeBuilder};
+use crate::decision::ApiError;
 use crate::draft::Draft;
 use crate::topics::check_replicas;
 
-/// Begins or cancels reassignments, each or says why not.
+/// Starts or cancels reassignments, with one result per partition.
 pub(crate) fn reassign(
     draft: &mut Draft<'_>,
     request: &AlterPartitionReassignmentsRequest,
 ) -> AlterPartitionReassignmentsResponse {
     let mut responses = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
-        let partitions = topic.partitions.iter().map(|asked| {
-            let done = reassign_one(draft, &topic.name, asked, request.allow_replication_factor_change);
-            let refusal = done.err();
+        let partitions = topic.partitions.iter().map(|requested| {
+            let result = reassign_one(
+                draft,
+                &topic.name,
+                requested,
+                request.allow_replication_factor_change,
+            );
+            let error = result.err();
             ReassignedPartition {
-                partition_index: asked.partition_index,
-                error_code: refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.error),
-                error_message: refusal.and_then(|refusal| refusal.message),
+                partition_index: requested.partition_index,
+                error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
+                error_message: error.and_then(|error| error.message),
                 ..Default::default()
             }
         });
@@ -55,39 +60,42 @@ pub(crate) fn reassign(
 fn reassign_one(
     draft: &mut Draft<'_>,
     name: &str,
-    asked: &ReassignablePartition,
+    requested: &ReassignablePartition,
     may_change_factor: bool,
-) -> Result<(), Refusal> {
-    let number = asked.partition_index;
-    let unknown = |message: String| Refusal::new(ErrorCode::UnknownTopicOrPartition, message);
+) -> Result<(), ApiError> {
+    let index = requested.partition_index;
+    let unknown = |message: String| ApiError::new(ErrorCode::UnknownTopicOrPartition, message);
     let topic = draft.image.topics.get(name);
     let topic = topic.ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
-    let partition = topic.partitions.get(&number);
-    let partition = partition.ok_or_else(|| unknown(format!("Unable to find partition {name}:{number}.")))?;
+    let partition = topic.partitions.get(&index);
+    let partition = partition.ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
     let election = draft.election(name);
-    let change = |election| Change::of(draft, topic.id, number, election).expect("it was found");
-    let change = match &asked.replicas {
+    let change = |election| {
+        PartitionChangeBuilder::new(draft, topic.id, index, election)
+            .expect("the partition was looked up above")
+    };
+    let change = match &requested.replicas {
         Some(target) => {
             check_replicas(draft, target)?;
             check_factor(partition, target, may_change_factor)?;
-            // A new assignment alone costs no records, whatever the topic allows.
+            // A reassignment must not lose records, even if the topic allows unclean elections.
             begin(partition, target, change(Election::Online))
         }
-        None => cancel((name, number), partition, election, change(election))?,
+        None => cancel((name, index), partition, election, change(election))?,
     };
-    if let Some(record) = change.record() {
+    if let Some(record) = change.build() {
         draft.check_record_limit()?;
         draft.push(record);
     }
     Ok(())
 }
 
-fn check_factor(partition: &Partition, target: &[NodeId], may_change: bool) -> Result<(), Refusal> {
+fn check_factor(partition: &Partition, target: &[NodeId], may_change: bool) -> Result<(), ApiError> {
     let factor = partition.replication_factor();
     if may_change || factor == target.len() {
         return Ok(());
     }
-    Err(Refusal::new(
+    Err(ApiError::new(
         ErrorCode::InvalidReplicationFactor,
         format!(
             "The replication factor is changed from {factor} to {}",
@@ -96,45 +104,49 @@ fn check_factor(partition: &Partition, target: &[NodeId], may_change: bool) -> R
     ))
 }
 
-fn begin<'a>(partition: &Partition, target: &[NodeId], change: Change<'a>) -> Change<'a> {
+fn begin<'a>(
+    partition: &Partition,
+    target: &[NodeId],
+    change: PartitionChangeBuilder<'a>,
+) -> PartitionChangeBuilder<'a> {
     let lists = partition.reassignment.as_deref();
-    let was_coming = |id: &NodeId| lists.is_some_and(|lists| lists.adding.contains(id));
-    // A replica that was on its way and is wanted no more goes at once, unless it has come: then it is of use until the others
-    // have, even if it is down and the only one that has all records. Controllers of Kafka 4 would wait for ever for one that both
-    // comes and goes.
-    let stays = |id: &NodeId| !was_coming(id) || partition.may_be_led_by(*id);
-    let has = partition.replicas.iter().copied();
-    let mut removing: Vec<NodeId> = has.filter(|id| !target.contains(id) && stays(id)).collect();
+    let was_adding = |id: &NodeId| lists.is_some_and(|lists| lists.adding.contains(id));
+    // An adding replica that is no longer a target is dropped immediately, unless it has caught up: it may be
+    // the only one with all records, even if it is down. It is then listed only as removing, because Kafka 4
+    // controllers never complete a reassignment that lists a replica as both adding and removing.
+    let stays = |id: &NodeId| !was_adding(id) || partition.is_leader_candidate(*id);
+    let current = partition.replicas.iter().copied();
+    let mut removing: Vec<NodeId> = current.filter(|id| !target.contains(id) && stays(id)).collect();
     removing.sort();
-    let is_coming = |id: &NodeId| was_coming(id) || !partition.replicas.contains(id);
-    let mut adding: Vec<NodeId> = target.iter().copied().filter(is_coming).collect();
+    let is_adding = |id: &NodeId| was_adding(id) || !partition.replicas.contains(id);
+    let mut adding: Vec<NodeId> = target.iter().copied().filter(is_adding).collect();
     adding.sort();
     let replicas = [target, &removing].concat();
     change.with_replicas(replicas.into(), adding.into(), removing.into())
 }
 
 fn cancel<'a>(
-    (name, number): (&str, PartitionId),
+    (name, index): (&str, PartitionId),
     partition: &Partition,
     election: Election,
-    change: Change<'a>,
-) -> Result<Change<'a>, Refusal> {
+    change: PartitionChangeBuilder<'a>,
+) -> Result<PartitionChangeBuilder<'a>, ApiError> {
     let lists = partition.reassignment.as_deref();
     let adding = &lists.ok_or(ErrorCode::NoReassignmentInProgress)?.adding;
-    let stay =
+    let remaining =
         |list: &[NodeId]| -> NodeIds { list.iter().filter(|id| !adding.contains(id)).copied().collect() };
-    let (replicas, mut isr) = (stay(&partition.replicas), stay(&partition.isr));
+    let (replicas, mut isr) = (remaining(&partition.replicas), remaining(&partition.isr));
     if isr.is_empty() {
         if election != Election::Unclean {
-            return Err(Refusal::new(
+            return Err(ApiError::new(
                 ErrorCode::InvalidReplicaAssignment,
                 format!(
-                    "Unable to revert partition assignment for {name}:{number} because it would require an unclean leader \
-                     election."
+                    "Unable to revert partition assignment for {name}:{index} because it would require an \
+                     unclean leader election."
                 ),
             ));
         }
-        // The first, alive or not: if it is not, another is elected, and must recover.
+        // Use the first replica, even if it is down. In that case another is elected and must recover.
         isr = replicas.iter().take(1).copied().collect();
     }
     let recovery = partition.recovery;
@@ -143,27 +155,27 @@ fn cancel<'a>(
         .with_isr(isr, recovery))
 }
 
-/// The reassignments that are under way, in an image.
+/// Returns the ongoing reassignments in an image.
 pub fn list(
     image: &MetadataImage,
     request: &ListPartitionReassignmentsRequest,
 ) -> ListPartitionReassignmentsResponse {
-    let mut asked: BTreeMap<&str, BTreeSet<PartitionId>> = BTreeMap::new();
+    let mut requested: BTreeMap<&str, BTreeSet<PartitionId>> = BTreeMap::new();
     for topic in request.topics.iter().flatten() {
-        asked
+        requested
             .entry(&topic.name)
             .or_default()
             .extend(&topic.partition_indexes);
     }
     let mut topics = Vec::new();
     for (name, topic) in image.topics.iter() {
-        let asked = asked.get(name);
-        let is_asked_for = |number: &PartitionId| {
-            request.topics.is_none() || asked.is_some_and(|numbers| numbers.contains(number))
+        let requested = requested.get(name);
+        let is_requested = |index: &PartitionId| {
+            request.topics.is_none() || requested.is_some_and(|indexes| indexes.contains(index))
         };
-        let ongoing = topic.partitions.iter().filter(|(number, _)| is_asked_for(number));
+        let ongoing = topic.partitions.iter().filter(|(index, _)| is_requested(index));
         let partitions: Vec<OngoingPartition> = ongoing
-            .filter_map(|(number, partition)| ongoing_of(*number, partition))
+            .filter_map(|(index, partition)| to_ongoing(*index, partition))
             .collect();
         if !partitions.is_empty() {
             topics.push(OngoingTopic {
@@ -179,7 +191,7 @@ pub fn list(
     }
 }
 
-fn ongoing_of(partition_index: PartitionId, partition: &Partition) -> Option<OngoingPartition> {
+fn to_ongoing(partition_index: PartitionId, partition: &Partition) -> Option<OngoingPartition> {
     let lists = partition.reassignment.as_deref()?;
     Some(OngoingPartition {
         partition_index,

@@ -1,12 +1,13 @@
 //! CreateTopics.
 //!
-//! Source: KIP-4, KIP-464 (defaults), KIP-525 (what the answer tells), KAFKA-14129 (assignments without gaps).
+//! Source: KIP-4, KIP-464 (defaults), KIP-525 (configs in the response), KAFKA-14129 (consecutive
+//! assignments).
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::authorizer::Requester;
-use kraft_bridge_metadata::image::as_controllers_read;
+use kraft_bridge_metadata::image::normalize_config_value;
 use kraft_bridge_metadata::records::{
     AclOperation, ClearElrRecord, ConfigRecord, ConfigResource, LeaderRecovery, PartitionRecord,
     ResourceType, TopicRecord,
@@ -18,72 +19,73 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 
 use super::names;
-use super::placement::Placement;
+use super::placement::ReplicaPlacer;
 use crate::configs::{MIN_INSYNC_REPLICAS, check_topic};
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 use crate::distinct::{DUPLICATE_TOPIC, distinct};
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
-use crate::mutation_quota::Allowance;
+use crate::mutation_quota::MutationQuota;
 use crate::partitions;
 
-/// Creates topics, or says of each why not.
+/// Handles CreateTopics, with one result per topic.
 pub(crate) fn create(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
-    allowance: &mut Allowance<'_>,
+    quota: &mut MutationQuota<'_>,
     random: &mut fastrand::Rng,
     request: &CreateTopicsRequest,
 ) -> CreateTopicsResponse {
-    let may_all = requester.could(AclOperation::Create, ResourceType::Cluster, CLUSTER_NAME);
-    let mut named = distinct(&request.topics, |topic| &topic.name, |_| DUPLICATE_TOPIC);
-    for (topic, may) in named.iter_mut().filter(|(_, once)| once.is_ok()) {
-        *may = may_create(requester, may_all, topic);
+    let has_cluster_create =
+        requester.authorize_silently(AclOperation::Create, ResourceType::Cluster, CLUSTER_NAME);
+    let mut entries = distinct(&request.topics, |topic| &topic.name, |_| DUPLICATE_TOPIC);
+    for (topic, status) in entries.iter_mut().filter(|(_, unique)| unique.is_ok()) {
+        *status = authorize(requester, has_cluster_create, topic);
     }
-    let allowed = named.iter().filter(|(_, may)| may.is_ok());
+    let allowed = entries.iter().filter(|(_, status)| status.is_ok());
     let counts = allowed.map(|(topic, _)| partition_count(draft, topic));
-    // Before any is placed: a number is short, whatever it asks for.
+    // Check before placement: a small request can specify a huge partition count.
     if counts.fold(0, usize::saturating_add) > BATCH_RECORDS_MAX {
-        let refusal = Refusal::new(
+        let error = ApiError::new(
             ErrorCode::PolicyViolation,
             "Excessively large number of partitions per request.",
         );
         return CreateTopicsResponse {
-            topics: refused_all(request, &refusal),
+            topics: error_results(request, &error),
             ..Default::default()
         };
     }
-    let mut placement = Placement::new(draft.image.brokers.values(), random);
-    let mut plans = Vec::with_capacity(named.len());
-    for (topic, may) in named {
-        let plan = may.and_then(|()| plan(draft, &mut placement, topic));
-        // What is only tried counts as well.
+    let mut placement = ReplicaPlacer::new(draft.image.brokers.values(), random);
+    let mut plans = Vec::with_capacity(entries.len());
+    for (topic, status) in entries {
+        let plan = status.and_then(|()| plan(draft, &mut placement, topic));
+        // `validate_only` requests also count against the quota.
         plans.push((
             topic,
-            plan.and_then(|plan| allowance.take(plan.partitions.len()).map(|()| plan)),
+            plan.and_then(|plan| quota.consume(plan.partitions.len()).map(|()| plan)),
         ));
     }
     let sizes = plans
         .iter()
         .filter_map(|(topic, plan)| Some(plan.as_ref().ok()?.size(&topic.name)));
-    let topics = match draft.make_room(sizes) {
-        Err(refusal) => refused_all(request, &refusal),
+    let topics = match draft.reserve(sizes) {
+        Err(error) => error_results(request, &error),
         Ok(()) => plans
             .into_iter()
             .map(|(topic, plan)| match plan {
                 Ok(plan) => {
-                    let mut answer = answer(draft, requester, topic, &plan);
+                    let mut result = created_result(draft, requester, topic, &plan);
                     if !request.validate_only {
-                        answer.topic_id = id(draft, random);
-                        write(draft, topic, answer.topic_id, plan);
+                        result.topic_id = unused_id(draft, random);
+                        write(draft, topic, result.topic_id, plan);
                     }
-                    answer
+                    result
                 }
-                Err(refusal) => refused(topic, refusal),
+                Err(error) => error_result(topic, error),
             })
             .collect(),
     };
     CreateTopicsResponse {
-        throttle_time_ms: allowance.throttle_time_ms(),
+        throttle_time_ms: quota.throttle_time_ms(),
         topics,
         ..Default::default()
     }
@@ -99,33 +101,37 @@ fn partition_count(draft: &Draft<'_>, topic: &CreatableTopic) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-fn refused_all(request: &CreateTopicsRequest, refusal: &Refusal) -> Vec<CreatedTopic> {
+fn error_results(request: &CreateTopicsRequest, error: &ApiError) -> Vec<CreatedTopic> {
     let topics = request.topics.iter();
-    topics.map(|topic| refused(topic, refusal.clone())).collect()
+    topics.map(|topic| error_result(topic, error.clone())).collect()
 }
 
-/// What is said of a topic that is not created.
-fn refused(topic: &CreatableTopic, refusal: Refusal) -> CreatedTopic {
+/// Returns the result for a topic that was not created.
+fn error_result(topic: &CreatableTopic, error: ApiError) -> CreatedTopic {
     CreatedTopic {
         name: topic.name.clone(),
-        error_code: refusal.error,
-        error_message: refusal.message,
+        error_code: error.code,
+        error_message: error.message,
         ..Default::default()
     }
 }
 
-fn may_create(requester: &dyn Requester, may_all: bool, topic: &CreatableTopic) -> Result<(), Refusal> {
-    if may_all || requester.may(AclOperation::Create, ResourceType::Topic, &topic.name) {
+fn authorize(
+    requester: &dyn Requester,
+    has_cluster_create: bool,
+    topic: &CreatableTopic,
+) -> Result<(), ApiError> {
+    if has_cluster_create || requester.authorize(AclOperation::Create, ResourceType::Topic, &topic.name) {
         Ok(())
     } else {
-        Err(Refusal::new(
+        Err(ApiError::new(
             ErrorCode::TopicAuthorizationFailed,
             "Authorization failed.",
         ))
     }
 }
 
-/// What a topic is to be.
+/// A validated topic to create.
 struct Plan {
     configs: BTreeMap<String, String>,
     /// The replicas of each partition.
@@ -135,7 +141,7 @@ struct Plan {
 }
 
 impl Plan {
-    /// Of the topic, each of its configs and what these may empty, and its partitions.
+    /// Returns the size of the topic, config, `ClearElrRecord` and partition records.
     fn size(&self, name: &str) -> Size {
         let configs = self
             .configs
@@ -147,7 +153,7 @@ impl Plan {
     }
 }
 
-fn plan(draft: &Draft<'_>, placement: &mut Placement, topic: &CreatableTopic) -> Result<Plan, Refusal> {
+fn plan(draft: &Draft<'_>, placement: &mut ReplicaPlacer, topic: &CreatableTopic) -> Result<Plan, ApiError> {
     names::check(&draft.image.topics, &topic.name)?;
     let configs = configs(topic)?;
     check_topic(draft, &configs)?;
@@ -163,7 +169,7 @@ fn plan(draft: &Draft<'_>, placement: &mut Placement, topic: &CreatableTopic) ->
     })
 }
 
-fn configs(topic: &CreatableTopic) -> Result<BTreeMap<String, String>, Refusal> {
+fn configs(topic: &CreatableTopic) -> Result<BTreeMap<String, String>, ApiError> {
     let mut configs = BTreeMap::new();
     let mut nulls = Vec::new();
     for config in &topic.configs {
@@ -171,100 +177,104 @@ fn configs(topic: &CreatableTopic) -> Result<BTreeMap<String, String>, Refusal> 
             nulls.push(config.name.as_str());
             continue;
         };
-        configs.insert(config.name.clone(), as_controllers_read(&config.name, value));
+        configs.insert(config.name.clone(), normalize_config_value(&config.name, value));
     }
     if nulls.is_empty() {
         return Ok(configs);
     }
-    Err(Refusal::new(
+    Err(ApiError::new(
         ErrorCode::InvalidConfig,
         format!("Null value not supported for topic configs: {}", nulls.join(",")),
     ))
 }
 
-/// The controller chooses.
+/// Assigns replicas automatically.
 fn place(
     draft: &Draft<'_>,
-    placement: &mut Placement,
+    placement: &mut ReplicaPlacer,
     topic: &CreatableTopic,
-) -> Result<Vec<NodeIds>, Refusal> {
+) -> Result<Vec<NodeIds>, ApiError> {
     let replication_factor = match topic.replication_factor {
         -1 => draft.settings.default_replication_factor,
         factor => factor,
     };
     if replication_factor < 1 {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::InvalidReplicationFactor,
             "Replication factor must be larger than 0, or -1 to use the default value.",
         ));
     }
     let partitions = partition_count(draft, topic);
     if partitions == 0 {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::InvalidPartitions,
             "Number of partitions was set to an invalid non-positive value.",
         ));
     }
     let replicas = placement
-        .check(replication_factor, draft.level())
+        .check(replication_factor, draft.metadata_version())
         .map_err(|cause| {
             let reason = cause.message.unwrap_or_default();
-            Refusal::new(
-                cause.error,
+            ApiError::new(
+                cause.code,
                 format!("Unable to replicate the partition {replication_factor} time(s): {reason}"),
             )
         })?;
     Ok((0..partitions).map(|_| placement.next(replicas)).collect())
 }
 
-/// The request chooses.
-fn assigned(draft: &Draft<'_>, topic: &CreatableTopic) -> Result<Vec<NodeIds>, Refusal> {
+/// Validates a manual assignment.
+fn assigned(draft: &Draft<'_>, topic: &CreatableTopic) -> Result<Vec<NodeIds>, ApiError> {
     let counts = [
         ("replication factor", topic.replication_factor.into()),
         ("numPartitions", topic.num_partitions),
     ];
     if let Some((name, _)) = counts.into_iter().find(|(_, count)| *count != -1) {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::InvalidRequest,
             format!("A manual partition assignment was specified, but {name} was not set to -1."),
         ));
     }
-    let refuse = |why: String| Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, why));
+    let reject = |reason: String| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, reason));
     let factor = topic.assignments[0].broker_ids.len();
     let mut partitions: BTreeMap<PartitionId, NodeIds> = BTreeMap::new();
     for assignment in &topic.assignments {
-        let (number, replicas) = (assignment.partition_index, &assignment.broker_ids);
-        if partitions.contains_key(&number) {
-            return refuse(format!(
-                "Found multiple manual partition assignments for partition {number}"
+        let (index, replicas) = (assignment.partition_index, &assignment.broker_ids);
+        if partitions.contains_key(&index) {
+            return reject(format!(
+                "Found multiple manual partition assignments for partition {index}"
             ));
         }
-        check_new_replicas(draft, number, replicas, factor)?;
-        partitions.insert(number, replicas.iter().copied().collect());
+        check_new_replicas(draft, index, replicas, factor)?;
+        partitions.insert(index, replicas.iter().copied().collect());
     }
-    if partitions.keys().zip(0..).any(|(number, at)| number.0 != at) {
-        return refuse("partitions should be a consecutive 0-based integer sequence".to_owned());
+    if partitions
+        .keys()
+        .zip(0..)
+        .any(|(index, position)| index.0 != position)
+    {
+        return reject("partitions should be a consecutive 0-based integer sequence".to_owned());
     }
     Ok(partitions.into_values().collect())
 }
 
-/// Whether these brokers, as somebody has chosen them, can be the replicas of a partition.
-pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(), Refusal> {
-    let refuse = |why: String| Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, why));
+/// Validates a manually assigned replica list.
+pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(), ApiError> {
+    let reject = |reason: String| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, reason));
     if replicas.is_empty() {
-        return refuse("The manual partition assignment includes an empty replica list.".to_owned());
+        return reject("The manual partition assignment includes an empty replica list.".to_owned());
     }
     // Kafka reports the lowest invalid broker id.
     let mut sorted = replicas.to_vec();
     sorted.sort();
-    for (at, id) in sorted.iter().enumerate() {
+    for (position, id) in sorted.iter().enumerate() {
         if !draft.image.brokers.contains_key(id) {
-            return refuse(format!(
+            return reject(format!(
                 "The manual partition assignment includes broker {id}, but no such broker is registered."
             ));
         }
-        if sorted[..at].last() == Some(id) {
-            return refuse(format!(
+        if sorted[..position].last() == Some(id) {
+            return reject(format!(
                 "The manual partition assignment includes the broker {id} more than once."
             ));
         }
@@ -275,42 +285,42 @@ pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(
 /// Checks the replicas of a new partition, which needs `factor` replicas and a leader.
 pub(crate) fn check_new_replicas(
     draft: &Draft<'_>,
-    number: PartitionId,
+    index: PartitionId,
     replicas: &[NodeId],
     factor: usize,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     check_replicas(draft, replicas)?;
     let reason = if replicas.len() != factor {
         format!(
-            "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with \
-             previous partitions, which have {factor} replica(s).",
+            "The manual partition assignment includes a partition with {} replica(s), but this is not \
+             consistent with previous partitions, which have {factor} replica(s).",
             replicas.len()
         )
-    } else if in_service(draft, replicas).next().is_none() {
+    } else if active_replicas(draft, replicas).next().is_none() {
         format!(
-            "All brokers specified in the manual partition assignment for partition {number} are fenced or in \
+            "All brokers specified in the manual partition assignment for partition {index} are fenced or in \
              controlled shutdown."
         )
     } else {
         return Ok(());
     };
-    Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, reason))
+    Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, reason))
 }
 
-/// Those of the brokers that may be in sync.
-pub(crate) fn in_service<'a>(
+/// Returns the replicas that are unfenced and not in controlled shutdown.
+pub(crate) fn active_replicas<'a>(
     draft: &'a Draft<'_>,
     replicas: &'a [NodeId],
 ) -> impl Iterator<Item = NodeId> + 'a {
-    let is_in_service = |id: &NodeId| {
+    let is_active = |id: &NodeId| {
         let broker = draft.image.brokers.get(id);
         broker.is_some_and(|broker| !broker.fenced && !broker.in_controlled_shutdown)
     };
-    replicas.iter().copied().filter(is_in_service)
+    replicas.iter().copied().filter(is_active)
 }
 
-/// An id that nothing else has, nor tools trip over.
-fn id(draft: &Draft<'_>, random: &mut fastrand::Rng) -> Uuid {
+/// Generates an unused topic id. It has no leading dash, which tools would parse as an option.
+fn unused_id(draft: &Draft<'_>, random: &mut fastrand::Rng) -> Uuid {
     loop {
         let id = Uuid::version_4(random.u128(..).to_be_bytes());
         if id.without_leading_dash().is_some() && draft.image.topics.name(id).is_none() {
@@ -341,30 +351,30 @@ fn write(draft: &mut Draft<'_>, topic: &CreatableTopic, topic_id: Uuid, plan: Pl
         });
     }
     draft.image.topics.reserve(topic_id, plan.partitions.len());
-    for (replicas, number) in plan.partitions.into_iter().zip(0..) {
-        let partition = new_partition(draft, topic_id, PartitionId(number), replicas);
+    for (replicas, index) in plan.partitions.into_iter().zip(0..) {
+        let partition = new_partition(draft, topic_id, PartitionId(index), replicas);
         draft.push(partition);
     }
 }
 
-/// What the record of a partition takes that begins.
+/// Returns the size of a new partition's record.
 pub(crate) fn partition_size(replicas: &[NodeId]) -> Size {
-    // Each is in both lists, and has a directory.
+    // Each replica appears in the replica list and the ISR, and has a directory.
     Size::record(replicas.len() * (2 * size_of::<NodeId>() + size_of::<Uuid>()))
 }
 
-/// The record of a partition that begins, led by the first of its replicas that is in service.
+/// Returns the record for a new partition. Its leader is the first active replica.
 pub(crate) fn new_partition(
     draft: &Draft<'_>,
     topic_id: Uuid,
     partition_id: PartitionId,
     replicas: NodeIds,
 ) -> PartitionRecord {
-    let isr: NodeIds = in_service(draft, &replicas).collect();
+    let isr: NodeIds = active_replicas(draft, &replicas).collect();
     let mut directories = Vec::new();
-    if draft.level() >= MetadataVersion::DIRECTORIES {
-        let of = |id: &NodeId| partitions::default_directory(draft.image.brokers.get(id));
-        directories = replicas.iter().map(of).collect();
+    if draft.metadata_version() >= MetadataVersion::DIRECTORIES {
+        let directory_for = |id: &NodeId| partitions::default_directory(draft.image.brokers.get(id));
+        directories = replicas.iter().map(directory_for).collect();
     }
     PartitionRecord {
         partition_id,
@@ -380,20 +390,26 @@ pub(crate) fn new_partition(
     }
 }
 
-/// What is said of a topic that is created, as far as whoever asked may know it.
-fn answer(draft: &Draft<'_>, requester: &dyn Requester, topic: &CreatableTopic, plan: &Plan) -> CreatedTopic {
+/// Returns the result for a created topic. Details require `DescribeConfigs` on the topic.
+fn created_result(
+    draft: &Draft<'_>,
+    requester: &dyn Requester,
+    topic: &CreatableTopic,
+    plan: &Plan,
+) -> CreatedTopic {
     let created = CreatedTopic {
         name: topic.name.clone(),
         ..Default::default()
     };
-    if !requester.could(AclOperation::DescribeConfigs, ResourceType::Topic, &topic.name) {
+    if !requester.authorize_silently(AclOperation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return CreatedTopic {
             topic_config_error_code: ErrorCode::TopicAuthorizationFailed,
             ..created
         };
     }
     CreatedTopic {
-        num_partitions: i32::try_from(plan.partitions.len()).expect("their numbers are of that type"),
+        num_partitions: i32::try_from(plan.partitions.len())
+            .expect("the partition count is limited to one batch"),
         replication_factor: i16::try_from(plan.partitions[0].len()).unwrap_or(i16::MAX),
         configs: Some(draft.topic_configs(&plan.configs)),
         ..created

@@ -1,4 +1,4 @@
-//! CreatePartitions: topics get more partitions.
+//! CreatePartitions: adds partitions to existing topics.
 //!
 //! Source: KIP-195.
 
@@ -11,54 +11,54 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{NodeIds, PartitionId};
 
 use super::create::{check_new_replicas, new_partition, partition_size};
-use super::placement::Placement;
-use crate::decision::Refusal;
+use super::placement::ReplicaPlacer;
+use crate::decision::ApiError;
 use crate::distinct::{DUPLICATE_TOPIC, distinct};
 use crate::draft::{BATCH_RECORDS_MAX, Draft};
-use crate::mutation_quota::Allowance;
+use crate::mutation_quota::MutationQuota;
 
-/// Adds partitions, or says of each topic why not.
-pub(crate) fn grow(
+/// Handles CreatePartitions, with one result per topic.
+pub(crate) fn create_partitions(
     draft: &mut Draft<'_>,
     requester: &dyn Requester,
-    allowance: &mut Allowance<'_>,
+    quota: &mut MutationQuota<'_>,
     random: &mut fastrand::Rng,
     request: &CreatePartitionsRequest,
 ) -> CreatePartitionsResponse {
-    let mut named = distinct(&request.topics, |topic| &topic.name, |_| DUPLICATE_TOPIC);
-    for (topic, may) in named.iter_mut().filter(|(_, once)| once.is_ok()) {
-        *may = may_grow(requester, topic);
+    let mut entries = distinct(&request.topics, |topic| &topic.name, |_| DUPLICATE_TOPIC);
+    for (topic, status) in entries.iter_mut().filter(|(_, unique)| unique.is_ok()) {
+        *status = authorize(requester, topic);
     }
-    let added = named
+    let added = entries
         .iter()
-        .filter(|(_, may)| may.is_ok())
+        .filter(|(_, status)| status.is_ok())
         .filter_map(|(topic, _)| {
-            let known = draft.image.topics.get(&topic.name)?.partitions.len();
-            usize::try_from(topic.count).ok()?.checked_sub(known)
+            let current = draft.image.topics.get(&topic.name)?.partitions.len();
+            usize::try_from(topic.count).ok()?.checked_sub(current)
         });
-    // Before any is placed: a number is short, whatever it asks for. This is the behaviour of Kafka 4.4.
+    // Check before placement, as Kafka 4.4 does: a small request can specify a huge partition count.
     if added.fold(0, usize::saturating_add) > BATCH_RECORDS_MAX {
-        let refusal = Refusal::new(
+        let error = ApiError::new(
             ErrorCode::PolicyViolation,
             "Excessively large number of additional partitions per request.",
         );
         return CreatePartitionsResponse {
-            results: refused_all(request, &refusal),
+            results: error_results(request, &error),
             ..Default::default()
         };
     }
-    let mut plans = Vec::with_capacity(named.len());
-    for (topic, may) in named {
-        let plan = may.and_then(|()| plan(draft, random, topic));
+    let mut plans = Vec::with_capacity(entries.len());
+    for (topic, status) in entries {
+        let plan = status.and_then(|()| plan(draft, random, topic));
         plans.push((
             topic,
-            plan.and_then(|plan| allowance.take(plan.len()).map(|()| plan)),
+            plan.and_then(|plan| quota.consume(plan.len()).map(|()| plan)),
         ));
     }
     let partitions = plans.iter().filter_map(|(_, plan)| plan.as_ref().ok()).flatten();
     let sizes = partitions.map(|replicas| partition_size(replicas));
-    let results = match draft.make_room(sizes) {
-        Err(refusal) => refused_all(request, &refusal),
+    let results = match draft.reserve(sizes) {
+        Err(error) => error_results(request, &error),
         Ok(()) => plans
             .into_iter()
             .map(|(topic, plan)| match plan {
@@ -71,89 +71,93 @@ pub(crate) fn grow(
                         ..Default::default()
                     }
                 }
-                Err(refusal) => refused(topic, refusal),
+                Err(error) => error_result(topic, error),
             })
             .collect(),
     };
     CreatePartitionsResponse {
-        throttle_time_ms: allowance.throttle_time_ms(),
+        throttle_time_ms: quota.throttle_time_ms(),
         results,
         ..Default::default()
     }
 }
 
-fn refused_all(request: &CreatePartitionsRequest, refusal: &Refusal) -> Vec<GrownTopic> {
+fn error_results(request: &CreatePartitionsRequest, error: &ApiError) -> Vec<GrownTopic> {
     let topics = request.topics.iter();
-    topics.map(|topic| refused(topic, refusal.clone())).collect()
+    topics.map(|topic| error_result(topic, error.clone())).collect()
 }
 
-fn refused(topic: &GrowingTopic, refusal: Refusal) -> GrownTopic {
+fn error_result(topic: &GrowingTopic, error: ApiError) -> GrownTopic {
     GrownTopic {
         name: topic.name.clone(),
-        error_code: refusal.error,
-        error_message: refusal.message,
+        error_code: error.code,
+        error_message: error.message,
         ..Default::default()
     }
 }
 
-fn may_grow(requester: &dyn Requester, topic: &GrowingTopic) -> Result<(), Refusal> {
-    if requester.may(AclOperation::Alter, ResourceType::Topic, &topic.name) {
+fn authorize(requester: &dyn Requester, topic: &GrowingTopic) -> Result<(), ApiError> {
+    if requester.authorize(AclOperation::Alter, ResourceType::Topic, &topic.name) {
         Ok(())
     } else {
         Err(ErrorCode::TopicAuthorizationFailed.into())
     }
 }
 
-/// The replicas of the new partitions.
+/// Validates the request for one topic and returns the replicas of each new partition.
 fn plan(
     draft: &Draft<'_>,
     random: &mut fastrand::Rng,
     topic: &GrowingTopic,
-) -> Result<Vec<NodeIds>, Refusal> {
-    let known = draft
+) -> Result<Vec<NodeIds>, ApiError> {
+    let existing = draft
         .image
         .topics
         .get(&topic.name)
         .ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    let now = known.partitions.len();
-    let refuse = |error, why: String| Err(Refusal::new(error, why));
-    let more = match usize::try_from(topic.count) {
-        Ok(count) if count > now => count - now,
-        Ok(count) if count == now => {
-            return refuse(
+    let current = existing.partitions.len();
+    let reject = |code, reason: String| Err(ApiError::new(code, reason));
+    let additional = match usize::try_from(topic.count) {
+        Ok(count) if count > current => count - current,
+        Ok(count) if count == current => {
+            return reject(
                 ErrorCode::InvalidPartitions,
-                format!("Topic already has {now} partition(s)."),
+                format!("Topic already has {current} partition(s)."),
             );
         }
         _ => {
-            return refuse(
+            return reject(
                 ErrorCode::InvalidPartitions,
                 format!(
-                    "The topic {} currently has {now} partition(s); {} would not be an increase.",
+                    "The topic {} currently has {current} partition(s); {} would not be an increase.",
                     topic.name, topic.count
                 ),
             );
         }
     };
-    let first = known.partitions.values().next();
+    let first = existing.partitions.values().next();
     let factor = first.map_or(1, Partition::replication_factor);
     let Some(assignments) = topic.assignments.as_ref().filter(|list| !list.is_empty()) else {
-        let mut placement = Placement::new(draft.image.brokers.values(), random);
-        let replicas = placement.check(i16::try_from(factor).unwrap_or(i16::MAX), draft.level())?;
-        return Ok((0..more).map(|_| placement.next(replicas)).collect());
+        let mut placement = ReplicaPlacer::new(draft.image.brokers.values(), random);
+        let replicas = placement.check(
+            i16::try_from(factor).unwrap_or(i16::MAX),
+            draft.metadata_version(),
+        )?;
+        return Ok((0..additional).map(|_| placement.next(replicas)).collect());
     };
-    if assignments.len() != more {
-        return refuse(
+    if assignments.len() != additional {
+        return reject(
             ErrorCode::InvalidReplicaAssignment,
             format!(
-                "Attempted to add {more} additional partition(s), but only {} assignment(s) were specified.",
+                "Attempted to add {additional} additional partition(s), but only {} assignment(s) were \
+                 specified.",
                 assignments.len()
             ),
         );
     }
-    for (assigned, number) in assignments.iter().zip(now..) {
-        let number = PartitionId(i32::try_from(number).expect("it is below the requested count"));
-        check_new_replicas(draft, number, &assigned.broker_ids, factor)?;
+    for (assigned, index) in assignments.iter().zip(current..) {
+        let index = PartitionId(i32::try_from(index).expect("the index is below the requested count"));
+        check_new_replicas(draft, index, &assigned.broker_ids, factor)?;
     }
     Ok(assignments
         .iter()
@@ -162,11 +166,15 @@ fn plan(
 }
 
 fn write(draft: &mut Draft<'_>, topic: &GrowingTopic, plan: Vec<NodeIds>) {
-    let known = draft.image.topics.get(&topic.name).expect("it was found");
-    let (id, first) = (known.id, known.partitions.len());
-    for (at, replicas) in plan.into_iter().enumerate() {
-        let number = i32::try_from(first + at).expect("the count is of that type");
-        let partition = new_partition(draft, id, PartitionId(number), replicas);
+    let existing = draft
+        .image
+        .topics
+        .get(&topic.name)
+        .expect("the topic was found during validation");
+    let (id, first) = (existing.id, existing.partitions.len());
+    for (position, replicas) in plan.into_iter().enumerate() {
+        let index = i32::try_from(first + position).expect("the requested count is an i32");
+        let partition = new_partition(draft, id, PartitionId(index), replicas);
         draft.push(partition);
     }
 }

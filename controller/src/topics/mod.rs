@@ -1,4 +1,4 @@
-//! Topics: made, grown, deleted, and where their replicas go.
+//! Topic creation and deletion, partition creation, and replica placement.
 
 mod create;
 mod create_partitions;
@@ -7,6 +7,6 @@ mod names;
 mod placement;
 
 pub(crate) use create::{check_replicas, create};
-pub(crate) use create_partitions::grow;
+pub(crate) use create_partitions::create_partitions;
 pub(crate) use delete::delete;
 pub(crate) use names::check_name;

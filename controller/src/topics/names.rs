@@ -1,32 +1,32 @@
-//! What a topic may be called.
+//! Topic name validation.
 //!
-//! Source: Kafka's rules for topic names; KAFKA-13743 (names that metrics cannot tell apart).
+//! Source: Kafka's rules for topic names; KAFKA-13743 (names that collide in metrics).
 
 use kraft_bridge_metadata::image::Topics;
 use kraft_bridge_protocol::rpc::{ErrorCode, METADATA_TOPIC};
 
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 
-/// Longest name in characters: directories and files are named after topics.
+/// Maximum name length in characters. Directory and file names are derived from it.
 const LENGTH_MAX: usize = 249;
 
-/// Whether a topic of this name may be created.
-pub(super) fn check(topics: &Topics, name: &str) -> Result<(), Refusal> {
+/// Checks that a topic with this name can be created.
+pub(super) fn check(topics: &Topics, name: &str) -> Result<(), ApiError> {
     if name == METADATA_TOPIC {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::InvalidRequest,
             format!("Creation of internal topic {METADATA_TOPIC} is prohibited."),
         ));
     }
     if topics.get(name).is_some() {
-        return Err(Refusal::new(
+        return Err(ApiError::new(
             ErrorCode::TopicAlreadyExists,
             format!("Topic '{name}' already exists."),
         ));
     }
     check_name(name)?;
-    match topics.same_to_metrics(name).next() {
-        Some(other) => Err(Refusal::new(
+    match topics.colliding(name).next() {
+        Some(other) => Err(ApiError::new(
             ErrorCode::InvalidTopicException,
             format!("Topic '{name}' collides with existing topic: {other}"),
         )),
@@ -34,27 +34,27 @@ pub(super) fn check(topics: &Topics, name: &str) -> Result<(), Refusal> {
     }
 }
 
-/// Whether it is a name for topics at all.
-pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
+/// Checks that `name` is a legal topic name.
+pub(crate) fn check_name(name: &str) -> Result<(), ApiError> {
     let reason = if name.is_empty() {
         "the empty string is not allowed".to_owned()
     } else if name == "." || name == ".." {
         format!("'{name}' is not allowed")
     } else if name.chars().count() > LENGTH_MAX {
         format!("the length of '{name}' is longer than the max allowed length {LENGTH_MAX}")
-    } else if !name.chars().all(is_letter) {
+    } else if !name.chars().all(is_legal_char) {
         format!("'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
     } else {
         return Ok(());
     };
-    Err(Refusal::new(
+    Err(ApiError::new(
         ErrorCode::InvalidTopicException,
         format!("Topic name is invalid: {reason}"),
     ))
 }
 
-fn is_letter(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
+fn is_legal_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-')
 }
 
 #[cfg(test)]
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_checked_as_kafkas_are() {
+    fn name_validation_matches_kafka() {
         let mut image = MetadataImage::default();
         for (number, name) in ["a.b", "taken"].into_iter().enumerate() {
             let topic = TopicRecord {
@@ -82,17 +82,17 @@ mod tests {
         }
         let too_long = "x".repeat(LENGTH_MAX + 1);
         for name in ["", ".", "..", "a b", "ä", "a/b", "a_b", &too_long] {
-            let refusal = check(&image.topics, name).unwrap_err();
-            assert_eq!(refusal.error, ErrorCode::InvalidTopicException, "{name}");
+            let rejection = check(&image.topics, name).unwrap_err();
+            assert_eq!(rejection.code, ErrorCode::InvalidTopicException, "{name}");
         }
-        let error = |name| check(&image.topics, name).unwrap_err().error;
+        let error = |name| check(&image.topics, name).unwrap_err().code;
         assert_eq!(error("taken"), ErrorCode::TopicAlreadyExists);
         assert_eq!(error(METADATA_TOPIC), ErrorCode::InvalidRequest);
-        let gone = RemoveTopicRecord {
+        let removal = RemoveTopicRecord {
             topic_id: Uuid::from_u128(1),
             ..Default::default()
         };
-        image.replay(gone.into()).unwrap();
-        assert_eq!(check(&image.topics, "a_b"), Ok(()), "a.b is gone");
+        image.replay(removal.into()).unwrap();
+        assert_eq!(check(&image.topics, "a_b"), Ok(()), "a.b was deleted");
     }
 }

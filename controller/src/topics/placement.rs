@@ -1,15 +1,15 @@
-//! Which brokers get the replicas of new partitions: spread over racks, with leaders and followers even.
+//! Rack-aware replica placement for new partitions. Spreads leaders and followers evenly.
 //!
 //! ```text
 //!  racks     a: 1 4     b: 2     c: 3 5         partition 0   1 2 3
-//!            one from each in turn, the first   partition 1   2 5 4
-//!            moving on with each partition      partition 2   3 1 2
+//!            one broker per rack in turn; the   partition 1   2 5 4
+//!            first rack rotates per partition   partition 2   3 1 2
 //! ```
 //!
-//! A broker that is fenced gets a replica only where its rack has nobody in service left, and none leads. One that shuts
-//! down, or all of whose directories are cordoned, gets none.
+//! A fenced broker gets a replica only if its rack has no active broker left, and is never the leader. A
+//! broker that is shutting down, or whose directories are all cordoned, gets none.
 //!
-//! Source: the goals of Kafka's striped placement (KIP-36); where replicas go is left to the controller.
+//! Source: the goals of Kafka's striped placement (KIP-36). The exact assignment is up to the controller.
 
 use std::collections::BTreeMap;
 
@@ -18,31 +18,31 @@ use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{NodeId, NodeIds};
 
-use crate::decision::Refusal;
+use crate::decision::ApiError;
 
-/// Deals out brokers, from a random beginning.
-pub(crate) struct Placement {
+/// Assigns replicas round-robin, from a random starting point.
+pub(crate) struct ReplicaPlacer {
     racks: Vec<Rack>,
-    /// Those racks that have somebody to lead.
-    leading: Vec<usize>,
-    /// Partitions so far, from a random beginning on.
+    /// Indexes of the racks that have an active broker.
+    leader_racks: Vec<usize>,
+    /// Partition counter, which starts at a random value.
     turn: usize,
 }
 
-/// The brokers of a rack, those in service first.
+/// The brokers of a rack. Active brokers are assigned first.
 struct Rack {
     active: Vec<NodeId>,
     fenced: Vec<NodeId>,
 }
 
-impl Placement {
-    /// Deals to these brokers.
+impl ReplicaPlacer {
+    /// Creates a placer for these brokers.
     pub(crate) fn new<'a>(
         brokers: impl Iterator<Item = &'a BrokerRegistration>,
         random: &mut fastrand::Rng,
-    ) -> Placement {
+    ) -> ReplicaPlacer {
         let mut racks: BTreeMap<Option<&str>, Rack> = BTreeMap::new();
-        for broker in brokers.filter(|broker| takes_replicas(broker)) {
+        for broker in brokers.filter(|broker| accepts_replicas(broker)) {
             let rack = racks.entry(broker.rack.as_deref()).or_insert_with(|| Rack {
                 active: Vec::new(),
                 fenced: Vec::new(),
@@ -60,16 +60,16 @@ impl Placement {
             random.shuffle(&mut rack.active);
             random.shuffle(&mut rack.fenced);
         }
-        let leading = (0..racks.len()).filter(|at| !racks[*at].active.is_empty());
-        Placement {
-            leading: leading.collect(),
+        let leader_racks = (0..racks.len()).filter(|index| !racks[*index].active.is_empty());
+        ReplicaPlacer {
+            leader_racks: leader_racks.collect(),
             racks,
             turn: random.usize(..1 << 20),
         }
     }
 
-    /// Whether so many replicas can be placed.
-    pub(crate) fn check(&self, replication_factor: i16, level: MetadataVersion) -> Result<usize, Refusal> {
+    /// Checks that the replication factor can be satisfied, and returns it.
+    pub(crate) fn check(&self, replication_factor: i16, level: MetadataVersion) -> Result<usize, ApiError> {
         let (or_all_cordoned, or_some_cordoned) = match level >= MetadataVersion::CORDONED_DIRECTORIES {
             true => (
                 ", or have all their log directories cordoned",
@@ -77,16 +77,16 @@ impl Placement {
             ),
             false => ("", ""),
         };
-        let refuse = |why: String| Err(Refusal::new(ErrorCode::InvalidReplicationFactor, why));
+        let reject = |reason: String| Err(ApiError::new(ErrorCode::InvalidReplicationFactor, reason));
         let brokers: usize = self.racks.iter().map(Rack::len).sum();
         match usize::try_from(replication_factor) {
-            Err(_) | Ok(0) => refuse(format!(
+            Err(_) | Ok(0) => reject(format!(
                 "Invalid replication factor {replication_factor}: the replication factor must be positive."
             )),
-            Ok(_) if self.leading.is_empty() => {
-                refuse(format!("All brokers are currently fenced{or_all_cordoned}."))
+            Ok(_) if self.leader_racks.is_empty() => {
+                reject(format!("All brokers are currently fenced{or_all_cordoned}."))
             }
-            Ok(replicas) if replicas > brokers => refuse(format!(
+            Ok(replicas) if replicas > brokers => reject(format!(
                 "The target replication factor of {replicas} cannot be reached because only {brokers} \
                  broker(s) are registered{or_some_cordoned}."
             )),
@@ -94,18 +94,19 @@ impl Placement {
         }
     }
 
-    /// The brokers of the next partition, the preferred leader first; as many as [`Placement::check`] has allowed.
+    /// Returns the next partition's replicas, preferred leader first. `replicas` must have passed
+    /// [`ReplicaPlacer::check`].
     pub(crate) fn next(&mut self, replicas: usize) -> NodeIds {
         let turn = self.turn;
         self.turn += 1;
-        let (leading, racks) = (&self.leading, self.racks.len());
-        // Leaders alternate among the racks; a round later another broker of each rack has its turn.
-        let (round, first) = (turn / leading.len(), leading[turn % leading.len()]);
-        // One from each rack, then another from each that has so many.
-        let dealt = (0..).flat_map(|dealt| (first..first + racks).map(move |at| (at % racks, dealt)));
-        let dealt = dealt.filter_map(|(at, dealt)| self.racks[at].nth(round, dealt));
-        let mut chosen: NodeIds = dealt.take(replicas).collect();
-        // The others of the first rack begin elsewhere with each turn, so that followers are spread too.
+        let (leader_racks, racks) = (&self.leader_racks, self.racks.len());
+        // Leaders rotate among the racks. Each round uses the next broker of each rack.
+        let (round, first) = (turn / leader_racks.len(), leader_racks[turn % leader_racks.len()]);
+        // Take one broker from each rack, then a second from each rack that has one, and so on.
+        let picks = (0..).flat_map(|picks| (first..first + racks).map(move |index| (index % racks, picks)));
+        let picks = picks.filter_map(|(index, picks)| self.racks[index].nth(round, picks));
+        let mut chosen: NodeIds = picks.take(replicas).collect();
+        // Rotate the followers in each round so that they are spread evenly too.
         chosen[1..].rotate_left(round % (replicas - 1).max(1));
         chosen
     }
@@ -116,18 +117,18 @@ impl Rack {
         self.active.len() + self.fenced.len()
     }
 
-    /// The broker that is dealt after so many others of the rack, in a round.
-    fn nth(&self, round: usize, dealt: usize) -> Option<NodeId> {
-        let turned = |list: &[NodeId], dealt: usize| list[(round + dealt) % list.len()];
-        if dealt < self.active.len() {
-            return Some(turned(&self.active, dealt));
+    /// Returns the rack's `n`th broker in the given round.
+    fn nth(&self, round: usize, n: usize) -> Option<NodeId> {
+        let rotated = |list: &[NodeId], n: usize| list[(round + n) % list.len()];
+        if n < self.active.len() {
+            return Some(rotated(&self.active, n));
         }
-        let dealt = dealt - self.active.len();
-        (dealt < self.fenced.len()).then(|| turned(&self.fenced, dealt))
+        let n = n - self.active.len();
+        (n < self.fenced.len()).then(|| rotated(&self.fenced, n))
     }
 }
 
-fn takes_replicas(broker: &BrokerRegistration) -> bool {
+fn accepts_replicas(broker: &BrokerRegistration) -> bool {
     let is_cordoned = broker.cordoned_log_dirs.as_ref().is_some_and(|cordoned| {
         !broker.log_dirs.is_empty()
             && broker
@@ -135,7 +136,7 @@ fn takes_replicas(broker: &BrokerRegistration) -> bool {
                 .iter()
                 .all(|directory| cordoned.contains(directory))
     });
-    // One that has stopped may come back; one that is about to stop is not to get anything more.
+    // A stopped broker may return, but one that is shutting down gets no new replicas.
     let is_stopping = broker.in_controlled_shutdown && !broker.fenced;
     !is_stopping && !is_cordoned
 }
@@ -148,7 +149,7 @@ mod tests {
 
     use super::*;
 
-    /// Brokers from 0 on, each with its rack, and whether it is fenced.
+    /// Builds brokers with ids from 0, from `(rack, is_fenced)` pairs.
     fn brokers(racks: &[(u8, bool)]) -> Vec<BrokerRegistration> {
         let brokers = racks.iter().zip(0..);
         let brokers = brokers.map(|((rack, fenced), id)| BrokerRegistration {
@@ -165,31 +166,33 @@ mod tests {
     }
 
     #[test]
-    fn leaders_and_followers_are_even_over_brokers_of_even_racks() {
+    fn leaders_and_followers_are_balanced_over_equal_racks() {
         for (racks, per_rack) in [(1, 6), (2, 3), (3, 2), (6, 1)] {
-            let racks: Vec<(u8, bool)> = (0..racks * per_rack).map(|at| (at % racks, false)).collect();
+            let racks: Vec<(u8, bool)> = (0..racks * per_rack)
+                .map(|index| (index % racks, false))
+                .collect();
             let brokers = brokers(&racks);
-            let mut placement = Placement::new(brokers.iter(), &mut fastrand::Rng::with_seed(7));
+            let mut placement = ReplicaPlacer::new(brokers.iter(), &mut fastrand::Rng::with_seed(7));
             let placed: Vec<NodeIds> = (0..600).map(|_| placement.next(3)).collect();
-            let leads = |id: NodeId| placed.iter().filter(|list| list[0] == id).count();
-            let has = |id: NodeId| placed.iter().filter(|list| list.contains(&id)).count();
+            let leader_count = |id: NodeId| placed.iter().filter(|list| list[0] == id).count();
+            let replica_count = |id: NodeId| placed.iter().filter(|list| list.contains(&id)).count();
             let ids = brokers.iter().map(|broker| broker.broker_id);
-            assert!(spread(ids.clone().map(leads)) <= 1, "{racks:?}");
-            assert!(spread(ids.map(has)) <= 60, "{racks:?}");
+            assert!(spread(ids.clone().map(leader_count)) <= 1, "{racks:?}");
+            assert!(spread(ids.map(replica_count)) <= 60, "{racks:?}");
         }
     }
 
     proptest! {
         #[test]
-        fn replicas_are_of_different_brokers_over_as_many_racks_as_there_are_and_the_first_is_in_service(
+        fn replicas_are_distinct_span_racks_and_have_an_active_leader(
             racks in prop::collection::vec((0u8..4, any::<bool>()), 1..9),
             replicas in 1i16..6,
             seed: u64,
         ) {
             let brokers = brokers(&racks);
-            let mut placement = Placement::new(brokers.iter(), &mut fastrand::Rng::with_seed(seed));
-            let all = racks.iter().map(|(rack, _)| rack).collect::<BTreeSet<_>>().len();
-            match placement.check(replicas, MetadataVersion::UNTOLD) {
+            let mut placement = ReplicaPlacer::new(brokers.iter(), &mut fastrand::Rng::with_seed(seed));
+            let rack_count = racks.iter().map(|(rack, _)| rack).collect::<BTreeSet<_>>().len();
+            match placement.check(replicas, MetadataVersion::INITIAL) {
                 Err(_) => prop_assert!(
                     racks.iter().all(|(_, fenced)| *fenced) || racks.len() < usize::try_from(replicas).unwrap()
                 ),
@@ -199,7 +202,7 @@ mod tests {
                     let distinct: BTreeSet<_> = chosen.iter().collect();
                     let chosen_racks: BTreeSet<_> = chosen.iter().map(|id| &broker(id).rack).collect();
                     prop_assert_eq!(distinct.len(), replicas);
-                    prop_assert_eq!(chosen_racks.len(), replicas.min(all));
+                    prop_assert_eq!(chosen_racks.len(), replicas.min(rack_count));
                     prop_assert!(!broker(&chosen[0]).fenced);
                 },
             }

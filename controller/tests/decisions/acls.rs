@@ -6,8 +6,8 @@ use kraft_bridge_protocol::rpc::{
     DescribeAclsRequest, ErrorCode, FilteredAcls,
 };
 
-use crate::bed::{ALICE, Bed, LEVEL, registration};
-use crate::migration::copied;
+use crate::fixture::{ALICE, ControllerFixture, LEVEL, registration};
+use crate::migration::zk_topic;
 
 const ANY: i8 = 1;
 const MATCH: i8 = 2;
@@ -20,7 +20,7 @@ const WRITE: i8 = 4;
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 
-/// Alice may read topics.
+/// Returns an ACL that allows Alice to read the matching topics.
 fn acl(name: &str, pattern: i8) -> AclCreation {
     AclCreation {
         resource_type: TOPIC,
@@ -34,7 +34,7 @@ fn acl(name: &str, pattern: i8) -> AclCreation {
     }
 }
 
-/// Everything.
+/// Returns a filter that matches every ACL.
 fn any() -> AclFilter {
     AclFilter {
         resource_type_filter: ANY,
@@ -45,46 +45,46 @@ fn any() -> AclFilter {
     }
 }
 
-impl Bed {
-    fn allow(&mut self, creations: Vec<AclCreation>) -> Vec<ErrorCode> {
+impl ControllerFixture {
+    fn create_acls(&mut self, creations: Vec<AclCreation>) -> Vec<ErrorCode> {
         let request = CreateAclsRequest {
             creations,
             ..Default::default()
         };
-        match self.ask(AnyRequest::CreateAcls(request)) {
+        match self.send(AnyRequest::CreateAcls(request)) {
             AnyResponse::CreateAcls(response) => {
                 response.results.iter().map(|result| result.error_code).collect()
             }
-            answer => panic!("{answer:?}"),
+            other => panic!("{other:?}"),
         }
     }
 
-    fn forget(&mut self, filters: Vec<AclFilter>) -> Vec<FilteredAcls> {
+    fn delete_acls(&mut self, filters: Vec<AclFilter>) -> Vec<FilteredAcls> {
         let request = DeleteAclsRequest {
             filters,
             ..Default::default()
         };
-        match self.ask(AnyRequest::DeleteAcls(request)) {
+        match self.send(AnyRequest::DeleteAcls(request)) {
             AnyResponse::DeleteAcls(response) => response.filter_results,
-            answer => panic!("{answer:?}"),
+            other => panic!("{other:?}"),
         }
     }
 }
 
 #[test]
-fn an_acl_is_added_once() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    let errors = bed.allow(vec![acl("a", LITERAL), acl("a", LITERAL), acl("a", PREFIXED)]);
+fn duplicate_acl_is_added_once() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    let errors = fixture.create_acls(vec![acl("a", LITERAL), acl("a", LITERAL), acl("a", PREFIXED)]);
     assert_eq!(errors, [ErrorCode::None; 3]);
-    assert_eq!(bed.replica.acls.values().count(), 2);
-    let before = bed.end;
-    assert_eq!(bed.allow(vec![acl("a", LITERAL)]), [ErrorCode::None]);
-    assert_eq!(bed.end, before, "it is there already");
+    assert_eq!(fixture.replica.acls.values().count(), 2);
+    let before = fixture.end;
+    assert_eq!(fixture.create_acls(vec![acl("a", LITERAL)]), [ErrorCode::None]);
+    assert_eq!(fixture.end, before, "the ACL already exists");
 }
 
 #[test]
-fn an_acl_that_means_nothing_is_refused_and_the_others_are_added() {
-    let mut bed = Bed::new(LEVEL, &[]);
+fn invalid_acl_is_rejected_and_the_others_are_added() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
     let change = |change: fn(&mut AclCreation)| {
         let mut acl = acl("a", LITERAL);
         change(&mut acl);
@@ -102,16 +102,16 @@ fn an_acl_that_means_nothing_is_refused_and_the_others_are_added() {
         change(|acl| "alice".clone_into(&mut acl.principal)),
     ];
     for bad in bad {
-        let errors = bed.allow(vec![bad.clone(), acl(&format!("{bad:?}"), LITERAL)]);
+        let errors = fixture.create_acls(vec![bad.clone(), acl(&format!("{bad:?}"), LITERAL)]);
         assert_eq!(errors, [ErrorCode::InvalidRequest, ErrorCode::None], "{bad:?}");
     }
 }
 
 #[test]
-fn an_acl_that_zookeeper_cannot_hold_is_refused_until_the_cluster_cannot_go_back() {
-    let mut bed = Bed::awaiting(&[1]);
-    bed.copy(copied("t", &[1], &[1], Some(1))).unwrap();
-    let errors = bed.allow(vec![
+fn acl_with_invalid_znode_name_is_rejected_until_finalized() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.copy(zk_topic("t", &[1], &[1], Some(1))).unwrap();
+    let errors = fixture.create_acls(vec![
         acl("team/app", LITERAL),
         acl("..", PREFIXED),
         acl("team", LITERAL),
@@ -124,18 +124,21 @@ fn an_acl_that_zookeeper_cannot_hold_is_refused_until_the_cluster_cannot_go_back
             ErrorCode::None
         ]
     );
-    bed.fence(1);
-    bed.join_as(registration(1, 2));
-    bed.finalize().unwrap();
-    assert_eq!(bed.allow(vec![acl("team/app", LITERAL)]), [ErrorCode::None]);
+    fixture.fence(1);
+    fixture.join_as(registration(1, 2));
+    fixture.finalize().unwrap();
+    assert_eq!(
+        fixture.create_acls(vec![acl("team/app", LITERAL)]),
+        [ErrorCode::None]
+    );
 }
 
 #[test]
-fn filters_let_through_what_they_match() {
-    let mut bed = Bed::new(LEVEL, &[]);
+fn filters_select_matching_acls() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
     let mut writes = acl("orders", LITERAL);
     (writes.operation, writes.permission_type, writes.host) = (WRITE, DENY, "10.0.0.1".to_owned());
-    bed.allow(vec![
+    fixture.create_acls(vec![
         acl("orders", LITERAL),
         acl("ord", PREFIXED),
         acl("*", LITERAL),
@@ -193,7 +196,7 @@ fn filters_let_through_what_they_match() {
         ),
     ] {
         let described = describe_acls(
-            &bed.replica,
+            &fixture.replica,
             &DescribeAclsRequest {
                 resource_type_filter: filter.resource_type_filter,
                 resource_name_filter: filter.resource_name_filter.clone(),
@@ -215,10 +218,10 @@ fn filters_let_through_what_they_match() {
 }
 
 #[test]
-fn an_acl_that_several_filters_find_is_removed_once() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    bed.allow(vec![acl("a", LITERAL), acl("b", LITERAL)]);
-    let of_a = AclFilter {
+fn acl_matched_by_several_filters_is_removed_once() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    fixture.create_acls(vec![acl("a", LITERAL), acl("b", LITERAL)]);
+    let only_a = AclFilter {
         resource_name_filter: Some("a".to_owned()),
         ..any()
     };
@@ -226,9 +229,9 @@ fn an_acl_that_several_filters_find_is_removed_once() {
         operation: 99,
         ..any()
     };
-    let results = bed.forget(vec![any(), of_a, unknown]);
+    let results = fixture.delete_acls(vec![any(), only_a, unknown]);
     let found: Vec<usize> = results.iter().map(|result| result.matching_acls.len()).collect();
     assert_eq!(found, [2, 1, 0]);
     assert_eq!(results[2].error_code, ErrorCode::InvalidRequest);
-    assert_eq!(bed.replica.acls.values().count(), 0);
+    assert_eq!(fixture.replica.acls.values().count(), 0);
 }

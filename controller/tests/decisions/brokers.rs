@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Controller, Settings, unchanged_by};
+use kraft_bridge_controller::{Controller, ControllerSettings, fast_heartbeat_response};
 use kraft_bridge_metadata::records::{
     BrokerRegistrationChangeRecord, ControlledShutdownChange, NewLeader, PartitionChangeRecord,
 };
@@ -12,27 +12,31 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, PartitionId, ProducerId, Uuid};
 
-use crate::bed::{Bed, CLUSTER, LEVEL, NEWEST, nodes, registration, topic};
+use crate::fixture::{CLUSTER, ControllerFixture, LEVEL, NEWEST, nodes, registration, topic};
 
-const SESSION: Duration = Duration::from_secs(9);
+const SESSION_TIMEOUT: Duration = Duration::from_secs(9);
 
 #[test]
-fn a_broker_is_fenced_until_it_has_applied_its_own_registration() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    let epoch = bed.register(registration(1, 1)).unwrap();
-    assert_eq!(epoch, BrokerEpoch(10), "the offset of its registration");
-    let early = bed.beat(1, epoch, |beat| {
-        beat.current_metadata_offset = Offset(epoch.0 - 1)
+fn broker_stays_fenced_until_it_replays_its_registration() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    let epoch = fixture.register(registration(1, 1)).unwrap();
+    assert_eq!(
+        epoch,
+        BrokerEpoch(10),
+        "the epoch is the offset of the registration"
+    );
+    let early = fixture.heartbeat(1, epoch, |request| {
+        request.current_metadata_offset = Offset(epoch.0 - 1)
     });
     assert!(early.is_fenced && !early.is_caught_up);
-    let waiting = bed.beat(1, epoch, |beat| beat.want_fence = true);
+    let waiting = fixture.heartbeat(1, epoch, |request| request.want_fence = true);
     assert!(waiting.is_fenced && waiting.is_caught_up);
-    let ready = bed.beat(1, epoch, |_| {});
+    let ready = fixture.heartbeat(1, epoch, |_| {});
     assert!(!ready.is_fenced && ready.is_caught_up);
 }
 
 #[test]
-fn a_registration_is_refused_for_what_is_wrong_with_it() {
+fn invalid_registrations_are_rejected() {
     type Change = fn(&mut BrokerRegistrationRequest);
     let cases: [(Change, ErrorCode); 9] = [
         (
@@ -66,129 +70,136 @@ fn a_registration_is_refused_for_what_is_wrong_with_it() {
             ErrorCode::UnsupportedVersion,
         ),
     ];
-    let mut bed = Bed::new(LEVEL, &[1]);
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
     for (change, error) in cases {
         let mut request = registration(2, 1);
         change(&mut request);
-        assert_eq!(bed.register(request), Err(error));
+        assert_eq!(fixture.register(request), Err(error));
     }
 }
 
-/// It was killed because it took too long, and whoever has killed it starts it again.
+/// The broker was killed during a slow shutdown and restarted.
 #[test]
-fn a_broker_that_was_stopping_may_come_back_at_once() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("t", &[&[1]]));
-    let first = bed.epoch(1);
-    let stopping = bed.beat(1, first, |beat| beat.want_shut_down = true);
-    assert!(!stopping.should_shut_down, "nobody else can lead");
-    assert!(bed.register(registration(1, 2)).is_ok());
+fn broker_in_controlled_shutdown_can_reregister_immediately() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("t", &[&[1]]));
+    let first = fixture.epoch(1);
+    let stopping = fixture.heartbeat(1, first, |request| request.want_shut_down = true);
+    assert!(
+        !stopping.should_shut_down,
+        "no other replica can become the leader"
+    );
+    assert!(fixture.register(registration(1, 2)).is_ok());
 }
 
 #[test]
-fn another_run_of_a_broker_is_taken_only_once_the_first_is_silent_or_fenced() {
-    let mut bed = Bed::new(LEVEL, &[1]);
-    let first = bed.epoch(1);
+fn new_incarnation_is_rejected_while_the_old_one_is_active() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
+    let first = fixture.epoch(1);
     assert_eq!(
-        bed.register(registration(1, 2)),
+        fixture.register(registration(1, 2)),
         Err(ErrorCode::DuplicateBrokerRegistration)
     );
-    bed.beat(1, first, |beat| beat.want_fence = true);
-    let second = bed.register(registration(1, 2)).unwrap();
+    fixture.heartbeat(1, first, |request| request.want_fence = true);
+    let second = fixture.register(registration(1, 2)).unwrap();
     assert!(second > first);
-    assert_eq!(bed.beat(1, first, |_| {}).error_code, ErrorCode::StaleBrokerEpoch);
+    assert_eq!(
+        fixture.heartbeat(1, first, |_| {}).error_code,
+        ErrorCode::StaleBrokerEpoch
+    );
 }
 
 #[test]
-fn the_same_run_may_register_again_and_stays_in_service() {
-    let mut bed = Bed::new(LEVEL, &[1]);
-    let epoch = bed.epoch(1);
+fn same_incarnation_reregisters_and_stays_unfenced() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
+    let epoch = fixture.epoch(1);
     let mut again = registration(1, 1);
     again.log_dirs.push(Uuid::from_u128(77_777));
-    assert_eq!(bed.register(again), Ok(epoch));
-    let broker = &bed.replica.brokers[&NodeId(1)];
+    assert_eq!(fixture.register(again), Ok(epoch));
+    let broker = &fixture.replica.brokers[&NodeId(1)];
     assert!(!broker.fenced);
     assert_eq!(broker.log_dirs.len(), 2);
 }
 
 #[test]
-fn a_broker_that_only_says_that_it_lives_needs_no_decision() {
-    let bed = Bed::new(NEWEST, &[1, 2]);
-    let beat = BrokerHeartbeatRequest {
+fn plain_heartbeat_takes_the_fast_path() {
+    let fixture = ControllerFixture::new(NEWEST, &[1, 2]);
+    let request = BrokerHeartbeatRequest {
         broker_id: NodeId(1),
-        broker_epoch: bed.epoch(1),
-        current_metadata_offset: bed.end,
+        broker_epoch: fixture.epoch(1),
+        current_metadata_offset: fixture.end,
         ..Default::default()
     };
-    let failed = bed.replica.brokers[&NodeId(1)].log_dirs.clone();
+    let failed = fixture.replica.brokers[&NodeId(1)].log_dirs.clone();
     let is_unchanged = |change: &dyn Fn(&mut BrokerHeartbeatRequest)| {
-        let mut beat = beat.clone();
-        change(&mut beat);
-        unchanged_by(&bed.replica, &beat).is_some()
+        let mut request = request.clone();
+        change(&mut request);
+        fast_heartbeat_response(&fixture.replica, &request).is_some()
     };
     assert!(is_unchanged(&|_| {}));
-    assert!(!is_unchanged(&|beat| beat.broker_epoch = bed.epoch(2)));
-    assert!(!is_unchanged(&|beat| beat.want_fence = true));
-    assert!(!is_unchanged(&|beat| beat.want_shut_down = true));
-    assert!(!is_unchanged(&|beat| beat.offline_log_dirs = failed.clone()));
+    assert!(!is_unchanged(&|request| request.broker_epoch = fixture.epoch(2)));
+    assert!(!is_unchanged(&|request| request.want_fence = true));
+    assert!(!is_unchanged(&|request| request.want_shut_down = true));
+    assert!(!is_unchanged(&|request| request.offline_log_dirs = failed.clone()));
     assert!(!is_unchanged(
-        &|beat| beat.cordoned_log_dirs = Some(failed.clone())
+        &|request| request.cordoned_log_dirs = Some(failed.clone())
     ));
 }
 
 #[test]
-fn a_silent_broker_is_fenced_and_leads_no_more() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("t", &[&[1, 2]]));
-    bed.create(topic("alone", &[&[1]]));
-    bed.wait(SESSION / 2);
-    let epoch = bed.epoch(2);
-    bed.beat(2, epoch, |_| {});
-    bed.wait(SESSION / 2);
-    assert!(bed.replica.brokers[&NodeId(1)].fenced && !bed.replica.brokers[&NodeId(2)].fenced);
-    let shared = bed.partition("t", 0);
+fn expired_broker_is_fenced_and_loses_its_leaderships() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("t", &[&[1, 2]]));
+    fixture.create(topic("alone", &[&[1]]));
+    fixture.wait(SESSION_TIMEOUT / 2);
+    let epoch = fixture.epoch(2);
+    fixture.heartbeat(2, epoch, |_| {});
+    fixture.wait(SESSION_TIMEOUT / 2);
+    assert!(fixture.replica.brokers[&NodeId(1)].fenced && !fixture.replica.brokers[&NodeId(2)].fenced);
+    let shared = fixture.partition("t", 0);
     assert_eq!((shared.leader, &*shared.isr), (Some(NodeId(2)), &*nodes(&[2])));
-    let alone = bed.partition("alone", 0);
+    let alone = fixture.partition("alone", 0);
     assert_eq!(
         (alone.leader, &*alone.isr),
         (None, &*nodes(&[1])),
-        "the last in sync stays listed"
+        "the last ISR member is kept"
     );
 
-    let epoch = bed.epoch(1);
-    bed.beat(1, epoch, |_| {});
-    assert_eq!(bed.partition("alone", 0).leader, Some(NodeId(1)));
+    let epoch = fixture.epoch(1);
+    fixture.heartbeat(1, epoch, |_| {});
+    assert_eq!(fixture.partition("alone", 0).leader, Some(NodeId(1)));
 }
 
 #[test]
-fn a_broker_that_wants_to_stop_may_once_what_it_led_has_moved_and_the_others_know() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("t", &[&[1, 2]]));
-    let (first, second) = (bed.epoch(1), bed.epoch(2));
-    bed.beat(2, second, |_| {});
-    let before = bed.end;
-    let begun = bed.beat(1, first, |beat| beat.want_shut_down = true);
-    assert!(!begun.should_shut_down && !begun.is_fenced);
-    assert_eq!(bed.partition("t", 0).leader, Some(NodeId(2)));
-    assert!(bed.replica.brokers[&NodeId(1)].in_controlled_shutdown);
+fn controlled_shutdown_waits_for_other_brokers_to_catch_up() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("t", &[&[1, 2]]));
+    let (first, second) = (fixture.epoch(1), fixture.epoch(2));
+    fixture.heartbeat(2, second, |_| {});
+    let before = fixture.end;
+    let started = fixture.heartbeat(1, first, |request| request.want_shut_down = true);
+    assert!(!started.should_shut_down && !started.is_fenced);
+    assert_eq!(fixture.partition("t", 0).leader, Some(NodeId(2)));
+    assert!(fixture.replica.brokers[&NodeId(1)].in_controlled_shutdown);
 
-    bed.beat(2, second, |beat| beat.current_metadata_offset = before);
+    fixture.heartbeat(2, second, |request| request.current_metadata_offset = before);
     assert!(
-        !bed.beat(1, first, |beat| beat.want_shut_down = true)
+        !fixture
+            .heartbeat(1, first, |request| request.want_shut_down = true)
             .should_shut_down
     );
-    bed.beat(2, second, |_| {});
-    let done = bed.beat(1, first, |beat| beat.want_shut_down = true);
+    fixture.heartbeat(2, second, |_| {});
+    let done = fixture.heartbeat(1, first, |request| request.want_shut_down = true);
     assert!(done.should_shut_down && done.is_fenced);
 }
 
-/// The first of several batches was committed, and the rest was not.
+/// Only the first of several batches was committed.
 #[test]
-fn whoever_leads_next_goes_on_with_what_a_controller_has_begun() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("t", &[&[1, 2]]));
-    bed.create(topic("late", &[&[1, 2]]));
-    let first = bed.epoch(1);
+fn new_controller_completes_an_interrupted_shutdown() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("t", &[&[1, 2]]));
+    fixture.create(topic("late", &[&[1, 2]]));
+    let first = fixture.epoch(1);
     let stopping = BrokerRegistrationChangeRecord {
         broker_id: NodeId(1),
         broker_epoch: first,
@@ -196,59 +207,60 @@ fn whoever_leads_next_goes_on_with_what_a_controller_has_begun() {
         ..Default::default()
     };
     let leaderless = PartitionChangeRecord {
-        topic_id: bed.id("late"),
+        topic_id: fixture.id("late"),
         partition_id: PartitionId(0),
         isr: Some(nodes(&[2]).into_iter().collect()),
         leader: NewLeader::Changed(None),
         ..Default::default()
     };
-    bed.replica.replay(stopping.into()).unwrap();
-    bed.replica.replay(leaderless.into()).unwrap();
-    let settings = Settings {
-        balance_interval: Some(SESSION / 3),
-        ..Settings::new(NodeId(3001), CLUSTER)
+    fixture.replica.replay(stopping.into()).unwrap();
+    fixture.replica.replay(leaderless.into()).unwrap();
+    let settings = ControllerSettings {
+        balance_interval: Some(SESSION_TIMEOUT / 3),
+        ..ControllerSettings::new(NodeId(3001), CLUSTER)
     };
-    let mut bed = Bed {
-        controller: Controller::new(settings, bed.replica.clone(), bed.end, bed.now, 7),
-        ..bed
+    let mut fixture = ControllerFixture {
+        controller: Controller::new(settings, fixture.replica.clone(), fixture.end, fixture.now, 7),
+        ..fixture
     };
 
-    bed.beat(1, first, |beat| beat.want_shut_down = true);
-    assert_eq!(bed.partition("t", 0).leader, Some(NodeId(2)));
-    assert_eq!(bed.partition("late", 0).leader, None);
-    bed.wait(SESSION / 2);
-    assert_eq!(bed.partition("late", 0).leader, Some(NodeId(2)));
+    fixture.heartbeat(1, first, |request| request.want_shut_down = true);
+    assert_eq!(fixture.partition("t", 0).leader, Some(NodeId(2)));
+    assert_eq!(fixture.partition("late", 0).leader, None);
+    fixture.wait(SESSION_TIMEOUT / 2);
+    assert_eq!(fixture.partition("late", 0).leader, Some(NodeId(2)));
 }
 
 #[test]
-fn the_only_holder_of_a_partition_is_let_go_if_it_leads_nothing() {
-    let mut bed = Bed::new(LEVEL, &[1]);
-    let epoch = bed.epoch(1);
+fn broker_without_leaderships_shuts_down_immediately() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
+    let epoch = fixture.epoch(1);
     assert!(
-        bed.beat(1, epoch, |beat| beat.want_shut_down = true)
+        fixture
+            .heartbeat(1, epoch, |request| request.want_shut_down = true)
             .should_shut_down
     );
 }
 
 #[test]
-fn replicas_in_a_directory_that_failed_are_out_of_sync() {
-    let mut bed = Bed::new(LEVEL, &[2]);
-    let mut request = registration(1, 1);
+fn replicas_in_a_failed_directory_leave_the_isr() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[2]);
+    let mut initial = registration(1, 1);
     let bad = Uuid::from_u128(500);
-    request.log_dirs.push(bad);
-    let epoch = bed.register(request).unwrap();
-    bed.beat(1, epoch, |_| {});
-    bed.create(topic("t", &[&[1, 2]]));
-    bed.assign(1, "t", 0, bad);
+    initial.log_dirs.push(bad);
+    let epoch = fixture.register(initial).unwrap();
+    fixture.heartbeat(1, epoch, |_| {});
+    fixture.create(topic("t", &[&[1, 2]]));
+    fixture.assign(1, "t", 0, bad);
 
-    let answer = bed.beat(1, epoch, |beat| beat.offline_log_dirs = vec![bad]);
+    let reply = fixture.heartbeat(1, epoch, |request| request.offline_log_dirs = vec![bad]);
 
-    assert!(!answer.is_fenced);
+    assert!(!reply.is_fenced);
     assert_eq!(
-        bed.replica.brokers[&NodeId(1)].log_dirs,
+        fixture.replica.brokers[&NodeId(1)].log_dirs,
         registration(1, 1).log_dirs
     );
-    let partition = bed.partition("t", 0);
+    let partition = fixture.partition("t", 0);
     assert_eq!(
         (partition.leader, &*partition.isr),
         (Some(NodeId(2)), &*nodes(&[2]))
@@ -256,42 +268,45 @@ fn replicas_in_a_directory_that_failed_are_out_of_sync() {
 }
 
 #[test]
-fn a_broker_that_is_forgotten_is_gone_from_every_isr() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("t", &[&[1, 2]]));
+fn unregistered_broker_is_removed_from_every_isr() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("t", &[&[1, 2]]));
     let request = UnregisterBrokerRequest {
         broker_id: NodeId(1),
         ..Default::default()
     };
-    let error = |answer| match answer {
+    let error = |reply| match reply {
         AnyResponse::UnregisterBroker(response) => response.error_code,
-        answer => panic!("{answer:?}"),
+        reply => panic!("{reply:?}"),
     };
-    let epoch = bed.epoch(1);
+    let epoch = fixture.epoch(1);
     assert_eq!(
-        error(bed.ask(AnyRequest::UnregisterBroker(request.clone()))),
+        error(fixture.send(AnyRequest::UnregisterBroker(request.clone()))),
         ErrorCode::None
     );
-    assert_eq!(&*bed.partition("t", 0).isr, &*nodes(&[2]));
-    assert_eq!(bed.beat(1, epoch, |_| {}).error_code, ErrorCode::StaleBrokerEpoch);
+    assert_eq!(&*fixture.partition("t", 0).isr, &*nodes(&[2]));
     assert_eq!(
-        error(bed.ask(AnyRequest::UnregisterBroker(request))),
+        fixture.heartbeat(1, epoch, |_| {}).error_code,
+        ErrorCode::StaleBrokerEpoch
+    );
+    assert_eq!(
+        error(fixture.send(AnyRequest::UnregisterBroker(request))),
         ErrorCode::BrokerIdNotRegistered
     );
 }
 
 #[test]
-fn producer_ids_are_handed_out_once_in_blocks_of_a_thousand() {
-    let mut bed = Bed::new(LEVEL, &[1]);
+fn producer_ids_are_allocated_in_blocks_of_1000() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
     let mut block = |broker_epoch| {
         let request = AllocateProducerIdsRequest {
             broker_id: NodeId(1),
             broker_epoch,
             ..Default::default()
         };
-        match bed.ask(AnyRequest::AllocateProducerIds(request)) {
+        match fixture.send(AnyRequest::AllocateProducerIds(request)) {
             AnyResponse::AllocateProducerIds(response) => (response.error_code, response.producer_id_start),
-            answer => panic!("{answer:?}"),
+            reply => panic!("{reply:?}"),
         }
     };
     let epoch = BrokerEpoch(10);
@@ -301,20 +316,20 @@ fn producer_ids_are_handed_out_once_in_blocks_of_a_thousand() {
 }
 
 #[test]
-fn an_idle_controller_keeps_the_log_moving() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    let before = bed.end;
-    bed.wait(Duration::from_secs(5));
-    assert_eq!(bed.end.0 - before.0, 10);
+fn idle_controller_writes_no_op_records() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    let before = fixture.end;
+    fixture.wait(Duration::from_secs(5));
+    assert_eq!(fixture.end.0 - before.0, 10);
 }
 
 #[test]
-fn the_oldest_levels_have_records_of_their_own_for_fencing() {
-    let mut bed = Bed::new(5, &[1, 2]);
-    bed.create(topic("t", &[&[1, 2]]));
-    bed.fence(1);
-    assert!(bed.replica.brokers[&NodeId(1)].fenced);
-    assert_eq!(bed.partition("t", 0).leader, Some(NodeId(2)));
-    bed.unfence(1);
-    assert!(!bed.replica.brokers[&NodeId(1)].fenced);
+fn fencing_works_at_the_oldest_metadata_versions() {
+    let mut fixture = ControllerFixture::new(5, &[1, 2]);
+    fixture.create(topic("t", &[&[1, 2]]));
+    fixture.fence(1);
+    assert!(fixture.replica.brokers[&NodeId(1)].fenced);
+    assert_eq!(fixture.partition("t", 0).leader, Some(NodeId(2)));
+    fixture.unfence(1);
+    assert!(!fixture.replica.brokers[&NodeId(1)].fenced);
 }

@@ -1,8 +1,8 @@
-//! What is told of configs.
+//! DescribeConfigs.
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_controller::KnownConfigs;
+use kraft_bridge_controller::ConfigDescriber;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{
     ConfigRecord, ConfigResource, FeatureLevelRecord, MetadataRecord, TopicRecord,
@@ -13,11 +13,11 @@ use kraft_bridge_protocol::rpc::{
     DescribedResource, ErrorCode,
 };
 
-use crate::bed::{LEVEL, May, NEWEST};
+use crate::fixture::{LEVEL, NEWEST, Permissions};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
-const OWN: &str = "3000";
+const NODE_ID: &str = "3000";
 
 fn config(resource_type: ConfigResource, resource_name: &str, name: &str, value: &str) -> MetadataRecord {
     ConfigRecord {
@@ -30,12 +30,12 @@ fn config(resource_type: ConfigResource, resource_name: &str, name: &str, value:
     .into()
 }
 
-/// What is told of a resource, with a topic `orders` there.
+/// Describes one resource in a cluster that has the topic `orders`.
 fn describe(configs: Vec<MetadataRecord>, file: &[(&str, &str)], kind: i8, name: &str) -> DescribedResource {
-    describe_all(configs, file, vec![named(kind, name)]).remove(0)
+    describe_all(configs, file, vec![resource(kind, name)]).remove(0)
 }
 
-fn named(resource_type: i8, name: &str) -> DescribableResource {
+fn resource(resource_type: i8, name: &str) -> DescribableResource {
     DescribableResource {
         resource_type,
         resource_name: name.to_owned(),
@@ -43,7 +43,7 @@ fn named(resource_type: i8, name: &str) -> DescribableResource {
     }
 }
 
-/// The same of several.
+/// Describes several resources.
 fn describe_all(
     configs: Vec<MetadataRecord>,
     file: &[(&str, &str)],
@@ -62,58 +62,65 @@ fn describe_all(
     for record in [level.into(), topic.into()].into_iter().chain(configs) {
         image.replay(record).unwrap();
     }
-    let said = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let known = KnownConfigs {
-        own: NodeId(3000),
+    let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+    let describer = ConfigDescriber {
+        node_id: NodeId(3000),
         image: &image,
-        file: &file.iter().map(said).collect::<BTreeMap<_, _>>(),
+        file: &file.iter().map(to_owned).collect::<BTreeMap<_, _>>(),
     };
     let request = DescribeConfigsRequest {
         resources,
         include_synonyms: true,
         ..Default::default()
     };
-    known.describe(&May::Everything, &request).results
+    describer.describe(&Permissions::All, &request).results
 }
 
-/// The value, and each place that says something, that which counts first.
-fn told(resource: &DescribedResource, name: &str) -> String {
+/// Formats a config's value and its synonyms, in order of precedence.
+fn summary(resource: &DescribedResource, name: &str) -> String {
     let config = resource
         .configs
         .iter()
         .find(|config| config.name == name)
         .unwrap();
-    let said = config.synonyms.iter();
-    let said = said.map(|said| format!("{}={} {:?}", said.name, said.value.as_ref().unwrap(), said.source));
+    let synonym = config.synonyms.iter();
+    let synonym = synonym.map(|synonym| {
+        format!(
+            "{}={} {:?}",
+            synonym.name,
+            synonym.value.as_ref().unwrap(),
+            synonym.source
+        )
+    });
     let source = config
         .synonyms
         .first()
-        .map_or(ConfigSource::Default, |said| said.source);
+        .map_or(ConfigSource::Default, |synonym| synonym.source);
     assert_eq!(config.config_source, source);
     let value = config.value.as_deref().unwrap_or("nothing");
-    format!("{value}: {}", said.collect::<Vec<_>>().join(", "))
+    format!("{value}: {}", synonym.collect::<Vec<_>>().join(", "))
 }
 
 #[test]
-fn each_place_that_says_something_of_a_nodes_config_is_told_that_which_counts_first() {
+fn broker_synonyms_are_listed_in_order_of_precedence() {
     let configs = vec![
-        config(ConfigResource::Broker, OWN, "log.retention.ms", " 07"),
+        config(ConfigResource::Broker, NODE_ID, "log.retention.ms", " 07"),
         config(ConfigResource::Broker, "", "log.retention.ms", "8"),
         config(ConfigResource::Broker, "", "message.max.bytes", "9"),
-        // Cannot be changed while a broker runs.
+        // Not a dynamic config, so it is ignored.
         config(ConfigResource::Broker, "", "log.retention.hours", "5"),
     ];
     let file = [
         ("log.retention.hours", "6"),
         ("log.roll.hours", "2"),
-        ("node.id", OWN),
+        ("node.id", NODE_ID),
     ];
-    let node = describe(configs, &file, BROKER, OWN);
-    for (name, wanted) in [
+    let node = describe(configs, &file, BROKER, NODE_ID);
+    for (name, expected) in [
         (
             "log.retention.ms",
-            "7: log.retention.ms= 07 Broker, log.retention.ms=8 DefaultBroker, log.retention.hours=6 StaticBroker, \
-             log.retention.hours=168 Default",
+            "7: log.retention.ms= 07 Broker, log.retention.ms=8 DefaultBroker, log.retention.hours=6 \
+             StaticBroker, log.retention.hours=168 Default",
         ),
         (
             "log.retention.hours",
@@ -127,14 +134,14 @@ fn each_place_that_says_something_of_a_nodes_config_is_told_that_which_counts_fi
         ("node.id", "3000: node.id=3000 StaticBroker, node.id=-1 Default"),
         ("num.io.threads", "8: num.io.threads=8 Default"),
     ] {
-        assert_eq!(told(&node, name), wanted);
+        assert_eq!(summary(&node, name), expected);
     }
 }
 
-/// Every node passes over them.
+/// Brokers ignore cluster-wide values of these configs.
 #[test]
-fn what_counts_for_single_nodes_alone_is_not_told_of_all() {
-    for (name, is_told) in [
+fn per_broker_configs_are_omitted_from_cluster_defaults() {
+    for (name, is_listed) in [
         ("ssl.keystore.location", false),
         ("listeners", false),
         ("listener.name.tls.ssl.keystore.location", false),
@@ -142,12 +149,12 @@ fn what_counts_for_single_nodes_alone_is_not_told_of_all() {
     ] {
         let config = config(ConfigResource::Broker, "", name, "5");
         let configs = describe(vec![config], &[], BROKER, "").configs;
-        assert_eq!(configs.len(), usize::from(is_told), "{name}");
+        assert_eq!(configs.len(), usize::from(is_listed), "{name}");
     }
 }
 
 #[test]
-fn a_topic_is_told_with_what_it_inherits() {
+fn topic_is_described_with_inherited_values() {
     let configs = vec![
         config(
             ConfigResource::Topic,
@@ -159,7 +166,7 @@ fn a_topic_is_told_with_what_it_inherits() {
     ];
     let file = [("log.roll.jitter.hours", "2"), ("message.max.bytes", "9")];
     let topic = describe(configs, &file, TOPIC, "orders");
-    for (name, wanted) in [
+    for (name, expected) in [
         (
             "cleanup.policy",
             "compact,delete: cleanup.policy=compact,delete Topic, log.cleanup.policy=delete Default",
@@ -175,12 +182,12 @@ fn a_topic_is_told_with_what_it_inherits() {
         ("segment.jitter.ms", "7200000: "),
         ("remote.storage.enable", "false: "),
     ] {
-        assert_eq!(told(&topic, name), wanted);
+        assert_eq!(summary(&topic, name), expected);
     }
 }
 
 #[test]
-fn secrets_are_not_told_nor_what_may_be_one() {
+fn passwords_and_unknown_configs_are_hidden() {
     let file = [
         ("listener.name.c.ssl.key.password", "hush"),
         ("listener.name.c.plain.sasl.jaas.config", "hush"),
@@ -188,7 +195,7 @@ fn secrets_are_not_told_nor_what_may_be_one() {
         ("my.own", "hush"),
     ];
     let configs = vec![config(ConfigResource::Broker, "", "their.own", "hush")];
-    let node = describe(configs, &file, BROKER, OWN);
+    let node = describe(configs, &file, BROKER, NODE_ID);
     assert!(!format!("{node:?}").contains("hush"), "{node:?}");
     let is_secret = |config: &&DescribedConfig| config.is_sensitive && !config.synonyms.is_empty();
     let secrets = node.configs.iter().filter(is_secret);
@@ -201,7 +208,7 @@ fn secrets_are_not_told_nor_what_may_be_one() {
 }
 
 #[test]
-fn configs_that_are_not_here_are_refused() {
+fn unknown_resources_are_rejected() {
     let error = |kind, name| describe(Vec::new(), &[], kind, name).error_code;
     assert_eq!(error(BROKER, "1"), ErrorCode::InvalidRequest);
     assert_eq!(error(TOPIC, "none"), ErrorCode::UnknownTopicOrPartition);
@@ -210,20 +217,20 @@ fn configs_that_are_not_here_are_refused() {
 }
 
 #[test]
-fn a_short_request_does_not_have_the_same_told_ten_thousand_times() {
-    let resources = vec![named(TOPIC, "orders"); 10_000];
-    let told = describe_all(Vec::new(), &[], resources);
-    let told: Vec<_> = told
+fn duplicate_resources_return_one_error() {
+    let resources = vec![resource(TOPIC, "orders"); 10_000];
+    let results = describe_all(Vec::new(), &[], resources);
+    let results: Vec<_> = results
         .iter()
-        .map(|one| (&*one.resource_name, one.error_code))
+        .map(|result| (&*result.resource_name, result.error_code))
         .collect();
-    assert_eq!(told, [("orders", ErrorCode::InvalidRequest)]);
-    let other_digits = describe(Vec::new(), &[], BROKER, "03000");
-    assert_eq!(other_digits.error_code, ErrorCode::InvalidRequest);
+    assert_eq!(results, [("orders", ErrorCode::InvalidRequest)]);
+    let zero_padded = describe(Vec::new(), &[], BROKER, "03000");
+    assert_eq!(zero_padded.error_code, ErrorCode::InvalidRequest);
 }
 
 #[test]
-fn from_4_0_on_how_much_brokers_replicate_is_told_to_be_changeable() {
+fn replication_throttles_are_writable_from_4_0() {
     for (feature_level, read_only) in [(LEVEL, true), (NEWEST, false)] {
         let level = FeatureLevelRecord {
             name: "metadata.version".to_owned(),

@@ -1,4 +1,4 @@
-//! Elections that somebody asks for, or that are due by themselves.
+//! Requested and periodic leader elections.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, PartitionId};
 
-use crate::bed::{Bed, LEVEL, topic};
+use crate::fixture::{ControllerFixture, LEVEL, topic};
 
 const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;
-const SESSION: Duration = Duration::from_secs(10);
-const SOON: Duration = Duration::from_secs(1);
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
+const SHORT_DELAY: Duration = Duration::from_secs(1);
 
-impl Bed {
-    /// Elects leaders of partition 0 of some topics, or of all; the errors by topic.
+impl ControllerFixture {
+    /// Elects leaders for partition 0 of the given topics, or for all. Returns the error code of each topic.
     fn elect(&mut self, kind: i8, topics: Option<&[&str]>) -> Vec<(String, ErrorCode)> {
         let topics = topics.map(|topics| {
             let topics = topics.iter().map(|topic| TopicPartitions {
@@ -31,7 +31,7 @@ impl Bed {
             topic_partitions: topics,
             ..Default::default()
         };
-        match self.ask(AnyRequest::ElectLeaders(request)) {
+        match self.send(AnyRequest::ElectLeaders(request)) {
             AnyResponse::ElectLeaders(response) if response.error_code == ErrorCode::None => {
                 let results = response.replica_election_results.into_iter();
                 results
@@ -39,7 +39,7 @@ impl Bed {
                     .collect()
             }
             AnyResponse::ElectLeaders(response) => vec![(String::new(), response.error_code)],
-            answer => panic!("{answer:?}"),
+            other => panic!("{other:?}"),
         }
     }
 
@@ -47,91 +47,92 @@ impl Bed {
         self.partition(topic, 0).leader.map(|id| id.0)
     }
 
-    /// Lets the sessions of all brokers but these end.
-    fn lose_all_but(&mut self, alive: &[i32]) {
+    /// Expires the sessions of all brokers except `alive`.
+    fn expire_all_except(&mut self, alive: &[i32]) {
         for _ in 0..10 {
-            self.wait(SESSION / 10);
+            self.wait(SESSION_TIMEOUT / 10);
             for id in alive {
-                self.beat(*id, self.epoch(*id), |_| {});
+                self.heartbeat(*id, self.epoch(*id), |_| {});
             }
         }
-        self.wait(SOON / 10);
+        self.wait(SHORT_DELAY / 10);
     }
 
-    fn come_back(&mut self, id: i32) {
-        self.beat(id, self.epoch(id), |_| {});
+    fn resume(&mut self, id: i32) {
+        self.heartbeat(id, self.epoch(id), |_| {});
     }
 
-    /// Broker 1 was away, so that 2 leads `a`, and 3 `b`; `c` is led by its first replica.
-    fn led_by_others() -> Bed {
-        let mut bed = Bed::new(LEVEL, &[1, 2, 3]);
-        bed.create(topic("a", &[&[1, 2]]));
-        bed.create(topic("b", &[&[1, 3]]));
-        bed.create(topic("c", &[&[2, 3]]));
-        bed.lose_all_but(&[2, 3]);
-        bed.come_back(1);
+    /// Returns a cluster in which broker 1 was down, so 2 leads `a` and 3 leads `b`. `c` has its preferred
+    /// leader.
+    fn imbalanced() -> ControllerFixture {
+        let mut fixture = ControllerFixture::new(LEVEL, &[1, 2, 3]);
+        fixture.create(topic("a", &[&[1, 2]]));
+        fixture.create(topic("b", &[&[1, 3]]));
+        fixture.create(topic("c", &[&[2, 3]]));
+        fixture.expire_all_except(&[2, 3]);
+        fixture.resume(1);
         assert_eq!(
-            (bed.leader("a"), bed.leader("b"), bed.leader("c")),
+            (fixture.leader("a"), fixture.leader("b"), fixture.leader("c")),
             (Some(2), Some(3), Some(2))
         );
-        bed
+        fixture
     }
 }
 
 #[test]
-fn the_first_replica_is_elected_if_it_is_in_sync() {
-    let mut bed = Bed::led_by_others();
-    bed.alter("a", 2, &[1, 2], |_| {});
-    let results = bed.elect(PREFERRED, Some(&["a", "b", "c", "none"]));
-    let wanted = [
+fn preferred_replica_is_elected_if_in_sync() {
+    let mut fixture = ControllerFixture::imbalanced();
+    fixture.alter("a", 2, &[1, 2], |_| {});
+    let results = fixture.elect(PREFERRED, Some(&["a", "b", "c", "none"]));
+    let expected = [
         ("a", ErrorCode::None),
         ("b", ErrorCode::PreferredLeaderNotAvailable),
         ("c", ErrorCode::ElectionNotNeeded),
         ("none", ErrorCode::UnknownTopicOrPartition),
     ];
-    assert_eq!(results, wanted.map(|(topic, error)| (topic.to_owned(), error)));
-    assert_eq!((bed.leader("a"), bed.leader("b")), (Some(1), Some(3)));
-    let of_all = bed.elect(PREFERRED, None);
-    assert_eq!(of_all, [("b".to_owned(), ErrorCode::PreferredLeaderNotAvailable)]);
-    assert_eq!(bed.elect(9, None)[0].1, ErrorCode::InvalidRequest);
+    assert_eq!(results, expected.map(|(topic, error)| (topic.to_owned(), error)));
+    assert_eq!((fixture.leader("a"), fixture.leader("b")), (Some(1), Some(3)));
+    let all = fixture.elect(PREFERRED, None);
+    assert_eq!(all, [("b".to_owned(), ErrorCode::PreferredLeaderNotAvailable)]);
+    assert_eq!(fixture.elect(9, None)[0].1, ErrorCode::InvalidRequest);
 }
 
 #[test]
-fn partitions_go_back_to_their_first_replicas_by_themselves() {
-    let mut bed = Bed::led_by_others();
-    bed.alter("a", 2, &[1, 2], |_| {});
+fn preferred_leaders_are_restored_automatically() {
+    let mut fixture = ControllerFixture::imbalanced();
+    fixture.alter("a", 2, &[1, 2], |_| {});
     for _ in 0..60 {
-        bed.lose_all_but(&[1, 2, 3]);
+        fixture.expire_all_except(&[1, 2, 3]);
     }
-    assert_eq!((bed.leader("a"), bed.leader("b")), (Some(1), Some(3)));
+    assert_eq!((fixture.leader("a"), fixture.leader("b")), (Some(1), Some(3)));
 }
 
 #[test]
-fn an_unclean_leader_is_elected_when_somebody_says_so() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("a", &[&[1, 2]]));
-    bed.alter("a", 1, &[1], |_| {});
-    bed.lose_all_but(&[2]);
-    assert_eq!(bed.leader("a"), None);
+fn unclean_leader_is_elected_on_request() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("a", &[&[1, 2]]));
+    fixture.alter("a", 1, &[1], |_| {});
+    fixture.expire_all_except(&[2]);
+    assert_eq!(fixture.leader("a"), None);
     assert_eq!(
-        bed.elect(PREFERRED, Some(&["a"]))[0].1,
+        fixture.elect(PREFERRED, Some(&["a"]))[0].1,
         ErrorCode::PreferredLeaderNotAvailable
     );
-    assert_eq!(bed.elect(UNCLEAN, None), [("a".to_owned(), ErrorCode::None)]);
-    assert_eq!(bed.leader("a"), Some(2));
-    assert_eq!(bed.partition("a", 0).isr.to_vec(), [NodeId(2)]);
+    assert_eq!(fixture.elect(UNCLEAN, None), [("a".to_owned(), ErrorCode::None)]);
+    assert_eq!(fixture.leader("a"), Some(2));
+    assert_eq!(fixture.partition("a", 0).isr.to_vec(), [NodeId(2)]);
     assert_eq!(
-        bed.elect(UNCLEAN, Some(&["a"]))[0].1,
+        fixture.elect(UNCLEAN, Some(&["a"]))[0].1,
         ErrorCode::ElectionNotNeeded
     );
 }
 
 #[test]
-fn where_a_topic_has_come_to_allow_it_unclean_leaders_are_elected_by_themselves() {
-    let mut bed = Bed::new(LEVEL, &[1, 2]);
-    bed.create(topic("a", &[&[1, 2]]));
-    bed.alter("a", 1, &[1], |_| {});
-    bed.lose_all_but(&[2]);
+fn unclean_election_runs_automatically_once_enabled() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    fixture.create(topic("a", &[&[1, 2]]));
+    fixture.alter("a", 1, &[1], |_| {});
+    fixture.expire_all_except(&[2]);
     let request = IncrementalAlterConfigsRequest {
         resources: vec![AlterableResource {
             resource_type: 2,
@@ -145,10 +146,10 @@ fn where_a_topic_has_come_to_allow_it_unclean_leaders_are_elected_by_themselves(
         }],
         ..Default::default()
     };
-    bed.ask(AnyRequest::IncrementalAlterConfigs(request));
-    assert_eq!(bed.leader("a"), None);
+    fixture.send(AnyRequest::IncrementalAlterConfigs(request));
+    assert_eq!(fixture.leader("a"), None);
     for _ in 0..60 {
-        bed.lose_all_but(&[2]);
+        fixture.expire_all_except(&[2]);
     }
-    assert_eq!(bed.leader("a"), Some(2));
+    assert_eq!(fixture.leader("a"), Some(2));
 }

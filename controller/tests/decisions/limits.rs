@@ -1,18 +1,18 @@
-//! Size limits of requests. `tests/differential_long` compares every API's limit with Kafka's.
+//! Request size limits. The long differential tests compare every API's limit with Kafka's.
 
 use kraft_bridge_protocol::rpc::{AnyRequest, CreatableTopic, CreateTopicsRequest, ErrorCode};
 
-use crate::bed::{Bed, LEVEL, May, configured, topic};
+use crate::fixture::{ControllerFixture, LEVEL, Permissions, configured, topic};
 
 /// Creates topics in one request, and returns the number of records in each batch.
-fn batches(bed: &mut Bed, topics: Vec<CreatableTopic>) -> Vec<usize> {
+fn batches(fixture: &mut ControllerFixture, topics: Vec<CreatableTopic>) -> Vec<usize> {
     let request = AnyRequest::CreateTopics(CreateTopicsRequest {
         topics,
         ..Default::default()
     });
-    let decision = bed
+    let decision = fixture
         .controller
-        .handle(bed.time(), &May::Everything, 7, &request)
+        .handle(fixture.time(), &Permissions::All, 7, &request)
         .unwrap();
     decision.batches.iter().map(|batch| batch.count()).collect()
 }
@@ -31,8 +31,8 @@ fn create_topics_writes_up_to_10000_records_in_one_batch() {
         (1, 9_999, &[10_000]),
         (1, 10_000, &[]),
     ] {
-        let named = (0..topics).map(|number| with_partitions(&format!("t{number}"), partitions));
-        let written = batches(&mut Bed::new(LEVEL, &[1]), named.collect());
+        let requested = (0..topics).map(|number| with_partitions(&format!("t{number}"), partitions));
+        let written = batches(&mut ControllerFixture::new(LEVEL, &[1]), requested.collect());
         assert_eq!(written, expected, "{topics} topics of {partitions} partitions");
     }
 }
@@ -40,6 +40,12 @@ fn create_topics_writes_up_to_10000_records_in_one_batch() {
 #[test]
 fn clear_elr_record_counts_only_if_elr_is_enabled() {
     let largest = || configured(with_partitions("t", 9_998), "min.insync.replicas", "1");
-    assert_eq!(Bed::new(LEVEL, &[1]).create(largest()), ErrorCode::None);
-    assert_eq!(Bed::with_elr(&[1]).create(largest()), ErrorCode::PolicyViolation);
+    assert_eq!(
+        ControllerFixture::new(LEVEL, &[1]).create(largest()),
+        ErrorCode::None
+    );
+    assert_eq!(
+        ControllerFixture::with_elr(&[1]).create(largest()),
+        ErrorCode::PolicyViolation
+    );
 }

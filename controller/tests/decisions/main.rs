@@ -1,25 +1,25 @@
-//! What the active controller decides, as a specification.
+//! Specification tests for the active controller's state machine.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod acls;
-mod agreements;
-mod bed;
+mod activation;
+mod broker_modes;
 mod brokers;
-mod changeover;
 mod configs;
 mod describe_configs;
 mod elections;
 mod features;
-mod going_back;
-mod histories;
+mod fixture;
+mod invariants;
+mod kafka_compat;
 mod limits;
 mod migration;
 mod partitions;
 mod quotas;
 mod readiness;
 mod replaced_disks;
+mod rollback;
 mod scram;
-mod takeover;
 mod tokens;
 mod topics;

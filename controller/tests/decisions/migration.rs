@@ -1,12 +1,14 @@
-//! A migration from ZooKeeper while the brokers run.
+//! Online migration from ZooKeeper.
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Mismatch, NotBegun, NotCopied, NotFinalized, Settings, Unfit};
-use kraft_bridge_metadata::image::{Excerpt, Features, MetadataImage, Part};
+use kraft_bridge_controller::{
+    ActivationError, ControllerSettings, CopyError, FinalizeError, InvalidRecordError, MigrationConfigError,
+};
+use kraft_bridge_metadata::image::{Features, ImagePart, MetadataImage, PartialImage};
 use kraft_bridge_metadata::records::{
-    AccessControlEntryRecord, MetadataRecord, MigrationState, PartitionRecord, RegisterBrokerRecord,
-    TopicRecord, ZkMigrationStateRecord,
+    AccessControlEntryRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord,
+    ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::batch::BatchBuilder;
@@ -16,19 +18,19 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
-use crate::bed::{Bed, CLUSTER, LEVEL, May, nodes, registration};
-use crate::takeover::{level, take_over_by};
+use crate::activation::{activate_with, level};
+use crate::fixture::{CLUSTER, ControllerFixture, LEVEL, Permissions, nodes, registration};
 
-const SESSION: Duration = Duration::from_secs(9);
+const SESSION_TIMEOUT: Duration = Duration::from_secs(9);
 
-pub(crate) fn settings(migration_enabled: bool) -> Settings {
-    Settings {
+pub(crate) fn settings(migration_enabled: bool) -> ControllerSettings {
+    ControllerSettings {
         migration_enabled,
-        ..Settings::new(NodeId(3000), CLUSTER)
+        ..ControllerSettings::new(NodeId(3000), CLUSTER)
     }
 }
 
-pub(crate) fn state(zk_migration_state: MigrationState) -> MetadataRecord {
+pub(crate) fn state(zk_migration_state: ZkMigrationState) -> MetadataRecord {
     ZkMigrationStateRecord {
         zk_migration_state,
         ..Default::default()
@@ -44,17 +46,22 @@ fn image(records: Vec<MetadataRecord>) -> MetadataImage {
     image
 }
 
-/// The registration of a broker's run in ZooKeeper mode.
-pub(crate) fn in_zookeeper_mode(id: i32, run: u128) -> BrokerRegistrationRequest {
+/// Returns the registration request of a ZooKeeper-mode broker.
+pub(crate) fn zk_registration(id: i32, incarnation: u128) -> BrokerRegistrationRequest {
     BrokerRegistrationRequest {
         is_migrating_zk_broker: true,
         features: vec![SupportedFeature::new("metadata.version", LEVEL, LEVEL)],
-        ..registration(id, run)
+        ..registration(id, incarnation)
     }
 }
 
-/// A topic of one partition, as ZooKeeper has it.
-pub(crate) fn copied(name: &str, replicas: &[i32], isr: &[i32], leader: Option<i32>) -> [MetadataRecord; 2] {
+/// Returns the records of a single-partition topic copied from ZooKeeper.
+pub(crate) fn zk_topic(
+    name: &str,
+    replicas: &[i32],
+    isr: &[i32],
+    leader: Option<i32>,
+) -> [MetadataRecord; 2] {
     let topic_id = Uuid::from_u128(name.bytes().fold(1000, |id, byte| 256 * id + u128::from(byte)));
     let topic = TopicRecord {
         name: name.to_owned(),
@@ -74,80 +81,81 @@ pub(crate) fn copied(name: &str, replicas: &[i32], isr: &[i32], leader: Option<i
     [topic.into(), partition.into()]
 }
 
-/// Topics, each with its partitions behind it.
-fn excerpt(records: impl IntoIterator<Item = MetadataRecord>) -> Excerpt {
-    let mut excerpt = Excerpt::default();
-    let mut part = Part::Acls;
+/// Builds a partial image from topic records, each followed by its partitions.
+fn partial_image(records: impl IntoIterator<Item = MetadataRecord>) -> PartialImage {
+    let mut partial = PartialImage::default();
+    let mut part = ImagePart::Acls;
     for record in records {
         if let MetadataRecord::Topic(topic) = &record {
-            part = Part::Topic(topic.name.clone());
+            part = ImagePart::Topic(topic.name.clone());
         }
-        excerpt.add(part.clone(), [record]).unwrap();
+        partial.add(part.clone(), [record]).unwrap();
     }
-    excerpt
+    partial
 }
 
-/// An excerpt that says of a topic that it is no more.
-fn without(topic: &str) -> Excerpt {
-    let mut excerpt = Excerpt::default();
-    excerpt.add(Part::Topic(topic.to_owned()), []).unwrap();
-    excerpt
+/// Returns a partial image in which `topic` is deleted.
+fn without(topic: &str) -> PartialImage {
+    let mut partial = PartialImage::default();
+    partial.add(ImagePart::Topic(topic.to_owned()), []).unwrap();
+    partial
 }
 
-impl Bed {
-    /// One before the copy, with brokers that are in service in ZooKeeper mode.
-    pub(crate) fn awaiting(brokers: &[i32]) -> Bed {
+impl ControllerFixture {
+    /// Creates a fixture in PRE_MIGRATION, with these ZooKeeper-mode brokers unfenced.
+    pub(crate) fn pre_migration(brokers: &[i32]) -> ControllerFixture {
         let log = vec![
             level("metadata.version", LEVEL),
-            state(MigrationState::PreMigration),
+            state(ZkMigrationState::PreMigration),
         ];
-        let mut bed = Bed::over(settings(true), image(log));
+        let mut fixture = ControllerFixture::from_image(settings(true), image(log));
         for id in brokers {
-            bed.join_as(in_zookeeper_mode(*id, 1));
+            fixture.join_as(zk_registration(*id, 1));
         }
-        bed
+        fixture
     }
 
     pub(crate) fn copy(
         &mut self,
         records: impl IntoIterator<Item = MetadataRecord>,
-    ) -> Result<(), NotCopied> {
-        let batches = self.controller.copy(&excerpt(records))?;
+    ) -> Result<(), CopyError> {
+        let batches = self.controller.copy(&partial_image(records))?;
         self.write(batches);
         Ok(())
     }
 
-    /// Has the log say something that does not count yet.
-    fn copy_ahead(&mut self, excerpt: &Excerpt) -> Result<(), NotCopied> {
-        let batches = self.controller.copy_ahead(excerpt)?;
+    /// Copies metadata while ZooKeeper is still the source of truth.
+    fn copy_ahead(&mut self, partial: &PartialImage) -> Result<(), CopyError> {
+        let batches = self.controller.copy_ahead(partial)?;
         self.write(batches);
         Ok(())
     }
 
-    pub(crate) fn finalize(&mut self) -> Result<(), NotFinalized> {
+    pub(crate) fn finalize(&mut self) -> Result<(), FinalizeError> {
         let batches = self.controller.finalize()?;
         self.write(batches);
         Ok(())
     }
 
-    /// Whether the request is decided upon at all.
-    pub(crate) fn takes(&mut self, request: AnyRequest) -> bool {
+    /// Returns true if the controller handles the request.
+    pub(crate) fn handles(&mut self, request: AnyRequest) -> bool {
         let version = *request.api().known.clone().unwrap().end();
         let decision = self
             .controller
-            .handle(self.time(), &May::Everything, version, &request);
+            .handle(self.time(), &Permissions::All, version, &request);
         decision.is_some()
     }
 
-    pub(crate) fn state(&self) -> Option<MigrationState> {
+    pub(crate) fn state(&self) -> Option<ZkMigrationState> {
         self.replica.features.migration_state
     }
 }
 
 #[test]
-fn an_empty_log_begins_by_awaiting_what_zookeeper_holds() {
-    let (begun, log) = take_over_by(settings(true), Vec::new(), &[level("metadata.version", LEVEL)]).unwrap();
-    let records: Vec<MetadataRecord> = begun.batches[0]
+fn empty_log_is_bootstrapped_in_pre_migration() {
+    let (activation, log) =
+        activate_with(settings(true), Vec::new(), &[level("metadata.version", LEVEL)]).unwrap();
+    let records: Vec<MetadataRecord> = activation.batches[0]
         .values()
         .map(|record| MetadataRecord::decode(record).unwrap().0)
         .collect();
@@ -162,81 +170,86 @@ fn an_empty_log_begins_by_awaiting_what_zookeeper_holds() {
     };
     assert_eq!(
         log.image().features.migration_state,
-        Some(MigrationState::PreMigration)
+        Some(ZkMigrationState::PreMigration)
     );
 }
 
 #[test]
-fn at_levels_that_know_migrations_an_empty_log_says_that_there_is_none() {
-    for (level_of_log, state) in [
+fn empty_log_gets_state_none_at_versions_with_migration() {
+    for (version, state) in [
         (7, None),
-        (8, Some(MigrationState::None)),
-        (21, Some(MigrationState::None)),
+        (8, Some(ZkMigrationState::None)),
+        (21, Some(ZkMigrationState::None)),
         (25, None),
     ] {
-        let bootstrap = [level("metadata.version", level_of_log)];
-        let (_, log) = take_over_by(settings(false), Vec::new(), &bootstrap).unwrap();
-        assert_eq!(log.image().features.migration_state, state, "{level_of_log}");
+        let bootstrap = [level("metadata.version", version)];
+        let (_, log) = activate_with(settings(false), Vec::new(), &bootstrap).unwrap();
+        assert_eq!(log.image().features.migration_state, state, "{version}");
     }
 }
 
 #[test]
-fn a_log_that_no_cluster_can_migrate_into_is_refused() {
+fn log_that_cannot_be_migrated_into_is_rejected() {
     let at = |number| level("metadata.version", number);
-    let pre = || state(MigrationState::PreMigration);
+    let pre = || state(ZkMigrationState::PreMigration);
     let cases = [
         (
             "3.6-IV1, without delegation tokens",
             vec![],
             at(13),
-            Mismatch::Level(MetadataVersion(13)),
+            MigrationConfigError::MetadataVersion(MetadataVersion(13)),
         ),
         (
             "4.0-IV0, without ZooKeeper",
             vec![],
             at(22),
-            Mismatch::Level(MetadataVersion(22)),
+            MigrationConfigError::MetadataVersion(MetadataVersion(22)),
         ),
         (
-            "begun so",
+            "already bootstrapped at an old version",
             vec![at(12), pre()],
             at(LEVEL),
-            Mismatch::Level(MetadataVersion(12)),
+            MigrationConfigError::MetadataVersion(MetadataVersion(12)),
         ),
-        ("born in KRaft mode", vec![at(LEVEL)], at(LEVEL), Mismatch::InUse),
         (
-            "that says so",
-            vec![at(LEVEL), state(MigrationState::None)],
+            "created in KRaft mode",
+            vec![at(LEVEL)],
             at(LEVEL),
-            Mismatch::InUse,
+            MigrationConfigError::InUse,
+        ),
+        (
+            "created in KRaft mode, with state NONE",
+            vec![at(LEVEL), state(ZkMigrationState::None)],
+            at(LEVEL),
+            MigrationConfigError::InUse,
         ),
     ];
     for (case, log, bootstrap, mismatch) in cases {
-        let refused = take_over_by(settings(true), log, &[bootstrap]).err();
-        assert_eq!(refused, Some(NotBegun::Migration(mismatch)), "{case}");
+        let error = activate_with(settings(true), log, &[bootstrap]).err();
+        assert_eq!(error, Some(ActivationError::Migration(mismatch)), "{case}");
     }
 }
 
 #[test]
-fn a_migration_goes_on_under_the_next_controller_as_long_as_its_switch_is_on() {
+fn migration_continues_after_failover_if_enabled() {
     let states = [
-        MigrationState::PreMigration,
-        MigrationState::Migration,
-        MigrationState::PostMigration,
+        ZkMigrationState::PreMigration,
+        ZkMigrationState::Migration,
+        ZkMigrationState::PostMigration,
     ];
     for reached in states {
         let log = vec![level("metadata.version", LEVEL), state(reached)];
-        let (begun, log) = take_over_by(settings(true), log, &[]).unwrap();
-        assert!(begun.batches.is_empty(), "{reached:?}");
+        let (activation, log) = activate_with(settings(true), log, &[]).unwrap();
+        assert!(activation.batches.is_empty(), "{reached:?}");
         assert_eq!(log.image().features.migration_state, Some(reached));
     }
-    // Controllers of Kafka 4 have led since, and written a checkpoint without it.
+    // Kafka 4 controllers have been active since, and wrote a snapshot without the migration state.
     let log = vec![level("metadata.version", 25)];
-    assert!(take_over_by(settings(true), log, &[]).is_ok());
+    assert!(activate_with(settings(true), log, &[]).is_ok());
 }
 
 #[test]
-fn a_missing_switch_does_not_end_a_migration_that_brokers_need() {
+fn disabling_migration_is_rejected_while_zk_brokers_remain() {
     let broker = RegisterBrokerRecord {
         broker_id: NodeId(4),
         is_migrating_zk_broker: true,
@@ -244,21 +257,20 @@ fn a_missing_switch_does_not_end_a_migration_that_brokers_need() {
     };
     let log = vec![
         level("metadata.version", LEVEL),
-        state(MigrationState::Migration),
+        state(ZkMigrationState::Migration),
         broker.into(),
     ];
-    let refused = take_over_by(settings(false), log, &[]).err().unwrap();
-    assert_eq!(refused, NotBegun::Migration(Mismatch::BrokersLeft(nodes(&[4]))));
-    assert!(
-        refused
-            .to_string()
-            .contains("ZooKeeper mode (4): set it to true again")
+    let error = activate_with(settings(false), log, &[]).err().unwrap();
+    assert_eq!(
+        error,
+        ActivationError::Migration(MigrationConfigError::ZkBrokers(nodes(&[4])))
     );
+    assert!(error.to_string().contains("ZooKeeper mode (4); set it to true"));
 }
 
-/// Whichever leads goes by its own file, and one of them may lack what the others have.
+/// The active controller uses its own configuration, which may differ from the others'.
 #[test]
-fn a_controller_whose_file_does_not_suit_a_migration_does_not_lead_it() {
+fn misconfigured_controller_does_not_activate() {
     let acl = AccessControlEntryRecord {
         id: Uuid::from_u128(1),
         ..Default::default()
@@ -266,60 +278,63 @@ fn a_controller_whose_file_does_not_suit_a_migration_does_not_lead_it() {
     let reached = |reached, more: Vec<MetadataRecord>| {
         [vec![level("metadata.version", LEVEL), state(reached)], more].concat()
     };
-    let off = || settings(false);
-    let without_authorizer = Settings {
-        forgets_acls: true,
+    let disabled = || settings(false);
+    let without_authorizer = ControllerSettings {
+        lacks_authorizer: true,
         ..settings(true)
     };
     for (settings, log, mismatch) in [
         (
-            off(),
-            reached(MigrationState::PreMigration, vec![]),
-            Mismatch::Off,
+            disabled(),
+            reached(ZkMigrationState::PreMigration, vec![]),
+            MigrationConfigError::Disabled,
         ),
         (
-            off(),
-            reached(MigrationState::Migration, vec![Features::going_back().into()]),
-            Mismatch::Off,
+            disabled(),
+            reached(
+                ZkMigrationState::Migration,
+                vec![Features::rollback_record().into()],
+            ),
+            MigrationConfigError::Disabled,
         ),
         (
             without_authorizer,
-            reached(MigrationState::Migration, vec![acl.into()]),
-            Mismatch::Unguarded,
+            reached(ZkMigrationState::Migration, vec![acl.into()]),
+            MigrationConfigError::NoAuthorizer,
         ),
     ] {
-        let refused = take_over_by(settings, log, &[]).err();
-        assert_eq!(refused, Some(NotBegun::Migration(mismatch)));
+        let error = activate_with(settings, log, &[]).err();
+        assert_eq!(error, Some(ActivationError::Migration(mismatch)));
     }
 }
 
 #[test]
-fn before_the_copy_brokers_come_and_go_and_nothing_else_is_decided() {
-    let mut bed = Bed::awaiting(&[1]);
-    assert!(!bed.takes(AnyRequest::CreateTopics(CreateTopicsRequest::default())));
-    assert!(!bed.takes(AnyRequest::AlterPartition(AlterPartitionRequest::default())));
-    assert!(!bed.takes(AnyRequest::UpdateFeatures(UpdateFeaturesRequest::default())));
-    assert!(!bed.takes(AnyRequest::IncrementalAlterConfigs(
+fn pre_migration_allows_only_broker_lifecycle_requests() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    assert!(!fixture.handles(AnyRequest::CreateTopics(CreateTopicsRequest::default())));
+    assert!(!fixture.handles(AnyRequest::AlterPartition(AlterPartitionRequest::default())));
+    assert!(!fixture.handles(AnyRequest::UpdateFeatures(UpdateFeaturesRequest::default())));
+    assert!(!fixture.handles(AnyRequest::IncrementalAlterConfigs(
         IncrementalAlterConfigsRequest::default()
     )));
-    bed.forget_broker(1);
-    bed.copy([]).unwrap();
-    assert!(bed.takes(AnyRequest::CreateTopics(CreateTopicsRequest::default())));
+    fixture.unregister_broker(1);
+    fixture.copy([]).unwrap();
+    assert!(fixture.handles(AnyRequest::CreateTopics(CreateTopicsRequest::default())));
 }
 
-/// Kafka 3.9 fences nobody until the copy is done.
+/// Kafka 3.9 does not fence brokers until the copy is complete.
 #[test]
-fn before_the_copy_silent_brokers_are_fenced() {
-    let mut bed = Bed::awaiting(&[1]);
-    bed.wait(SESSION);
-    assert!(bed.replica.brokers[&NodeId(1)].fenced);
+fn pre_migration_fences_expired_brokers() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.wait(SESSION_TIMEOUT);
+    assert!(fixture.replica.brokers[&NodeId(1)].fenced);
 }
 
 #[test]
-fn before_the_copy_no_leader_changes_by_time() {
+fn pre_migration_runs_no_periodic_elections() {
     let mut log = vec![
         level("metadata.version", LEVEL),
-        state(MigrationState::PreMigration),
+        state(ZkMigrationState::PreMigration),
     ];
     let brokers = [1, 2].map(|id| RegisterBrokerRecord {
         broker_id: NodeId(id),
@@ -327,20 +342,20 @@ fn before_the_copy_no_leader_changes_by_time() {
         ..Default::default()
     });
     log.extend(brokers.map(MetadataRecord::from));
-    log.extend(copied("half", &[1, 2], &[1, 2], Some(2)));
-    let settings = Settings {
+    log.extend(zk_topic("half", &[1, 2], &[1, 2], Some(2)));
+    let settings = ControllerSettings {
         session_timeout: Duration::from_hours(1),
         ..settings(false)
     };
-    let mut bed = Bed::over(settings, image(log));
-    bed.wait(Duration::from_mins(11));
-    assert_eq!(bed.partition("half", 0).leader, Some(NodeId(2)));
+    let mut fixture = ControllerFixture::from_image(settings, image(log));
+    fixture.wait(Duration::from_mins(11));
+    assert_eq!(fixture.partition("half", 0).leader, Some(NodeId(2)));
 }
 
 #[test]
-fn a_copy_counts_with_its_last_record_however_large() {
-    let mut bed = Bed::awaiting(&[1, 2]);
-    let [topic, partition] = copied("t", &[1, 2], &[2], Some(2));
+fn large_copy_takes_effect_with_its_last_record() {
+    let mut fixture = ControllerFixture::pre_migration(&[1, 2]);
+    let [topic, partition] = zk_topic("t", &[1, 2], &[2], Some(2));
     let MetadataRecord::Partition(partition) = partition else {
         panic!("{partition:?}");
     };
@@ -350,8 +365,8 @@ fn a_copy_counts_with_its_last_record_however_large() {
             ..partition.clone()
         })
     });
-    let all = excerpt(std::iter::once(topic).chain(partitions));
-    let batches = bed.controller.copy(&all).unwrap();
+    let all = partial_image(std::iter::once(topic).chain(partitions));
+    let batches = fixture.controller.copy(&all).unwrap();
     assert_eq!(
         batches.iter().map(BatchBuilder::count).collect::<Vec<_>>(),
         [10_000, 10_000, 2]
@@ -359,10 +374,10 @@ fn a_copy_counts_with_its_last_record_however_large() {
     let last = MetadataRecord::decode(batches[2].values().last().unwrap())
         .unwrap()
         .0;
-    assert_eq!(last, state(MigrationState::Migration));
-    bed.write(batches);
-    assert_eq!(bed.state(), Some(MigrationState::Migration));
-    let last = bed.partition("t", 19_999);
+    assert_eq!(last, state(ZkMigrationState::Migration));
+    fixture.write(batches);
+    assert_eq!(fixture.state(), Some(ZkMigrationState::Migration));
+    let last = fixture.partition("t", 19_999);
     assert_eq!(
         (last.leader, last.leader_epoch, last.partition_epoch),
         (Some(NodeId(2)), LeaderEpoch(5), PartitionEpoch(50))
@@ -370,91 +385,96 @@ fn a_copy_counts_with_its_last_record_however_large() {
 }
 
 #[test]
-fn what_was_copied_ahead_and_has_changed_since_is_put_right_by_the_copy() {
-    let mut bed = Bed::awaiting(&[1, 2]);
-    let stays = copied("stays", &[1, 2], &[1, 2], Some(1));
-    let goes = copied("goes", &[1], &[1], Some(1));
-    let moves = copied("moves", &[1, 2], &[1, 2], Some(1));
-    bed.copy_ahead(&excerpt([stays, goes, moves].concat())).unwrap();
-    assert!(!bed.takes(AnyRequest::CreateTopics(CreateTopicsRequest::default())));
-    bed.copy_ahead(&without("goes")).unwrap();
-    bed.copy(copied("moves", &[1, 2], &[2], Some(2))).unwrap();
-    let names: Vec<&str> = bed.replica.topics.iter().map(|(name, _)| name).collect();
-    assert_eq!(names, ["moves", "stays"]);
-    assert_eq!(bed.partition("moves", 0).leader, Some(NodeId(2)));
-    assert_eq!(bed.partition("stays", 0).partition_epoch, PartitionEpoch(50));
-    assert_eq!(bed.controller.image(), &bed.replica);
-}
-
-/// The brokers have another controller, which leads the partitions.
-#[test]
-fn what_was_copied_ahead_is_led_by_nobody_here() {
-    let mut bed = Bed::awaiting(&[1, 2]);
-    bed.copy_ahead(&excerpt(copied("t", &[1, 2], &[1, 2], Some(1))))
+fn final_copy_updates_metadata_that_was_copied_ahead() {
+    let mut fixture = ControllerFixture::pre_migration(&[1, 2]);
+    let kept = zk_topic("stays", &[1, 2], &[1, 2], Some(1));
+    let deleted = zk_topic("goes", &[1], &[1], Some(1));
+    let changed = zk_topic("moves", &[1, 2], &[1, 2], Some(1));
+    fixture
+        .copy_ahead(&partial_image([kept, deleted, changed].concat()))
         .unwrap();
-    let before = bed.partition("t", 0).clone();
-    bed.fence(1);
-    bed.join_as(in_zookeeper_mode(1, 2));
-    bed.wait(SESSION);
-    assert_eq!(bed.partition("t", 0), &before);
-    assert_eq!(bed.controller.image(), &bed.replica);
+    assert!(!fixture.handles(AnyRequest::CreateTopics(CreateTopicsRequest::default())));
+    fixture.copy_ahead(&without("goes")).unwrap();
+    fixture.copy(zk_topic("moves", &[1, 2], &[2], Some(2))).unwrap();
+    let names: Vec<&str> = fixture.replica.topics.iter().map(|(name, _)| name).collect();
+    assert_eq!(names, ["moves", "stays"]);
+    assert_eq!(fixture.partition("moves", 0).leader, Some(NodeId(2)));
+    assert_eq!(fixture.partition("stays", 0).partition_epoch, PartitionEpoch(50));
+    assert_eq!(fixture.controller.image(), &fixture.replica);
+}
+
+/// The ZooKeeper-mode controller still manages the partitions.
+#[test]
+fn partitions_copied_ahead_get_no_elections() {
+    let mut fixture = ControllerFixture::pre_migration(&[1, 2]);
+    fixture
+        .copy_ahead(&partial_image(zk_topic("t", &[1, 2], &[1, 2], Some(1))))
+        .unwrap();
+    let before = fixture.partition("t", 0).clone();
+    fixture.fence(1);
+    fixture.join_as(zk_registration(1, 2));
+    fixture.wait(SESSION_TIMEOUT);
+    assert_eq!(fixture.partition("t", 0), &before);
+    assert_eq!(fixture.controller.image(), &fixture.replica);
 }
 
 #[test]
-fn a_copy_that_does_not_fit_changes_nothing() {
-    let mut bed = Bed::awaiting(&[1]);
-    let [topic, partition] = copied("t", &[1], &[1], Some(1));
-    bed.copy_ahead(&excerpt([topic.clone(), partition.clone()]))
+fn invalid_copy_changes_nothing() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    let [topic, partition] = zk_topic("t", &[1], &[1], Some(1));
+    fixture
+        .copy_ahead(&partial_image([topic.clone(), partition.clone()]))
         .unwrap();
     let MetadataRecord::Topic(topic) = topic else {
         panic!("{topic:?}");
     };
-    let of_the_same_id = TopicRecord {
+    let same_id = TopicRecord {
         name: "u".to_owned(),
         ..topic
     };
-    let refused = bed.copy(
-        [
-            copied("a", &[1], &[1], Some(1)).to_vec(),
-            vec![of_the_same_id.into()],
-        ]
-        .concat(),
-    );
+    let error = fixture.copy([zk_topic("a", &[1], &[1], Some(1)).to_vec(), vec![same_id.into()]].concat());
     assert!(
-        matches!(refused, Err(NotCopied::Record(Unfit::Image(_)))),
-        "{refused:?}"
+        matches!(error, Err(CopyError::Record(InvalidRecordError::Replay(_)))),
+        "{error:?}"
     );
-    assert_eq!(bed.controller.image(), &bed.replica);
-    assert_eq!(bed.state(), Some(MigrationState::PreMigration));
+    assert_eq!(fixture.controller.image(), &fixture.replica);
+    assert_eq!(fixture.state(), Some(ZkMigrationState::PreMigration));
 
-    bed.copy([]).unwrap();
-    assert_eq!(bed.copy([]), Err(NotCopied::State(MigrationState::Migration)));
+    fixture.copy([]).unwrap();
+    assert_eq!(
+        fixture.copy([]),
+        Err(CopyError::State(ZkMigrationState::Migration))
+    );
 }
 
 #[test]
-fn brokers_that_went_before_the_copy_do_not_lead_after_it() {
-    let mut bed = Bed::awaiting(&[1, 2, 3]);
-    bed.fence(1);
-    let shared = copied("shared", &[1, 2, 3], &[1, 2, 3], Some(1));
-    let alone = copied("alone", &[1], &[1], Some(1));
-    // Broker 9 was decommissioned, and broker 2 came back since.
-    let orphan = copied("orphan", &[9, 2], &[2], None);
-    bed.copy([shared, alone, orphan].concat()).unwrap();
-    let now = |name| {
-        let partition = bed.partition(name, 0);
+fn brokers_fenced_before_the_copy_lose_their_leaderships() {
+    let mut fixture = ControllerFixture::pre_migration(&[1, 2, 3]);
+    fixture.fence(1);
+    let shared = zk_topic("shared", &[1, 2, 3], &[1, 2, 3], Some(1));
+    let alone = zk_topic("alone", &[1], &[1], Some(1));
+    // Broker 9 was decommissioned, and broker 2 has since returned.
+    let orphan = zk_topic("orphan", &[9, 2], &[2], None);
+    fixture.copy([shared, alone, orphan].concat()).unwrap();
+    let leader_and_isr = |name| {
+        let partition = fixture.partition(name, 0);
         (partition.leader, partition.isr.to_vec())
     };
-    assert_eq!(now("shared"), (Some(NodeId(2)), nodes(&[2, 3])));
-    assert_eq!(now("alone"), (None, nodes(&[1])), "the last in sync stays listed");
-    assert_eq!(now("orphan"), (Some(NodeId(2)), nodes(&[2])));
+    assert_eq!(leader_and_isr("shared"), (Some(NodeId(2)), nodes(&[2, 3])));
+    assert_eq!(
+        leader_and_isr("alone"),
+        (None, nodes(&[1])),
+        "the last ISR member is kept"
+    );
+    assert_eq!(leader_and_isr("orphan"), (Some(NodeId(2)), nodes(&[2])));
 }
 
-/// The controller before was deposed just when the last replica had come into sync.
+/// The ZooKeeper-mode controller lost leadership just as the last replica caught up.
 #[test]
-fn a_reassignment_that_was_complete_before_the_copy_ends_with_it() {
-    let mut bed = Bed::awaiting(&[1, 2, 3]);
+fn copy_completes_finished_reassignments() {
+    let mut fixture = ControllerFixture::pre_migration(&[1, 2, 3]);
     let moved = |name: &str, isr: &[i32]| {
-        let [topic, partition] = copied(name, &[1, 2, 3], isr, Some(1));
+        let [topic, partition] = zk_topic(name, &[1, 2, 3], isr, Some(1));
         let MetadataRecord::Partition(partition) = partition else {
             panic!("{partition:?}");
         };
@@ -465,29 +485,29 @@ fn a_reassignment_that_was_complete_before_the_copy_ends_with_it() {
         [topic, partition.into()]
     };
     let (complete, awaits_2) = (moved("complete", &[1, 2, 3]), moved("awaits-2", &[1, 3]));
-    bed.copy([complete, awaits_2].concat()).unwrap();
-    let replicas = |name| bed.partition(name, 0).replicas.to_vec();
+    fixture.copy([complete, awaits_2].concat()).unwrap();
+    let replicas = |name| fixture.partition(name, 0).replicas.to_vec();
     assert_eq!(replicas("complete"), nodes(&[1, 2]));
     assert_eq!(replicas("awaits-2"), nodes(&[1, 2, 3]));
 }
 
 #[test]
-fn a_migration_is_final_once_no_broker_needs_zookeeper() {
-    let mut bed = Bed::awaiting(&[1]);
+fn finalize_requires_all_brokers_in_kraft_mode() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
     assert_eq!(
-        bed.finalize(),
-        Err(NotFinalized::State(MigrationState::PreMigration))
+        fixture.finalize(),
+        Err(FinalizeError::State(ZkMigrationState::PreMigration))
     );
-    bed.copy([]).unwrap();
-    let refused = bed.finalize().unwrap_err();
-    assert_eq!(refused, NotFinalized::BrokersLeft(nodes(&[1])));
-    assert!(refused.to_string().contains("ZooKeeper mode (1): restart"));
-    bed.fence(1);
-    bed.join_as(registration(1, 2));
-    bed.finalize().unwrap();
-    assert_eq!(bed.state(), Some(MigrationState::PostMigration));
+    fixture.copy([]).unwrap();
+    let error = fixture.finalize().unwrap_err();
+    assert_eq!(error, FinalizeError::ZkBrokers(nodes(&[1])));
+    assert!(error.to_string().contains("ZooKeeper mode (1); restart"));
+    fixture.fence(1);
+    fixture.join_as(registration(1, 2));
+    fixture.finalize().unwrap();
+    assert_eq!(fixture.state(), Some(ZkMigrationState::PostMigration));
     assert_eq!(
-        bed.finalize(),
-        Err(NotFinalized::State(MigrationState::PostMigration))
+        fixture.finalize(),
+        Err(FinalizeError::State(ZkMigrationState::PostMigration))
     );
 }

@@ -1,8 +1,8 @@
-//! Quotas of clients.
+//! Client quotas.
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Decision, Settings};
+use kraft_bridge_controller::{ControllerSettings, Decision};
 use kraft_bridge_metadata::records::{ClientQuotaRecord, QuotaEntityPart};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
@@ -10,10 +10,10 @@ use kraft_bridge_protocol::rpc::{
     QuotaAlteration, QuotaChange, QuotaEntityName,
 };
 
-use crate::bed::{Bed, CLUSTER, LEVEL, May};
-use crate::migration::copied;
+use crate::fixture::{CLUSTER, ControllerFixture, LEVEL, Permissions};
+use crate::migration::zk_topic;
 
-/// Quotas for an entity: a value, or none.
+/// Builds the quota changes for an entity. `None` removes a key.
 fn quota(entity: &[(&str, Option<&str>)], changes: &[(&str, Option<f64>)]) -> QuotaAlteration {
     let entity = entity.iter().map(|(kind, name)| QuotaEntityName {
         entity_type: (*kind).to_owned(),
@@ -33,9 +33,9 @@ fn quota(entity: &[(&str, Option<&str>)], changes: &[(&str, Option<f64>)]) -> Qu
     }
 }
 
-/// Somebody has accepted to migrate it.
+/// The operator chose to migrate this quota.
 #[test]
-fn a_quota_of_a_host_name_that_is_there_can_be_changed_and_removed_though_no_new_one_is_taken() {
+fn migrated_host_name_quota_is_editable_but_new_ones_fail() {
     let host = |name, value| quota(&[("ip", Some(name))], &[("connection_creation_rate", value)]);
     let part = QuotaEntityPart {
         entity_type: "ip".to_owned(),
@@ -48,36 +48,42 @@ fn a_quota_of_a_host_name_that_is_there_can_be_changed_and_removed_though_no_new
         value: 5.0,
         ..Default::default()
     };
-    let mut image = Bed::new(LEVEL, &[]).replica;
+    let mut image = ControllerFixture::new(LEVEL, &[]).replica;
     image.replay(migrated.into()).unwrap();
-    let mut bed = Bed::over(Settings::new(NodeId(3000), CLUSTER), image);
+    let mut fixture = ControllerFixture::from_image(ControllerSettings::new(NodeId(3000), CLUSTER), image);
     assert_eq!(
-        bed.limit(vec![host("client-2", Some(1.0))]),
+        fixture.alter_quotas(vec![host("client-2", Some(1.0))]),
         [ErrorCode::InvalidRequest]
     );
-    assert_eq!(bed.limit(vec![host("client-1", Some(1.0))]), [ErrorCode::None]);
-    assert_eq!(bed.limit(vec![host("client-1", None)]), [ErrorCode::None]);
-    assert!(bed.replica.client_quotas.0.is_empty());
+    assert_eq!(
+        fixture.alter_quotas(vec![host("client-1", Some(1.0))]),
+        [ErrorCode::None]
+    );
+    assert_eq!(
+        fixture.alter_quotas(vec![host("client-1", None)]),
+        [ErrorCode::None]
+    );
+    assert!(fixture.replica.client_quotas.0.is_empty());
 }
 
-impl Bed {
-    fn limit(&mut self, entries: Vec<QuotaAlteration>) -> Vec<ErrorCode> {
+impl ControllerFixture {
+    fn alter_quotas(&mut self, entries: Vec<QuotaAlteration>) -> Vec<ErrorCode> {
         let request = AlterClientQuotasRequest {
             entries,
             ..Default::default()
         };
-        match self.ask(AnyRequest::AlterClientQuotas(request)) {
+        match self.send(AnyRequest::AlterClientQuotas(request)) {
             AnyResponse::AlterClientQuotas(response) => {
                 response.entries.iter().map(|entry| entry.error_code).collect()
             }
-            answer => panic!("{answer:?}"),
+            other => panic!("{other:?}"),
         }
     }
 }
 
 #[test]
 fn quotas_are_set_and_removed() {
-    let mut bed = Bed::new(LEVEL, &[]);
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
     let alice = [("user", Some("alice")), ("client-id", None)];
     let set = quota(
         &alice,
@@ -86,20 +92,20 @@ fn quotas_are_set_and_removed() {
             ("request_percentage", Some(12.5)),
         ],
     );
-    assert_eq!(bed.limit(vec![set.clone()]), [ErrorCode::None]);
-    let before = bed.end;
-    assert_eq!(bed.limit(vec![set]), [ErrorCode::None]);
-    assert_eq!(bed.end, before, "nothing changes, nothing is written");
+    assert_eq!(fixture.alter_quotas(vec![set.clone()]), [ErrorCode::None]);
+    let before = fixture.end;
+    assert_eq!(fixture.alter_quotas(vec![set]), [ErrorCode::None]);
+    assert_eq!(fixture.end, before, "an unchanged quota writes no record");
     let swapped = [alice[1], alice[0]];
     let removed = quota(&swapped, &[("producer_byte_rate", None), ("no.such", None)]);
-    assert_eq!(bed.limit(vec![removed]), [ErrorCode::None]);
-    let left: Vec<_> = bed.replica.client_quotas.0.values().flatten().collect();
-    assert_eq!(left, [(&"request_percentage".to_owned(), &12.5)]);
+    assert_eq!(fixture.alter_quotas(vec![removed]), [ErrorCode::None]);
+    let remaining: Vec<_> = fixture.replica.client_quotas.0.values().flatten().collect();
+    assert_eq!(remaining, [(&"request_percentage".to_owned(), &12.5)]);
 }
 
 #[test]
-fn quotas_that_mean_nothing_are_refused() {
-    let mut bed = Bed::new(LEVEL, &[]);
+fn invalid_quotas_are_rejected() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
     let rate = |value| ("producer_byte_rate", Some(value));
     for bad in [
         quota(&[], &[rate(1.0)]),
@@ -121,31 +127,31 @@ fn quotas_that_mean_nothing_are_refused() {
         quota(&[("user", Some("a"))], &[rate(1.0), rate(2.0)]),
     ] {
         assert_eq!(
-            bed.limit(vec![bad.clone()]),
+            fixture.alter_quotas(vec![bad.clone()]),
             [ErrorCode::InvalidRequest],
             "{bad:?}"
         );
     }
-    assert!(bed.replica.client_quotas.0.is_empty());
+    assert!(fixture.replica.client_quotas.0.is_empty());
     let address = quota(
         &[("ip", Some("10.0.0.1"))],
         &[("connection_creation_rate", Some(1.0))],
     );
-    assert_eq!(bed.limit(vec![address.clone()]), [ErrorCode::None]);
+    assert_eq!(fixture.alter_quotas(vec![address.clone()]), [ErrorCode::None]);
     assert_eq!(
-        bed.limit(vec![address.clone(), address]),
+        fixture.alter_quotas(vec![address.clone(), address]),
         [ErrorCode::InvalidRequest]
     );
 }
 
-impl Bed {
-    /// Creates a topic of so many partitions; the error, and how long the client shall wait.
+impl ControllerFixture {
+    /// Creates a topic with this many partitions. Returns the error code and the throttle time.
     fn create_wide(&mut self, name: &str, partitions: i32) -> (ErrorCode, i32) {
-        self.create_wide_by(7, name, partitions)
+        self.create_wide_at(7, name, partitions)
     }
 
-    /// The same by a client that speaks this version.
-    fn create_wide_by(&mut self, version: i16, name: &str, partitions: i32) -> (ErrorCode, i32) {
+    /// Like [`Self::create_wide`], but with this request version.
+    fn create_wide_at(&mut self, version: i16, name: &str, partitions: i32) -> (ErrorCode, i32) {
         let request = CreateTopicsRequest {
             topics: vec![CreatableTopic {
                 name: name.to_owned(),
@@ -156,75 +162,78 @@ impl Bed {
             ..Default::default()
         };
         let request = AnyRequest::CreateTopics(request);
-        let decided = self
+        let decision = self
             .controller
-            .handle(self.time(), &May::Everything, version, &request);
-        let Decision { batches, answer } = decided.unwrap();
+            .handle(self.time(), &Permissions::All, version, &request);
+        let Decision {
+            batches,
+            response: reply,
+        } = decision.unwrap();
         self.write(batches);
-        match answer {
+        match reply {
             AnyResponse::CreateTopics(response) => (response.topics[0].error_code, response.throttle_time_ms),
-            answer => panic!("{answer:?}"),
+            reply => panic!("{reply:?}"),
         }
     }
 }
 
 #[test]
-fn whoever_has_changed_more_partitions_than_its_rate_allows_waits() {
-    let mut bed = Bed::new(LEVEL, &[1]);
+fn client_over_its_mutation_rate_is_throttled() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
     let rate = [("controller_mutation_rate", Some(2.0))];
-    bed.limit(vec![
+    fixture.alter_quotas(vec![
         quota(&[("user", None)], &rate),
         quota(&[("client-id", Some("other"))], &rate),
     ]);
-    // Eleven seconds of it are saved up.
-    assert_eq!(bed.create_wide("a", 22), (ErrorCode::None, 0));
+    // The burst is 11 seconds of the rate.
+    assert_eq!(fixture.create_wide("a", 22), (ErrorCode::None, 0));
     assert_eq!(
-        bed.create_wide("b", 10),
+        fixture.create_wide("b", 10),
         (ErrorCode::None, 0),
-        "as long as there are any"
+        "allowed while the balance is not negative"
     );
-    assert_eq!(bed.create_wide("b", 10), (ErrorCode::TopicAlreadyExists, 0));
+    assert_eq!(fixture.create_wide("b", 10), (ErrorCode::TopicAlreadyExists, 0));
     assert_eq!(
-        bed.create_wide("c", 1),
+        fixture.create_wide("c", 1),
         (ErrorCode::ThrottlingQuotaExceeded, 5000)
     );
-    bed.wait(Duration::from_secs(4));
+    fixture.wait(Duration::from_secs(4));
     assert_eq!(
-        bed.create_wide("c", 1),
+        fixture.create_wide("c", 1),
         (ErrorCode::ThrottlingQuotaExceeded, 1000)
     );
-    bed.wait(Duration::from_secs(1));
-    assert_eq!(bed.create_wide("c", 1).0, ErrorCode::None);
+    fixture.wait(Duration::from_secs(1));
+    assert_eq!(fixture.create_wide("c", 1).0, ErrorCode::None);
 
-    // A quota of its own counts instead.
-    bed.limit(vec![quota(
+    // A user's own quota overrides the default.
+    fixture.alter_quotas(vec![quota(
         &[("user", Some("alice"))],
         &[("controller_mutation_rate", Some(1000.0))],
     )]);
-    bed.wait(Duration::from_secs(1));
-    assert_eq!(bed.create_wide("d", 900), (ErrorCode::None, 0));
+    fixture.wait(Duration::from_secs(1));
+    assert_eq!(fixture.create_wide("d", 900), (ErrorCode::None, 0));
 }
 
 #[test]
-fn clients_from_before_the_quota_are_not_refused_but_held_back() {
-    let mut bed = Bed::new(LEVEL, &[1]);
+fn pre_kip_599_clients_are_throttled_but_not_rejected() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[1]);
     let rate = [("controller_mutation_rate", Some(2.0))];
-    bed.limit(vec![quota(&[("user", None)], &rate)]);
-    assert_eq!(bed.create_wide_by(5, "a", 22), (ErrorCode::None, 0));
-    assert_eq!(bed.create_wide_by(5, "b", 10), (ErrorCode::None, 5000));
+    fixture.alter_quotas(vec![quota(&[("user", None)], &rate)]);
+    assert_eq!(fixture.create_wide_at(5, "a", 22), (ErrorCode::None, 0));
+    assert_eq!(fixture.create_wide_at(5, "b", 10), (ErrorCode::None, 5000));
 }
 
 #[test]
-fn a_quota_that_zookeeper_cannot_hold_is_refused_while_the_cluster_may_go_back() {
-    let mut bed = Bed::awaiting(&[1]);
-    bed.copy(copied("t", &[1], &[1], Some(1))).unwrap();
+fn quota_with_invalid_znode_name_is_rejected_until_finalized() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.copy(zk_topic("t", &[1], &[1], Some(1))).unwrap();
     let client = |id, value| {
         let entity = [("user", Some("alice")), ("client-id", Some(id))];
         quota(&entity, &[("producer_byte_rate", value)])
     };
     assert_eq!(
-        bed.limit(vec![client("..", Some(1.0)), client("a/b", Some(1.0))]),
+        fixture.alter_quotas(vec![client("..", Some(1.0)), client("a/b", Some(1.0))]),
         [ErrorCode::InvalidRequest, ErrorCode::None]
     );
-    assert_eq!(bed.limit(vec![client("..", None)]), [ErrorCode::None]);
+    assert_eq!(fixture.alter_quotas(vec![client("..", None)]), [ErrorCode::None]);
 }

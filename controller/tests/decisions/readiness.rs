@@ -1,20 +1,20 @@
-//! What a migration waits for.
+//! Preconditions for starting a migration.
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_controller::{Waiting, readiness};
-use kraft_bridge_metadata::image::BACK_TO_ZOOKEEPER;
+use kraft_bridge_controller::{ReadinessError, check_readiness};
+use kraft_bridge_metadata::image::ROLLBACK_FEATURE;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{AnyRequest, ControllerRegistrationRequest, SupportedFeature};
 
-use crate::bed::{Bed, LEVEL, nodes};
-use crate::migration::in_zookeeper_mode;
+use crate::fixture::{ControllerFixture, LEVEL, nodes};
+use crate::migration::zk_registration;
 
-impl Bed {
+impl ControllerFixture {
     fn register_controller(&mut self, id: i32, zk_migration_ready: bool) {
-        let ours = vec![SupportedFeature::new(BACK_TO_ZOOKEEPER, 0, 1)];
-        self.register_controller_with(id, zk_migration_ready, ours);
+        let features = vec![SupportedFeature::new(ROLLBACK_FEATURE, 0, 1)];
+        self.register_controller_with(id, zk_migration_ready, features);
     }
 
     fn register_controller_with(
@@ -23,7 +23,7 @@ impl Bed {
         zk_migration_ready: bool,
         features: Vec<SupportedFeature>,
     ) {
-        self.ask(AnyRequest::ControllerRegistration(
+        self.send(AnyRequest::ControllerRegistration(
             ControllerRegistrationRequest {
                 controller_id: NodeId(id),
                 zk_migration_ready,
@@ -33,59 +33,59 @@ impl Bed {
         ));
     }
 
-    /// With the controllers 3000 and 3001.
-    fn waits_for(&self, zookeeper: &[i32], assigned: &[i32]) -> Vec<Waiting> {
+    /// Returns the unmet preconditions, with controllers 3000 and 3001 as voters.
+    fn waits_for(&self, zookeeper: &[i32], assigned: &[i32]) -> Vec<ReadinessError> {
         let set = |ids| -> BTreeSet<NodeId> { nodes(ids).into_iter().collect() };
         let voters = nodes(&[3000, 3001]);
-        let ready = readiness(&self.replica, &set(zookeeper), &set(assigned), &voters);
+        let ready = check_readiness(&self.replica, &set(zookeeper), &set(assigned), &voters);
         ready.err().unwrap_or_default()
     }
 }
 
 #[test]
-fn a_migration_waits_for_every_controller_and_every_broker_and_says_for_which() {
-    let mut bed = Bed::awaiting(&[1]);
-    bed.register_controller(3001, false);
-    bed.register(in_zookeeper_mode(2, 1)).unwrap();
+fn readiness_reports_every_unready_controller_and_broker() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.register_controller(3001, false);
+    fixture.register(zk_registration(2, 1)).unwrap();
     assert_eq!(
-        bed.waits_for(&[1, 2, 3], &[1, 9]),
+        fixture.waits_for(&[1, 2, 3], &[1, 9]),
         [
-            Waiting::ControllerMissing(NodeId(3000)),
-            Waiting::ControllerNotReady(NodeId(3001)),
-            Waiting::BrokerFenced(NodeId(2)),
-            Waiting::BrokerNotMigrating {
+            ReadinessError::ControllerMissing(NodeId(3000)),
+            ReadinessError::ControllerNotReady(NodeId(3001)),
+            ReadinessError::BrokerFenced(NodeId(2)),
+            ReadinessError::BrokerNotMigrating {
                 broker: NodeId(3),
                 level: MetadataVersion(LEVEL)
             },
-            Waiting::ReplicasOfAbsent(NodeId(9)),
+            ReadinessError::BrokerMissing(NodeId(9)),
         ]
     );
 
-    bed.register_controller(3000, true);
-    bed.register_controller(3001, true);
-    bed.unfence(2);
-    bed.join_as(in_zookeeper_mode(3, 1));
-    assert_eq!(bed.waits_for(&[1, 2, 3], &[1]), []);
-    assert_eq!(bed.waits_for(&[], &[]), [Waiting::NoBrokers]);
+    fixture.register_controller(3000, true);
+    fixture.register_controller(3001, true);
+    fixture.unfence(2);
+    fixture.join_as(zk_registration(3, 1));
+    assert_eq!(fixture.waits_for(&[1, 2, 3], &[1]), []);
+    assert_eq!(fixture.waits_for(&[], &[]), [ReadinessError::NoBrokers]);
 }
 
 #[test]
-fn a_voter_that_is_ready_for_kafkas_own_migration_is_in_the_way() {
-    let mut bed = Bed::awaiting(&[1]);
-    bed.register_controller(3000, true);
-    bed.register_controller_with(3001, true, Vec::new());
+fn apache_kafka_voter_blocks_the_migration() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.register_controller(3000, true);
+    fixture.register_controller_with(3001, true, Vec::new());
     assert_eq!(
-        bed.waits_for(&[1], &[1]),
-        [Waiting::ControllerOfKafka(NodeId(3001))]
+        fixture.waits_for(&[1], &[1]),
+        [ReadinessError::ControllerIncompatible(NodeId(3001))]
     );
 }
 
-/// A broker that has the id of a voter would fetch in its name.
+/// A broker with a voter's id would fetch as that voter.
 #[test]
-fn controllers_and_brokers_need_ids_of_their_own() {
-    let bed = Bed::awaiting(&[1, 3000]);
-    let waiting = Waiting::ControllerHasIdOfBroker(NodeId(3000));
-    assert!(bed.waits_for(&[1, 3000], &[]).contains(&waiting));
-    assert!(bed.waits_for(&[1], &[3000]).contains(&waiting));
-    assert!(!bed.waits_for(&[1], &[1]).contains(&waiting));
+fn controller_with_a_broker_id_blocks_the_migration() {
+    let fixture = ControllerFixture::pre_migration(&[1, 3000]);
+    let conflict = ReadinessError::NodeIdConflict(NodeId(3000));
+    assert!(fixture.waits_for(&[1, 3000], &[]).contains(&conflict));
+    assert!(fixture.waits_for(&[1], &[3000]).contains(&conflict));
+    assert!(!fixture.waits_for(&[1], &[1]).contains(&conflict));
 }

@@ -1,4 +1,4 @@
-//! Brokers that come back without the disk that a partition's last replica in sync lay on.
+//! Brokers that restart without the disk that held a partition's last in-sync replica.
 
 use std::time::Duration;
 
@@ -6,22 +6,22 @@ use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::rpc::BrokerRegistrationRequest;
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Uuid};
 
-use crate::bed::{Bed, LEVEL, configured, nodes, registration, topic};
+use crate::fixture::{ControllerFixture, LEVEL, configured, nodes, registration, topic};
 
 const NEW_DISK: Uuid = Uuid::from_u128(5_000_000);
 const FAILING_DISK: Uuid = Uuid::from_u128(5_000_001);
 const OTHER_DISK: Uuid = Uuid::from_u128(5_000_002);
 
-/// Brokers 1 and 2 have a partition; 1 was in sync alone, and is gone.
-fn led_by_nobody(mut bed: Bed) -> Bed {
-    bed.create(topic("t", &[&[1, 2]]));
-    bed.alter("t", 1, &[1], |_| {});
-    bed.fence(1);
-    assert_eq!(bed.partition("t", 0).leader, None);
-    bed
+/// Creates a partition on brokers 1 and 2, then fences broker 1 while it is the sole ISR member.
+fn leaderless(mut fixture: ControllerFixture) -> ControllerFixture {
+    fixture.create(topic("t", &[&[1, 2]]));
+    fixture.alter("t", 1, &[1], |_| {});
+    fixture.fence(1);
+    assert_eq!(fixture.partition("t", 0).leader, None);
+    fixture
 }
 
-/// Another run of broker 1, whose only disk is a new one.
+/// Returns a new incarnation of broker 1 whose only disk was replaced.
 fn on_new_disk() -> BrokerRegistrationRequest {
     BrokerRegistrationRequest {
         log_dirs: vec![NEW_DISK],
@@ -30,59 +30,62 @@ fn on_new_disk() -> BrokerRegistrationRequest {
     }
 }
 
-/// Broker 1 has two disks, and what it leads lies on the one that fails while it runs. It stops cleanly, and comes back
-/// with the other one alone.
-fn lose_disk_of_leader(bed: &mut Bed, isr: &[i32]) {
-    lead_on_failing_disk(bed, isr);
-    let epoch = bed.epoch(1);
-    bed.beat(1, epoch, |beat| beat.offline_log_dirs = vec![FAILING_DISK]);
-    come_back_without_disk(bed);
+/// Fails the one of broker 1's two disks that holds its leader replica. The broker then shuts down cleanly
+/// and restarts with only the other disk.
+fn lose_disk_of_leader(fixture: &mut ControllerFixture, isr: &[i32]) {
+    lead_on_failing_disk(fixture, isr);
+    let epoch = fixture.epoch(1);
+    fixture.heartbeat(1, epoch, |request| request.offline_log_dirs = vec![FAILING_DISK]);
+    restart_without_disk(fixture);
 }
 
-fn lead_on_failing_disk(bed: &mut Bed, isr: &[i32]) {
-    bed.join_as(BrokerRegistrationRequest {
+fn lead_on_failing_disk(fixture: &mut ControllerFixture, isr: &[i32]) {
+    fixture.join_as(BrokerRegistrationRequest {
         log_dirs: vec![FAILING_DISK, OTHER_DISK],
         ..registration(1, 1)
     });
     let min_isr = isr.len().to_string();
-    bed.create(configured(
+    fixture.create(configured(
         topic("t", &[&[1, 2]]),
         "min.insync.replicas",
         &min_isr,
     ));
-    bed.assign(1, "t", 0, FAILING_DISK);
-    bed.alter("t", 1, isr, |_| {});
+    fixture.assign(1, "t", 0, FAILING_DISK);
+    fixture.alter("t", 1, isr, |_| {});
 }
 
-/// Broker 1 stops cleanly: its configuration names the failed disk no more.
-fn come_back_without_disk(bed: &mut Bed) {
-    let previous_broker_epoch = bed.epoch(1);
-    let stop = bed.beat(1, previous_broker_epoch, |beat| beat.want_shut_down = true);
+/// Restarts broker 1 cleanly, with the failed disk removed from its configuration.
+fn restart_without_disk(fixture: &mut ControllerFixture) {
+    let previous_broker_epoch = fixture.epoch(1);
+    let stop = fixture.heartbeat(1, previous_broker_epoch, |request| request.want_shut_down = true);
     assert!(stop.should_shut_down);
-    bed.join_as(BrokerRegistrationRequest {
+    fixture.join_as(BrokerRegistrationRequest {
         log_dirs: vec![OTHER_DISK],
         previous_broker_epoch,
         ..registration(1, 3)
     });
 }
 
-fn leader(bed: &Bed) -> Option<i32> {
-    bed.partition("t", 0).leader.map(|id| id.0)
+fn leader(fixture: &ControllerFixture) -> Option<i32> {
+    fixture.partition("t", 0).leader.map(|id| id.0)
 }
 
 #[test]
-fn a_replica_that_lacks_the_last_records_leads_rather_than_one_that_lacks_all() {
-    let without_elr = |brokers: &[i32]| Bed::new(LEVEL, brokers);
-    for begin in [&without_elr, &Bed::with_elr as &dyn Fn(&[i32]) -> Bed] {
-        for is_in_service in [false, true] {
-            let mut bed = led_by_nobody(begin(&[1, 2]));
-            bed.register(on_new_disk()).unwrap();
-            if is_in_service {
-                bed.unfence(1);
+fn lagging_replica_is_elected_instead_of_an_empty_one() {
+    let without_elr = |brokers: &[i32]| ControllerFixture::new(LEVEL, brokers);
+    for new_fixture in [
+        &without_elr,
+        &ControllerFixture::with_elr as &dyn Fn(&[i32]) -> ControllerFixture,
+    ] {
+        for is_unfenced in [false, true] {
+            let mut fixture = leaderless(new_fixture(&[1, 2]));
+            fixture.register(on_new_disk()).unwrap();
+            if is_unfenced {
+                fixture.unfence(1);
             }
-            assert_eq!(leader(&bed), None);
-            bed.assign(1, "t", 0, NEW_DISK);
-            let partition = bed.partition("t", 0);
+            assert_eq!(leader(&fixture), None);
+            fixture.assign(1, "t", 0, NEW_DISK);
+            let partition = fixture.partition("t", 0);
             assert_eq!(
                 (partition.leader, &*partition.isr, partition.recovery),
                 (Some(NodeId(2)), &*nodes(&[2]), LeaderRecovery::Recovering)
@@ -93,124 +96,133 @@ fn a_replica_that_lacks_the_last_records_leads_rather_than_one_that_lacks_all() 
 }
 
 #[test]
-fn a_replica_without_records_leads_if_no_other_is_alive() {
-    let mut bed = led_by_nobody(Bed::new(LEVEL, &[1, 2]));
-    bed.fence(2);
-    bed.join_as(on_new_disk());
-    bed.assign(1, "t", 0, NEW_DISK);
-    assert_eq!(leader(&bed), Some(1));
+fn empty_replica_is_elected_if_no_other_is_alive() {
+    let mut fixture = leaderless(ControllerFixture::new(LEVEL, &[1, 2]));
+    fixture.fence(2);
+    fixture.join_as(on_new_disk());
+    fixture.assign(1, "t", 0, NEW_DISK);
+    assert_eq!(leader(&fixture), Some(1));
 }
 
 #[test]
-fn a_replica_that_was_moved_while_its_broker_had_stopped_cleanly_leads() {
-    // Without eligible leaders the log does not tell another controller.
-    for (bed, passes_on) in [
-        (Bed::new(LEVEL, &[1, 2]), false),
-        (Bed::with_elr(&[1, 2]), false),
-        (Bed::with_elr(&[1, 2]), true),
+fn replica_moved_during_a_clean_shutdown_is_elected() {
+    // Without ELR, a new controller cannot infer the clean shutdown from the log.
+    for (fixture, fails_over) in [
+        (ControllerFixture::new(LEVEL, &[1, 2]), false),
+        (ControllerFixture::with_elr(&[1, 2]), false),
+        (ControllerFixture::with_elr(&[1, 2]), true),
     ] {
-        let mut bed = led_by_nobody(bed);
-        let previous_broker_epoch = bed.epoch(1);
-        bed.join_as(BrokerRegistrationRequest {
+        let mut fixture = leaderless(fixture);
+        let previous_broker_epoch = fixture.epoch(1);
+        fixture.join_as(BrokerRegistrationRequest {
             previous_broker_epoch,
             ..on_new_disk()
         });
-        if passes_on {
-            bed = bed.led_by_another();
+        if fails_over {
+            fixture = fixture.fail_over();
         }
-        bed.assign(1, "t", 0, NEW_DISK);
-        assert_eq!(leader(&bed), Some(1));
+        fixture.assign(1, "t", 0, NEW_DISK);
+        assert_eq!(leader(&fixture), Some(1));
     }
 }
 
-/// A second stop may come before the broker has said where its replicas lie by now.
+/// The broker may shut down again before it has reported its new directory assignments.
 #[test]
-fn a_replica_that_was_moved_leads_though_its_broker_has_stopped_cleanly_twice() {
-    let mut bed = led_by_nobody(Bed::new(LEVEL, &[1, 2]));
+fn moved_replica_is_elected_after_two_clean_shutdowns() {
+    let mut fixture = leaderless(ControllerFixture::new(LEVEL, &[1, 2]));
     for _ in 0..2 {
-        let previous_broker_epoch = bed.epoch(1);
-        bed.beat(1, previous_broker_epoch, |beat| beat.want_shut_down = true);
-        bed.join_as(BrokerRegistrationRequest {
+        let previous_broker_epoch = fixture.epoch(1);
+        fixture.heartbeat(1, previous_broker_epoch, |request| request.want_shut_down = true);
+        fixture.join_as(BrokerRegistrationRequest {
             previous_broker_epoch,
             incarnation_id: Uuid::from_u128(previous_broker_epoch.0.unsigned_abs().into()),
             ..on_new_disk()
         });
     }
-    bed.assign(1, "t", 0, NEW_DISK);
-    assert_eq!(leader(&bed), Some(1));
+    fixture.assign(1, "t", 0, NEW_DISK);
+    assert_eq!(leader(&fixture), Some(1));
 }
 
 #[test]
-fn a_replica_made_anew_after_a_clean_stop_without_the_disk_that_had_failed_does_not_lead() {
-    for mut bed in [Bed::new(LEVEL, &[2]), Bed::with_elr(&[2])] {
-        lose_disk_of_leader(&mut bed, &[1]);
-        assert_eq!(leader(&bed), None);
-        bed.assign(1, "t", 0, OTHER_DISK);
-        assert_eq!(leader(&bed), Some(2));
+fn recreated_replica_is_not_elected_after_a_clean_shutdown() {
+    for mut fixture in [
+        ControllerFixture::new(LEVEL, &[2]),
+        ControllerFixture::with_elr(&[2]),
+    ] {
+        lose_disk_of_leader(&mut fixture, &[1]);
+        assert_eq!(leader(&fixture), None);
+        fixture.assign(1, "t", 0, OTHER_DISK);
+        assert_eq!(leader(&fixture), Some(2));
     }
 }
 
-/// The broker starts without it, and once more when nobody asks for the disk any more.
+/// The broker starts without the disk, then restarts with the disk removed from its configuration.
 #[test]
-fn a_replica_made_anew_does_not_lead_though_its_disk_was_found_dead_at_the_start() {
-    for mut bed in [Bed::new(LEVEL, &[2]), Bed::with_elr(&[2])] {
-        lead_on_failing_disk(&mut bed, &[1]);
-        bed.fence(1);
-        bed.join_as(BrokerRegistrationRequest {
+fn recreated_replica_is_not_elected_if_disk_failed_at_startup() {
+    for mut fixture in [
+        ControllerFixture::new(LEVEL, &[2]),
+        ControllerFixture::with_elr(&[2]),
+    ] {
+        lead_on_failing_disk(&mut fixture, &[1]);
+        fixture.fence(1);
+        fixture.join_as(BrokerRegistrationRequest {
             log_dirs: vec![OTHER_DISK],
             previous_broker_epoch: BrokerEpoch(-1),
             ..registration(1, 2)
         });
-        come_back_without_disk(&mut bed);
-        assert_eq!(leader(&bed), None);
-        bed.assign(1, "t", 0, OTHER_DISK);
-        assert_eq!(leader(&bed), Some(2));
+        restart_without_disk(&mut fixture);
+        assert_eq!(leader(&fixture), None);
+        fixture.assign(1, "t", 0, OTHER_DISK);
+        assert_eq!(leader(&fixture), Some(2));
     }
 }
 
-/// A repair outlasts controllers.
+/// A disk repair can span controller failovers.
 #[test]
-fn a_replica_made_anew_does_not_lead_though_another_controller_has_heard_of_its_disk() {
-    for mut bed in [Bed::new(LEVEL, &[2]), Bed::with_elr(&[2])] {
-        lead_on_failing_disk(&mut bed, &[1]);
-        let epoch = bed.epoch(1);
-        bed.beat(1, epoch, |beat| beat.offline_log_dirs = vec![FAILING_DISK]);
-        let mut bed = bed.led_by_another();
-        come_back_without_disk(&mut bed);
-        let mut bed = bed.led_by_another();
-        bed.assign(1, "t", 0, OTHER_DISK);
-        assert_eq!(leader(&bed), Some(2));
+fn recreated_replica_is_not_elected_after_a_failover() {
+    for mut fixture in [
+        ControllerFixture::new(LEVEL, &[2]),
+        ControllerFixture::with_elr(&[2]),
+    ] {
+        lead_on_failing_disk(&mut fixture, &[1]);
+        let epoch = fixture.epoch(1);
+        fixture.heartbeat(1, epoch, |request| request.offline_log_dirs = vec![FAILING_DISK]);
+        let mut fixture = fixture.fail_over();
+        restart_without_disk(&mut fixture);
+        let mut fixture = fixture.fail_over();
+        fixture.assign(1, "t", 0, OTHER_DISK);
+        assert_eq!(leader(&fixture), Some(2));
     }
 }
 
-/// A broker says where its replicas lie once it has recovered all logs, which may take longer than its session.
+/// A broker reports its directory assignments after log recovery, which may outlast its session.
 #[test]
-fn a_replica_made_anew_does_not_lead_though_its_broker_was_silent_for_a_while() {
-    let mut bed = led_by_nobody(Bed::new(LEVEL, &[1, 2]));
-    bed.register(on_new_disk()).unwrap();
-    bed.wait(Duration::from_secs(10));
-    bed.unfence(2);
-    bed.unfence(1);
-    bed.assign(1, "t", 0, NEW_DISK);
-    assert_eq!(leader(&bed), Some(2));
+fn recreated_replica_is_not_elected_after_session_expiry() {
+    let mut fixture = leaderless(ControllerFixture::new(LEVEL, &[1, 2]));
+    fixture.register(on_new_disk()).unwrap();
+    fixture.wait(Duration::from_secs(10));
+    fixture.unfence(2);
+    fixture.unfence(1);
+    fixture.assign(1, "t", 0, NEW_DISK);
+    assert_eq!(leader(&fixture), Some(2));
 }
 
 #[test]
-fn a_replica_made_anew_is_not_eligible_until_it_is_in_sync_again() {
-    let mut bed = Bed::with_elr(&[2]);
-    lose_disk_of_leader(&mut bed, &[1, 2]);
-    bed.assign(1, "t", 0, OTHER_DISK);
-    bed.fence(2);
-    assert_eq!(leader(&bed), None);
-    assert_eq!(bed.partition("t", 0).eligible_leader_replicas(), nodes(&[2]));
+fn recreated_replica_is_not_in_the_elr_until_it_catches_up() {
+    let mut fixture = ControllerFixture::with_elr(&[2]);
+    lose_disk_of_leader(&mut fixture, &[1, 2]);
+    fixture.assign(1, "t", 0, OTHER_DISK);
+    fixture.fence(2);
+    assert_eq!(leader(&fixture), None);
+    assert_eq!(fixture.partition("t", 0).eligible_leader_replicas(), nodes(&[2]));
 }
 
 #[test]
-fn a_disk_that_has_only_failed_to_mount_is_waited_for() {
-    let mut bed = led_by_nobody(Bed::new(LEVEL, &[1, 2]));
-    bed.join_as(on_new_disk());
-    assert_eq!(leader(&bed), None);
-    bed.fence(1);
-    bed.join_as(registration(1, 3));
-    assert_eq!(leader(&bed), Some(1));
+fn unmounted_disk_does_not_trigger_an_unclean_election() {
+    let mut fixture = leaderless(ControllerFixture::new(LEVEL, &[1, 2]));
+    fixture.join_as(on_new_disk());
+    assert_eq!(leader(&fixture), None);
+    fixture.fence(1);
+    fixture.join_as(registration(1, 3));
+    assert_eq!(leader(&fixture), Some(1));
 }

@@ -1,6 +1,6 @@
-//! Credentials of users.
+//! SCRAM credentials.
 
-use kraft_bridge_metadata::image::{Excerpt, Part};
+use kraft_bridge_metadata::image::{ImagePart, PartialImage};
 use kraft_bridge_metadata::records::{MetadataRecord, ScramMechanism, UserScramCredentialRecord};
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{
@@ -8,15 +8,15 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::wire::Blob;
 
-use crate::bed::{Bed, LEVEL, May};
-use crate::migration::copied;
+use crate::fixture::{ControllerFixture, LEVEL, Permissions};
+use crate::migration::zk_topic;
 
 const SHA_256: i8 = 1;
 
 fn unhex(text: &str) -> Vec<u8> {
     let bytes = (0..text.len()).step_by(2);
     bytes
-        .map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap())
+        .map(|index| u8::from_str_radix(&text[index..index + 2], 16).unwrap())
         .collect()
 }
 
@@ -42,8 +42,8 @@ fn deletion(name: &str) -> ScramDeletion {
     }
 }
 
-impl Bed {
-    fn credentials(
+impl ControllerFixture {
+    fn alter_credentials(
         &mut self,
         deletions: Vec<ScramDeletion>,
         upsertions: Vec<ScramUpsertion>,
@@ -53,22 +53,22 @@ impl Bed {
             upsertions,
             ..Default::default()
         };
-        match self.ask(AnyRequest::AlterUserScramCredentials(request)) {
+        match self.send(AnyRequest::AlterUserScramCredentials(request)) {
             AnyResponse::AlterUserScramCredentials(response) => {
                 let results = response.results.into_iter();
                 results.map(|result| (result.user, result.error_code)).collect()
             }
-            answer => panic!("{answer:?}"),
+            other => panic!("{other:?}"),
         }
     }
 }
 
 #[test]
-fn what_is_stored_verifies_a_password_and_does_not_tell_it() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    let results = bed.credentials(vec![], vec![upsertion("user")]);
+fn upsert_stores_derived_keys_and_not_the_password() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    let results = fixture.alter_credentials(vec![], vec![upsertion("user")]);
     assert_eq!(results, [("user".to_owned(), ErrorCode::None)]);
-    let stored = &bed.replica.scram.0[&("user".to_owned(), ScramMechanism::Sha256)];
+    let stored = &fixture.replica.scram.0[&("user".to_owned(), ScramMechanism::Sha256)];
     assert_eq!(
         stored.stored_key.0,
         unhex("586e5df283e6dceb5c3e791d8b8528ec191e664045ce971792e2e6b5bb13e2a6")
@@ -78,15 +78,15 @@ fn what_is_stored_verifies_a_password_and_does_not_tell_it() {
         unhex("c1f3cbc1c13a9d35a14c0990eed97629ea225863e566a4314ab99f3f00e5d9d5")
     );
     assert_eq!(
-        bed.credentials(vec![deletion("user")], vec![]),
+        fixture.alter_credentials(vec![deletion("user")], vec![]),
         [("user".to_owned(), ErrorCode::None)]
     );
-    assert!(bed.replica.scram.0.is_empty());
+    assert!(fixture.replica.scram.0.is_empty());
 }
 
 #[test]
-fn a_credential_that_is_of_no_use_is_refused() {
-    let mut bed = Bed::new(LEVEL, &[]);
+fn invalid_credentials_are_rejected() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
     let change = |change: fn(&mut ScramUpsertion)| {
         let mut upsertion = upsertion("user");
         change(&mut upsertion);
@@ -94,42 +94,45 @@ fn a_credential_that_is_of_no_use_is_refused() {
     };
     for (bad, error) in [
         (
-            change(|one| one.iterations = 4095),
+            change(|upsert| upsert.iterations = 4095),
             ErrorCode::UnacceptableCredential,
         ),
         (
-            change(|one| one.iterations = 16_385),
+            change(|upsert| upsert.iterations = 16_385),
             ErrorCode::UnacceptableCredential,
         ),
         (
-            change(|one| one.salt = Blob(vec![7; 1025])),
+            change(|upsert| upsert.salt = Blob(vec![7; 1025])),
             ErrorCode::UnacceptableCredential,
         ),
-        (change(|one| one.name.clear()), ErrorCode::UnacceptableCredential),
         (
-            change(|one| one.mechanism = 3),
+            change(|upsert| upsert.name.clear()),
+            ErrorCode::UnacceptableCredential,
+        ),
+        (
+            change(|upsert| upsert.mechanism = 3),
             ErrorCode::UnsupportedSaslMechanism,
         ),
     ] {
-        let results = bed.credentials(vec![], vec![bad.clone()]);
+        let results = fixture.alter_credentials(vec![], vec![bad.clone()]);
         assert_eq!(results[0].1, error, "{bad:?}");
     }
-    let results = bed.credentials(vec![deletion("nobody")], vec![]);
+    let results = fixture.alter_credentials(vec![deletion("nobody")], vec![]);
     assert_eq!(results[0].1, ErrorCode::ResourceNotFound);
-    let mut old = Bed::new(10, &[]);
+    let mut old = ControllerFixture::new(10, &[]);
     assert_eq!(
-        old.credentials(vec![], vec![upsertion("user")])[0].1,
+        old.alter_credentials(vec![], vec![upsertion("user")])[0].1,
         ErrorCode::UnsupportedVersion
     );
 }
 
 #[test]
-fn a_user_is_changed_once_a_request() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    let results = bed.credentials(vec![], vec![upsertion("a"), upsertion("b"), upsertion("a")]);
-    let wanted = [("a", ErrorCode::DuplicateResource), ("b", ErrorCode::None)];
-    assert_eq!(results, wanted.map(|(user, error)| (user.to_owned(), error)));
-    let users: Vec<&str> = bed
+fn duplicate_user_in_a_request_is_rejected() {
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    let results = fixture.alter_credentials(vec![], vec![upsertion("a"), upsertion("b"), upsertion("a")]);
+    let expected = [("a", ErrorCode::DuplicateResource), ("b", ErrorCode::None)];
+    assert_eq!(results, expected.map(|(user, error)| (user.to_owned(), error)));
+    let users: Vec<&str> = fixture
         .replica
         .scram
         .0
@@ -140,10 +143,10 @@ fn a_user_is_changed_once_a_request() {
 }
 
 #[test]
-fn a_credential_that_zookeeper_cannot_hold_is_refused_while_the_cluster_may_go_back() {
-    let mut bed = Bed::awaiting(&[1]);
-    bed.copy(copied("t", &[1], &[1], Some(1))).unwrap();
-    let results = bed.credentials(vec![], vec![upsertion("."), upsertion("a/b")]);
+fn user_with_invalid_znode_name_is_rejected_until_finalized() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.copy(zk_topic("t", &[1], &[1], Some(1))).unwrap();
+    let results = fixture.alter_credentials(vec![], vec![upsertion("."), upsertion("a/b")]);
     let errors: Vec<ErrorCode> = results.into_iter().map(|(_, error)| error).collect();
     assert_eq!(errors, [ErrorCode::UnacceptableCredential, ErrorCode::None]);
 }
@@ -161,14 +164,16 @@ const REMOVAL: &str = "RemoveUserScramCredentialRecord";
 
 /// Replaces the only user with two others.
 fn replace_user(level: i16) -> Vec<BatchBuilder> {
-    let mut bed = Bed::new(level, &[]);
-    bed.credentials(vec![], vec![upsertion("old")]);
+    let mut fixture = ControllerFixture::new(level, &[]);
+    fixture.alter_credentials(vec![], vec![upsertion("old")]);
     let request = AnyRequest::AlterUserScramCredentials(AlterUserScramCredentialsRequest {
         deletions: vec![deletion("old")],
         upsertions: vec![upsertion("alice"), upsertion("bob")],
         ..Default::default()
     });
-    let decision = bed.controller.handle(bed.time(), &May::Everything, 0, &request);
+    let decision = fixture
+        .controller
+        .handle(fixture.time(), &Permissions::All, 0, &request);
     decision.unwrap().batches
 }
 
@@ -187,10 +192,10 @@ fn no_boundary_is_written_before_transactions_exist() {
 
 #[test]
 fn broker_epoch_counts_the_boundary_records() {
-    let mut bed = Bed::new(LEVEL, &[]);
-    bed.credentials(vec![], vec![upsertion("alice")]);
-    let end = bed.end;
-    assert_eq!(bed.join(1).0, end.0);
+    let mut fixture = ControllerFixture::new(LEVEL, &[]);
+    fixture.alter_credentials(vec![], vec![upsertion("alice")]);
+    let end = fixture.end;
+    assert_eq!(fixture.join(1).0, end.0);
 }
 
 #[test]
@@ -200,23 +205,23 @@ fn shadow_copy_separates_removals_from_upserts() {
             name: name.to_owned(),
             ..Default::default()
         };
-        let mut excerpt = Excerpt::default();
-        excerpt.add(Part::Scram, [credential.into()]).unwrap();
-        excerpt
+        let mut partial = PartialImage::default();
+        partial.add(ImagePart::Scram, [credential.into()]).unwrap();
+        partial
     };
-    let mut bed = Bed::awaiting(&[]);
-    let first = bed.controller.copy_ahead(&users("old")).unwrap();
-    let second = bed.controller.copy_ahead(&users("new")).unwrap();
+    let mut fixture = ControllerFixture::pre_migration(&[]);
+    let first = fixture.controller.copy_ahead(&users("old")).unwrap();
+    let second = fixture.controller.copy_ahead(&users("new")).unwrap();
     assert_eq!(layout(&first), [BOUNDARY, &[UPSERT]]);
     assert_eq!(layout(&second), [BOUNDARY, &[REMOVAL], BOUNDARY, &[UPSERT]]);
 }
 
 #[test]
 fn finalization_ends_the_delta_of_the_last_upserts() {
-    let mut bed = Bed::awaiting(&[]);
-    bed.controller.copy(&Excerpt::default()).unwrap();
+    let mut fixture = ControllerFixture::pre_migration(&[]);
+    fixture.controller.copy(&PartialImage::default()).unwrap();
     assert_eq!(
-        layout(&bed.controller.finalize().unwrap()),
+        layout(&fixture.controller.finalize().unwrap()),
         [BOUNDARY, &["ZkMigrationStateRecord"]]
     );
 }

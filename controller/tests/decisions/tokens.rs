@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Settings, TokenSecret};
+use kraft_bridge_controller::{ControllerSettings, TokenSecret};
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::rpc::{
@@ -12,19 +12,19 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::wire::Blob;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
-use crate::bed::{ALICE, Bed, CLUSTER, LEVEL, START};
+use crate::fixture::{ALICE, CLUSTER, ControllerFixture, LEVEL, START};
 
 const HOUR_MS: i64 = 3_600_000;
 const HOUR: Duration = Duration::from_hours(1);
 
-/// Somebody who logged in, or came with a token.
-struct Somebody {
+/// A client without permissions, authenticated with or without a delegation token.
+struct Client {
     name: &'static str,
-    came_with_token: bool,
+    uses_token: bool,
 }
 
-impl Requester for Somebody {
-    fn may(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
+impl Requester for Client {
+    fn authorize(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
         false
     }
 
@@ -36,30 +36,30 @@ impl Requester for Somebody {
         None
     }
 
-    fn may_ask_for_tokens(&self) -> bool {
-        !self.came_with_token
+    fn allows_token_requests(&self) -> bool {
+        !self.uses_token
     }
 }
 
-fn somebody(name: &'static str) -> Somebody {
-    Somebody {
+fn client(name: &'static str) -> Client {
+    Client {
         name,
-        came_with_token: false,
+        uses_token: false,
     }
 }
 
-fn with_tokens(level: i16) -> Bed {
-    Bed::with(settings("hush"), &[("metadata.version", level)], &[])
+fn with_tokens(level: i16) -> ControllerFixture {
+    ControllerFixture::with(settings("hush"), &[("metadata.version", level)], &[])
 }
 
-fn settings(secret: &str) -> Settings {
-    Settings {
+fn settings(secret: &str) -> ControllerSettings {
+    ControllerSettings {
         token_secret: Some(TokenSecret::new(secret.to_owned())),
-        ..Settings::new(NodeId(3000), CLUSTER)
+        ..ControllerSettings::new(NodeId(3000), CLUSTER)
     }
 }
 
-fn wanted(max_lifetime_ms: i64, renewer: &str) -> CreateDelegationTokenRequest {
+fn token_request(max_lifetime_ms: i64, renewer: &str) -> CreateDelegationTokenRequest {
     CreateDelegationTokenRequest {
         renewers: vec![TokenRenewer {
             principal_type: "User".to_owned(),
@@ -71,21 +71,21 @@ fn wanted(max_lifetime_ms: i64, renewer: &str) -> CreateDelegationTokenRequest {
     }
 }
 
-impl Bed {
-    fn token_for(
+impl ControllerFixture {
+    fn create_token(
         &mut self,
-        who: &dyn Requester,
+        requester: &dyn Requester,
         request: CreateDelegationTokenRequest,
     ) -> CreateDelegationTokenResponse {
-        match self.ask_as(who, AnyRequest::CreateDelegationToken(request)) {
+        match self.send_as(requester, AnyRequest::CreateDelegationToken(request)) {
             AnyResponse::CreateDelegationToken(response) => response,
-            answer => panic!("{answer:?}"),
+            unexpected => panic!("{unexpected:?}"),
         }
     }
 
     fn renew(
         &mut self,
-        who: &dyn Requester,
+        requester: &dyn Requester,
         hmac: &Blob,
         renew_period_ms: i64,
     ) -> Result<Timestamp, ErrorCode> {
@@ -94,160 +94,172 @@ impl Bed {
             renew_period_ms,
             ..Default::default()
         };
-        match self.ask_as(who, AnyRequest::RenewDelegationToken(request)) {
+        match self.send_as(requester, AnyRequest::RenewDelegationToken(request)) {
             AnyResponse::RenewDelegationToken(response) => match response.error_code {
                 ErrorCode::None => Ok(response.expiry_timestamp),
                 error => Err(error),
             },
-            answer => panic!("{answer:?}"),
+            unexpected => panic!("{unexpected:?}"),
         }
     }
 
-    fn expire(&mut self, who: &dyn Requester, hmac: &Blob, period: i64) -> Result<Timestamp, ErrorCode> {
+    fn expire(
+        &mut self,
+        requester: &dyn Requester,
+        hmac: &Blob,
+        period: i64,
+    ) -> Result<Timestamp, ErrorCode> {
         let request = ExpireDelegationTokenRequest {
             hmac: hmac.clone(),
             expiry_time_period_ms: period,
             ..Default::default()
         };
-        match self.ask_as(who, AnyRequest::ExpireDelegationToken(request)) {
+        match self.send_as(requester, AnyRequest::ExpireDelegationToken(request)) {
             AnyResponse::ExpireDelegationToken(response) => match response.error_code {
                 ErrorCode::None => Ok(response.expiry_timestamp),
                 error => Err(error),
             },
-            answer => panic!("{answer:?}"),
+            unexpected => panic!("{unexpected:?}"),
         }
     }
 }
 
 #[test]
-fn a_token_lives_a_day_and_when_renewed_a_week() {
-    let mut bed = with_tokens(LEVEL);
-    let token = bed.token_for(&somebody(ALICE), wanted(-1, "bob"));
+fn token_expires_after_a_day_with_a_maximum_of_a_week() {
+    let mut fixture = with_tokens(LEVEL);
+    let token = fixture.create_token(&client(ALICE), token_request(-1, "bob"));
     assert_eq!(token.error_code, ErrorCode::None);
     assert_eq!(token.expiry_timestamp, Timestamp(START.0 + 24 * HOUR_MS));
     assert_eq!(token.max_timestamp, Timestamp(START.0 + 7 * 24 * HOUR_MS));
     assert_eq!(token.hmac.0.len(), 64);
-    bed.wait(23 * HOUR);
-    for who in [ALICE, "User:bob"] {
-        let end = bed.renew(&somebody(who), &token.hmac, -1);
-        assert_eq!(end, Ok(Timestamp(START.0 + 47 * HOUR_MS)), "{who}");
+    fixture.wait(23 * HOUR);
+    for requester in [ALICE, "User:bob"] {
+        let end = fixture.renew(&client(requester), &token.hmac, -1);
+        assert_eq!(end, Ok(Timestamp(START.0 + 47 * HOUR_MS)), "{requester}");
     }
     assert_eq!(
-        bed.renew(&somebody("User:mallory"), &token.hmac, -1),
+        fixture.renew(&client("User:mallory"), &token.hmac, -1),
         Err(ErrorCode::DelegationTokenOwnerMismatch)
     );
     assert_eq!(
-        bed.renew(&somebody(ALICE), &token.hmac, HOUR_MS),
+        fixture.renew(&client(ALICE), &token.hmac, HOUR_MS),
         Ok(Timestamp(START.0 + 24 * HOUR_MS))
     );
 }
 
 #[test]
-fn a_token_that_has_ended_is_told_so_and_then_swept_away() {
-    let mut bed = with_tokens(LEVEL);
-    let token = bed.token_for(&somebody(ALICE), wanted(HOUR_MS / 2, "bob"));
-    let other = bed.token_for(&somebody(ALICE), wanted(-1, "bob"));
-    bed.wait(HOUR / 2 + Duration::from_secs(1));
-    let over = Err(ErrorCode::DelegationTokenExpired);
-    assert_eq!(bed.renew(&somebody(ALICE), &token.hmac, -1), over);
-    assert_eq!(bed.expire(&somebody(ALICE), &token.hmac, 1), over);
-    bed.wait(HOUR / 2);
-    let left: Vec<&String> = bed.replica.tokens.keys().collect();
-    assert_eq!(left, [&other.token_id]);
+fn expired_token_is_rejected_and_then_removed() {
+    let mut fixture = with_tokens(LEVEL);
+    let token = fixture.create_token(&client(ALICE), token_request(HOUR_MS / 2, "bob"));
+    let other = fixture.create_token(&client(ALICE), token_request(-1, "bob"));
+    fixture.wait(HOUR / 2 + Duration::from_secs(1));
+    let expired = Err(ErrorCode::DelegationTokenExpired);
+    assert_eq!(fixture.renew(&client(ALICE), &token.hmac, -1), expired);
+    assert_eq!(fixture.expire(&client(ALICE), &token.hmac, 1), expired);
+    fixture.wait(HOUR / 2);
+    let remaining: Vec<&String> = fixture.replica.tokens.keys().collect();
+    assert_eq!(remaining, [&other.token_id]);
     let unknown = Err(ErrorCode::DelegationTokenNotFound);
-    assert_eq!(bed.renew(&somebody(ALICE), &token.hmac, -1), unknown);
+    assert_eq!(fixture.renew(&client(ALICE), &token.hmac, -1), unknown);
 }
 
 #[test]
-fn a_token_can_be_ended_at_once_or_soon() {
-    let mut bed = with_tokens(LEVEL);
-    let token = bed.token_for(&somebody(ALICE), wanted(-1, "bob"));
-    let soon = bed.expire(&somebody("User:bob"), &token.hmac, HOUR_MS);
+fn token_can_be_expired_immediately_or_later() {
+    let mut fixture = with_tokens(LEVEL);
+    let token = fixture.create_token(&client(ALICE), token_request(-1, "bob"));
+    let soon = fixture.expire(&client("User:bob"), &token.hmac, HOUR_MS);
     assert_eq!(soon, Ok(Timestamp(START.0 + HOUR_MS)));
-    let late = bed.expire(&somebody(ALICE), &token.hmac, i64::MAX);
-    assert_eq!(late, Ok(token.max_timestamp), "no later than it can live");
+    let late = fixture.expire(&client(ALICE), &token.hmac, i64::MAX);
+    assert_eq!(late, Ok(token.max_timestamp), "capped at the maximum lifetime");
     let mismatch = Err(ErrorCode::DelegationTokenOwnerMismatch);
-    assert_eq!(bed.expire(&somebody("User:mallory"), &token.hmac, -1), mismatch);
-    assert_eq!(bed.expire(&somebody(ALICE), &token.hmac, -1), Ok(START));
-    assert!(bed.replica.tokens.is_empty());
+    assert_eq!(fixture.expire(&client("User:mallory"), &token.hmac, -1), mismatch);
+    assert_eq!(fixture.expire(&client(ALICE), &token.hmac, -1), Ok(START));
+    assert!(fixture.replica.tokens.is_empty());
 }
 
 #[test]
-fn a_token_is_known_by_its_whole_secret_to_every_controller_of_the_same_key() {
-    let mut bed = with_tokens(LEVEL);
-    let [token, other] = [(); 2].map(|()| bed.token_for(&somebody(ALICE), wanted(-1, "bob")));
+fn token_lookup_needs_the_full_hmac_and_the_same_key() {
+    let mut fixture = with_tokens(LEVEL);
+    let [token, other] = [(); 2].map(|()| fixture.create_token(&client(ALICE), token_request(-1, "bob")));
     let unknown = Err(ErrorCode::DelegationTokenNotFound);
 
-    let mut next = Bed::over(settings("hush"), bed.replica.clone());
-    assert_eq!(next.expire(&somebody(ALICE), &token.hmac, -1), Ok(START));
-    assert_eq!(next.renew(&somebody(ALICE), &token.hmac, -1), unknown);
+    let mut next = ControllerFixture::from_image(settings("hush"), fixture.replica.clone());
+    assert_eq!(next.expire(&client(ALICE), &token.hmac, -1), Ok(START));
+    assert_eq!(next.renew(&client(ALICE), &token.hmac, -1), unknown);
     let mixed = [&other.hmac.0[..32], &token.hmac.0[32..]].concat();
     for forged in [mixed, other.hmac.0[..63].to_vec(), vec![]] {
-        assert_eq!(next.renew(&somebody(ALICE), &Blob(forged), -1), unknown);
+        assert_eq!(next.renew(&client(ALICE), &Blob(forged), -1), unknown);
     }
-    assert!(next.renew(&somebody(ALICE), &other.hmac, -1).is_ok());
+    assert!(next.renew(&client(ALICE), &other.hmac, -1).is_ok());
 
-    let mut of_another_key = Bed::over(settings("changed"), bed.replica);
-    assert_eq!(of_another_key.renew(&somebody(ALICE), &token.hmac, -1), unknown);
+    let mut other_key = ControllerFixture::from_image(settings("changed"), fixture.replica);
+    assert_eq!(other_key.renew(&client(ALICE), &token.hmac, -1), unknown);
 }
 
 #[test]
-fn a_token_for_somebody_else_needs_leave() {
-    let mut bed = with_tokens(LEVEL);
+fn token_for_another_owner_requires_permission() {
+    let mut fixture = with_tokens(LEVEL);
     let for_bob = || CreateDelegationTokenRequest {
         owner_principal_type: Some("User".to_owned()),
         owner_principal_name: Some("bob".to_owned()),
-        ..wanted(-1, "carol")
+        ..token_request(-1, "carol")
     };
-    let refused = bed.token_for(&somebody(ALICE), for_bob());
-    assert_eq!(refused.error_code, ErrorCode::DelegationTokenAuthorizationFailed);
-    let token = bed.token_for(&crate::bed::May::Everything, for_bob());
+    let rejected = fixture.create_token(&client(ALICE), for_bob());
+    assert_eq!(rejected.error_code, ErrorCode::DelegationTokenAuthorizationFailed);
+    let token = fixture.create_token(&crate::fixture::Permissions::All, for_bob());
     assert_eq!(token.error_code, ErrorCode::None);
-    let stored = &bed.replica.tokens[&token.token_id];
+    let stored = &fixture.replica.tokens[&token.token_id];
     assert_eq!((&*stored.owner, &*stored.requester), ("User:bob", ALICE));
     assert_eq!(stored.renewers, ["User:carol"]);
     let mismatch = Err(ErrorCode::DelegationTokenOwnerMismatch);
     assert_eq!(
-        bed.renew(&somebody(ALICE), &token.hmac, -1),
+        fixture.renew(&client(ALICE), &token.hmac, -1),
         mismatch,
-        "it is bob's"
+        "only the owner and renewers can renew"
     );
-    assert!(bed.renew(&somebody("User:bob"), &token.hmac, -1).is_ok());
+    assert!(fixture.renew(&client("User:bob"), &token.hmac, -1).is_ok());
 }
 
 #[test]
-fn a_token_holds_no_names_that_its_record_cannot() {
-    let mut bed = with_tokens(LEVEL);
-    let mut asked = |renewer: &str, renewers: usize| {
-        let mut request = wanted(-1, renewer);
+fn token_with_oversized_principals_is_rejected() {
+    let mut fixture = with_tokens(LEVEL);
+    let mut error_code = |renewer: &str, renewers: usize| {
+        let mut request = token_request(-1, renewer);
         request.renewers = vec![request.renewers[0].clone(); renewers];
-        bed.token_for(&somebody(ALICE), request).error_code
+        fixture.create_token(&client(ALICE), request).error_code
     };
     let longest = "x".repeat(32_767 - "User:".len());
-    assert_eq!(asked(&longest, 1), ErrorCode::None);
-    assert_eq!(asked(&format!("{longest}x"), 1), ErrorCode::PolicyViolation);
-    assert_eq!(asked(&longest, 300), ErrorCode::PolicyViolation);
+    assert_eq!(error_code(&longest, 1), ErrorCode::None);
+    assert_eq!(error_code(&format!("{longest}x"), 1), ErrorCode::PolicyViolation);
+    assert_eq!(error_code(&longest, 300), ErrorCode::PolicyViolation);
 }
 
 #[test]
-fn there_are_no_tokens_where_they_cannot_be() {
-    let asked = |bed: &mut Bed, who: &Somebody| bed.token_for(who, wanted(-1, "bob")).error_code;
-    let alice = somebody(ALICE);
+fn token_requests_fail_if_disabled_unsupported_or_invalid() {
+    let error_code = |fixture: &mut ControllerFixture, requester: &Client| {
+        fixture
+            .create_token(requester, token_request(-1, "bob"))
+            .error_code
+    };
+    let alice = client(ALICE);
     assert_eq!(
-        asked(&mut Bed::new(LEVEL, &[]), &alice),
+        error_code(&mut ControllerFixture::new(LEVEL, &[]), &alice),
         ErrorCode::DelegationTokenAuthDisabled
     );
-    assert_eq!(asked(&mut with_tokens(13), &alice), ErrorCode::UnsupportedVersion);
-    let with_token = Somebody {
-        came_with_token: true,
+    assert_eq!(
+        error_code(&mut with_tokens(13), &alice),
+        ErrorCode::UnsupportedVersion
+    );
+    let with_token = Client {
+        uses_token: true,
         ..alice
     };
     assert_eq!(
-        asked(&mut with_tokens(LEVEL), &with_token),
+        error_code(&mut with_tokens(LEVEL), &with_token),
         ErrorCode::DelegationTokenRequestNotAllowed
     );
-    let mut renewer = wanted(-1, "bob");
+    let mut renewer = token_request(-1, "bob");
     renewer.renewers[0].principal_type = "Group".to_owned();
-    let refused = with_tokens(LEVEL).token_for(&somebody(ALICE), renewer);
-    assert_eq!(refused.error_code, ErrorCode::InvalidPrincipalType);
+    let rejected = with_tokens(LEVEL).create_token(&client(ALICE), renewer);
+    assert_eq!(rejected.error_code, ErrorCode::InvalidPrincipalType);
 }

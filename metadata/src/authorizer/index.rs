@@ -1,8 +1,8 @@
-//! ACLs, found by the type and the name of a resource and then by principal.
+//! An index of ACLs by resource type, resource name and principal.
 //!
-//! A name has one literal pattern, `*`, and as many prefixes as it has characters. The prefixes lie in an ordered map
-//! and are found by a walk from the name downwards: whatever lies between a prefix of the name and the next shorter
-//! one is jumped over, because it differs from the name after as many bytes as they have in common.
+//! A name can match its literal pattern, `*`, and one prefix per character. Prefixes are kept in an ordered
+//! map and found by walking backwards from the name. After each entry, the walk skips to the part that the
+//! entry has in common with the name, since no key in between can be a prefix.
 //!
 //! ```text
 //! orders.eu ─▶ orders.de  common: orders.   ─▶ orders.  a prefix ─▶ orderly  common: order ─▶ ord  a prefix ─▶ end
@@ -14,15 +14,15 @@ use std::ops::Bound;
 use kraft_bridge_protocol::Uuid;
 use rpds::RedBlackTreeMapSync;
 
-use super::Mode;
+use super::AuthorizerMode;
 use crate::acls::{ANY_PRINCIPAL, Acl, ResourcePattern, WILDCARD};
 use crate::records::{PatternType, ResourceType};
 
-/// ACLs of every type of resource. A copy shares nearly all of them with the original, whatever changes.
+/// ACLs of all resource types. Clones share structure, so they stay cheap after changes.
 #[derive(Clone, Debug, Default)]
 pub struct AclIndex(BTreeMap<ResourceType, ResourceAcls>);
 
-/// ACLs that have no ids.
+/// Collects ACLs that have no ids.
 impl FromIterator<(ResourcePattern, Acl)> for AclIndex {
     fn from_iter<I: IntoIterator<Item = (ResourcePattern, Acl)>>(acls: I) -> AclIndex {
         let mut index = AclIndex::default();
@@ -34,43 +34,48 @@ impl FromIterator<(ResourcePattern, Acl)> for AclIndex {
 }
 
 impl AclIndex {
-    /// Adds an ACL. Others may say the same, if they have other ids.
+    /// Adds an ACL. Identical ACLs with different ids are kept separately.
     pub(crate) fn add(&mut self, pattern: ResourcePattern, acl: Acl, id: Uuid) {
         let resources = self.0.entry(pattern.resource_type).or_default();
         resources.add(pattern, acl, id);
     }
 
-    /// Removes an ACL, if it is there, and leaves all others of the resource.
+    /// Removes an ACL if it exists. Other ACLs of the resource are kept.
     pub(crate) fn remove(&mut self, pattern: &ResourcePattern, acl: Acl, id: Uuid) {
         if let Some(resources) = self.0.get_mut(&pattern.resource_type) {
             resources.remove(pattern, acl, id);
         }
     }
 
-    /// Whether there is an ACL that says this.
+    /// Returns true if this ACL exists under any id.
     pub(crate) fn contains(&self, pattern: &ResourcePattern, acl: &Acl) -> bool {
-        let resources = self.of(pattern.resource_type);
+        let resources = self.for_type(pattern.resource_type);
         let entries = resources.and_then(|resources| resources.pattern(pattern));
-        entries.is_some_and(|entries| entries.of_name(&acl.principal).any(|known| known == acl))
+        entries.is_some_and(|entries| {
+            entries
+                .with_principal(&acl.principal)
+                .any(|existing| existing == acl)
+        })
     }
 
-    /// Ids of the ACLs whose pattern matches this name, of every type of resource.
+    /// Returns the ids of the ACLs whose pattern matches this name, for all resource types.
     pub(crate) fn matching(&self, name: &str) -> impl Iterator<Item = Uuid> {
         let resources = self.0.values();
-        let entries = resources.flat_map(move |resources| resources.matching(name, Mode::Zookeeper));
+        let entries =
+            resources.flat_map(move |resources| resources.matching(name, AuthorizerMode::Zookeeper));
         entries.flat_map(Entries::ids)
     }
 
-    /// The ACLs of one type of resource.
-    pub(super) fn of(&self, resource_type: ResourceType) -> Option<&ResourceAcls> {
+    /// Returns the ACLs of one resource type.
+    pub(super) fn for_type(&self, resource_type: ResourceType) -> Option<&ResourceAcls> {
         self.0.get(&resource_type)
     }
 }
 
-/// ACLs by the name of their pattern.
+/// ACLs by pattern name.
 type Patterns = RedBlackTreeMapSync<String, Entries>;
 
-/// The ACLs of one type of resource. A pattern without ACLs is not kept, since it would look like one that has some.
+/// The ACLs of one resource type. Patterns without ACLs are removed, or they would count as matches.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ResourceAcls {
     literal: Patterns,
@@ -84,7 +89,7 @@ impl ResourceAcls {
             Some(entries) => entries.add(acl, id),
             None => {
                 let name = pattern.name.clone();
-                let mut entries = Entries::of_pattern(pattern);
+                let mut entries = Entries::new(pattern);
                 entries.add(acl, id);
                 patterns.insert_mut(name, entries);
             }
@@ -110,14 +115,18 @@ impl ResourceAcls {
         patterns.get(&pattern.name)
     }
 
-    /// The ACLs of every pattern that matches a name: literal, then prefixes from long to short, then `*`.
-    pub(super) fn matching<'a>(&'a self, name: &str, mode: Mode) -> impl Iterator<Item = &'a Entries> {
-        // The name `*` has found the pattern `*` as its own.
-        let beside_wildcard = match mode {
-            Mode::Zookeeper => name == WILDCARD,
-            Mode::Kraft => name.starts_with(WILDCARD),
+    /// Returns the ACLs of every matching pattern: literal, prefixes from longest to shortest, then `*`.
+    pub(super) fn matching<'a>(
+        &'a self,
+        name: &str,
+        mode: AuthorizerMode,
+    ) -> impl Iterator<Item = &'a Entries> {
+        // The literal lookup already finds the pattern `*` for the name `*`.
+        let skip_wildcard = match mode {
+            AuthorizerMode::Zookeeper => name == WILDCARD,
+            AuthorizerMode::Kraft => name.starts_with(WILDCARD),
         };
-        let wildcard = if beside_wildcard {
+        let wildcard = if skip_wildcard {
             None
         } else {
             self.literal.get(WILDCARD)
@@ -139,16 +148,16 @@ impl ResourceAcls {
     }
 }
 
-/// The ACLs of one pattern, at least one.
+/// The ACLs of one pattern. Never empty.
 #[derive(Clone, Debug)]
 pub(super) struct Entries {
-    /// What they apply to.
+    /// The resources that the ACLs apply to.
     pub(super) pattern: ResourcePattern,
     by_principal: RedBlackTreeMapSync<String, BTreeSet<(Acl, Uuid)>>,
 }
 
 impl Entries {
-    fn of_pattern(pattern: ResourcePattern) -> Entries {
+    fn new(pattern: ResourcePattern) -> Entries {
         Entries {
             pattern,
             by_principal: RedBlackTreeMapSync::new_sync(),
@@ -181,24 +190,24 @@ impl Entries {
         self.by_principal.values().flatten().map(|(_, id)| *id)
     }
 
-    /// Those that speak of this principal: by name, then as one of all.
-    pub(super) fn of<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Acl> + use<'a> {
-        let any = (principal != ANY_PRINCIPAL).then(|| self.of_name(ANY_PRINCIPAL));
-        self.of_name(principal).chain(any.into_iter().flatten())
+    /// Returns the ACLs that apply to a principal: its own, then those of `User:*`.
+    pub(super) fn for_principal<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Acl> + use<'a> {
+        let any = (principal != ANY_PRINCIPAL).then(|| self.with_principal(ANY_PRINCIPAL));
+        self.with_principal(principal).chain(any.into_iter().flatten())
     }
 
-    /// Those that name this principal.
-    fn of_name<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Acl> + use<'a> {
+    /// Returns the ACLs with exactly this principal.
+    fn with_principal<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Acl> + use<'a> {
         let named = self.by_principal.get(principal);
         named.into_iter().flatten().map(|(acl, _)| acl)
     }
 }
 
-/// The prefixed patterns that match a name, from long to short.
+/// Iterator over the prefixed patterns that match a name, from longest to shortest.
 struct Prefixes<'a, 'n> {
     patterns: &'a Patterns,
     name: &'n str,
-    /// No prefix that is greater is left.
+    /// Upper bound on the remaining prefixes.
     longest: Bound<&'n str>,
 }
 
@@ -220,11 +229,8 @@ impl<'a> Iterator for Prefixes<'a, '_> {
     }
 }
 
-/// How many bytes of whole characters two texts have in common at their beginning.
-fn common_length(one: &str, other: &str) -> usize {
-    let same = one
-        .chars()
-        .zip(other.chars())
-        .take_while(|(one, other)| one == other);
+/// Returns the length in bytes of the longest common prefix that ends on a character boundary.
+fn common_length(a: &str, b: &str) -> usize {
+    let same = a.chars().zip(b.chars()).take_while(|(a, b)| a == b);
     same.map(|(character, _)| character.len_utf8()).sum()
 }

@@ -1,23 +1,25 @@
-//! Who may do what: ACLs that answer requests as Kafka's own authorizers do.
+//! An ACL authorizer that makes the same decisions as Kafka's.
 //!
 //! ```text
 //! Request ─▶ super user? ─no─▶ patterns that match the resource's name ─▶ their ACLs for the principal, or for User:*
 //!               │yes             │none: allow.everyone.if.no.acl.found       │DENY for host and operation: denied
 //!               ▼                ▼                                           │ALLOW, or an operation that implies it: allowed
-//!            allowed          the setting decides                            │neither: denied, whatever the setting
+//!            allowed          the setting decides                            │neither: denied, regardless of the setting
 //! ```
 //!
-//! A pattern matches a name when it is literal and equal, literal and `*`, or a prefix of it. A DENY wins over every
-//! ALLOW. Only an ALLOW implies: Read, Write, Delete and Alter imply Describe; AlterConfigs implies DescribeConfigs.
+//! A pattern matches a name if it is literal and equal, literal and `*`, or a prefix of the name. A DENY
+//! overrides every ALLOW. Only an ALLOW implies other operations: Read, Write, Delete and Alter imply
+//! Describe; AlterConfigs implies DescribeConfigs.
 //!
-//! ZooKeeper mode's `AclAuthorizer` and KRaft's `StandardAuthorizer` decide alike but for one thing, [`Mode`]. For both,
-//! the ACLs that keep allow-if-none from applying are all those whose pattern matches the name, whatever their
-//! principal, host, operation and permission. (Only KRaft can hold a prefix that is empty; it matches every name.)
+//! ZooKeeper mode's `AclAuthorizer` and KRaft's `StandardAuthorizer` differ in one respect; see
+//! [`AuthorizerMode`]. In both, any ACL whose pattern matches the name disables
+//! `allow.everyone.if.no.acl.found`, regardless of its principal, host, operation and permission. Only KRaft
+//! can store an empty prefix, which matches every name.
 //!
-//! Names that sort before `*`, like `$Default`, are answered as the rules say. Kafka's `StandardAuthorizer` up to 4.3
-//! may fail on them or never come back, if other ACLs have such names too.
+//! Kafka's `StandardAuthorizer` up to 4.3 can fail or hang on certain resource names. This authorizer applies
+//! the rules above to all names, and `preflight` reports the affected ACLs.
 //!
-//! Source: KIP-11, KIP-290, and the answers of Kafka's classes, `tests/jvm_decisions.rs`.
+//! Source: KIP-11, KIP-290, and differential tests against Kafka's authorizer classes.
 
 mod index;
 mod requester;
@@ -38,26 +40,25 @@ pub use requester::Requester;
 use crate::acls::{Acl, ResourcePattern, WILDCARD};
 use crate::records::{AclOperation, AclPermission, ResourceType};
 
-/// Whose authorizer answers.
+/// The Kafka authorizer to emulate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mode {
+pub enum AuthorizerMode {
     /// `AclAuthorizer`: the literal pattern `*` matches every name.
     Zookeeper,
-    /// `StandardAuthorizer`: the literal pattern `*` matches itself and every name that does not begin with `*`.
-    ///
-    /// It takes `*` for a mere beginning of such a name. So seen in 3.9.2 and 4.3.1, for ALLOW and DENY alike.
+    /// `StandardAuthorizer`: the literal pattern `*` does not match certain names, as observed in 3.9.2 and
+    /// 4.3.1.
     #[default]
     Kraft,
 }
 
-/// What somebody wants to do to a resource.
+/// An operation on a resource that needs authorization.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
-pub struct Request<'a> {
+pub struct AccessRequest<'a> {
     /// `User:alice`.
     pub principal: Cow<'a, str>,
-    /// Address as Java writes it, since ACLs are compared with that text: IPv6 without `::`, like `0:0:0:0:0:0:0:1`.
+    /// Address in Java's format, because ACLs compare it as text: IPv6 without `::`, like `0:0:0:0:0:0:0:1`.
     pub host: Cow<'a, str>,
-    /// What is to be done.
+    /// The requested operation.
     pub operation: AclOperation,
     /// Kind of resource.
     pub resource_type: ResourceType,
@@ -65,10 +66,10 @@ pub struct Request<'a> {
     pub resource_name: Cow<'a, str>,
 }
 
-impl Request<'_> {
-    /// The same request, which borrows nothing.
-    pub fn into_owned(self) -> Request<'static> {
-        Request {
+impl AccessRequest<'_> {
+    /// Converts the request to one that owns its strings.
+    pub fn into_owned(self) -> AccessRequest<'static> {
+        AccessRequest {
             principal: Cow::Owned(self.principal.into_owned()),
             host: Cow::Owned(self.host.into_owned()),
             operation: self.operation,
@@ -78,66 +79,69 @@ impl Request<'_> {
     }
 }
 
-/// Why a request is answered as it is.
+/// The rule that decides a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Rule<'a> {
-    /// The principal may do everything.
+pub enum AccessRule<'a> {
+    /// The principal is a super user.
     SuperUser,
-    /// This ACL denies it. The first of several: literal, then prefixes from long to short, then `*`.
+    /// This ACL denies the request. It is the first match in this order: literal, prefixes from longest to
+    /// shortest, `*`.
     Deny(&'a ResourcePattern, &'a Acl),
-    /// This ACL allows it, or an operation that implies it, and none denies it.
+    /// This ACL allows the operation or one that implies it, and no ACL denies it.
     Allow(&'a ResourcePattern, &'a Acl),
-    /// The resource has ACLs, but none speaks of this principal, host and operation.
+    /// The resource has ACLs, but none matches this principal, host and operation.
     NoMatchingAcl,
     /// The resource has no ACL at all: allowed if `allow.everyone.if.no.acl.found` is true.
     NoAclForResource,
 }
 
-impl Rule<'_> {
-    /// The answer that follows, where `allow.everyone.if.no.acl.found` is set so.
+impl AccessRule<'_> {
+    /// Returns true if the rule allows the request, given the value of `allow.everyone.if.no.acl.found`.
     pub fn allows(self, allow_everyone_if_no_acl_found: bool) -> bool {
         match self {
-            Rule::SuperUser | Rule::Allow(..) => true,
-            Rule::Deny(..) | Rule::NoMatchingAcl => false,
-            Rule::NoAclForResource => allow_everyone_if_no_acl_found,
+            AccessRule::SuperUser | AccessRule::Allow(..) => true,
+            AccessRule::Deny(..) | AccessRule::NoMatchingAcl => false,
+            AccessRule::NoAclForResource => allow_everyone_if_no_acl_found,
         }
     }
 }
 
-/// `DENY User:alice Read from * on Topic:LITERAL:orders`, or what there is instead of an ACL.
-impl fmt::Display for Rule<'_> {
+/// Formats as `DENY User:alice Read from * on Topic:LITERAL:orders`, or as a reason if no ACL applies.
+impl fmt::Display for AccessRule<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Rule::SuperUser => f.write_str("super user"),
-            Rule::Deny(pattern, acl) | Rule::Allow(pattern, acl) => write!(f, "{acl} on {pattern}"),
-            Rule::NoMatchingAcl => f.write_str("no ACL matches"),
-            Rule::NoAclForResource => f.write_str("the resource has no ACL"),
+            AccessRule::SuperUser => f.write_str("super user"),
+            AccessRule::Deny(pattern, acl) | AccessRule::Allow(pattern, acl) => {
+                write!(f, "{acl} on {pattern}")
+            }
+            AccessRule::NoMatchingAcl => f.write_str("no ACL matches"),
+            AccessRule::NoAclForResource => f.write_str("the resource has no ACL"),
         }
     }
 }
 
-/// The answer to a request.
+/// The result of authorizing a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Decision<'a> {
-    /// Whether the request may go on.
+pub struct AccessDecision<'a> {
+    /// True if the request is allowed.
     pub allowed: bool,
-    /// Why.
-    pub by: Rule<'a>,
+    /// The deciding rule.
+    pub rule: AccessRule<'a>,
 }
 
-/// All ACLs of a cluster, and the two settings that matter.
+/// A cluster's ACLs and authorizer settings.
 #[derive(Clone, Debug, Default)]
 pub struct Authorizer {
-    mode: Mode,
+    mode: AuthorizerMode,
     super_users: BTreeSet<String>,
     allow_everyone_if_no_acl_found: bool,
     acls: AclIndex,
 }
 
 impl Authorizer {
-    /// An authorizer with the settings `super.users` (`User:admin`) and `allow.everyone.if.no.acl.found`.
+    /// Creates an authorizer from `super.users` (such as `User:admin`) and `allow.everyone.if.no.acl.found`.
     pub fn new(
-        mode: Mode,
+        mode: AuthorizerMode,
         super_users: BTreeSet<String>,
         allow_everyone_if_no_acl_found: bool,
         acls: AclIndex,
@@ -150,41 +154,41 @@ impl Authorizer {
         }
     }
 
-    /// Whether the principal may do everything, whatever ACLs say.
+    /// Returns true if the principal is a super user, which bypasses all ACLs.
     pub fn is_super_user(&self, principal: &str) -> bool {
         self.super_users.contains(principal)
     }
 
-    /// Answers a request.
-    pub fn decide(&self, request: &Request<'_>) -> Decision<'_> {
-        let by = self.rule(request);
-        Decision {
-            allowed: by.allows(self.allow_everyone_if_no_acl_found),
-            by,
+    /// Authorizes a request.
+    pub fn authorize(&self, request: &AccessRequest<'_>) -> AccessDecision<'_> {
+        let rule = self.rule(request);
+        AccessDecision {
+            allowed: rule.allows(self.allow_everyone_if_no_acl_found),
+            rule,
         }
     }
 
-    /// What decides a request, whatever `allow.everyone.if.no.acl.found` is.
-    pub fn rule(&self, request: &Request<'_>) -> Rule<'_> {
+    /// Returns the rule that decides a request. It does not depend on `allow.everyone.if.no.acl.found`.
+    pub fn rule(&self, request: &AccessRequest<'_>) -> AccessRule<'_> {
         if self.is_super_user(&request.principal) {
-            return Rule::SuperUser;
+            return AccessRule::SuperUser;
         }
-        let Some(resources) = self.acls.of(request.resource_type) else {
-            return Rule::NoAclForResource;
+        let Some(resources) = self.acls.for_type(request.resource_type) else {
+            return AccessRule::NoAclForResource;
         };
-        let mut rule = Rule::NoAclForResource;
+        let mut rule = AccessRule::NoAclForResource;
         for entries in resources.matching(&request.resource_name, self.mode) {
-            if rule == Rule::NoAclForResource {
-                rule = Rule::NoMatchingAcl;
+            if rule == AccessRule::NoAclForResource {
+                rule = AccessRule::NoMatchingAcl;
             }
             for acl in entries
-                .of(&request.principal)
-                .filter(|acl| speaks_of(acl, request))
+                .for_principal(&request.principal)
+                .filter(|acl| applies_to(acl, request))
             {
                 match acl.permission {
-                    AclPermission::Deny => return Rule::Deny(&entries.pattern, acl),
-                    AclPermission::Allow if rule == Rule::NoMatchingAcl => {
-                        rule = Rule::Allow(&entries.pattern, acl);
+                    AclPermission::Deny => return AccessRule::Deny(&entries.pattern, acl),
+                    AclPermission::Allow if rule == AccessRule::NoMatchingAcl => {
+                        rule = AccessRule::Allow(&entries.pattern, acl);
                     }
                     AclPermission::Allow => {}
                 }
@@ -194,18 +198,18 @@ impl Authorizer {
     }
 }
 
-/// Whether an ACL of the resource and the principal says anything of the host and the operation.
-fn speaks_of(acl: &Acl, request: &Request<'_>) -> bool {
+/// Returns true if the ACL matches the request's host and operation.
+fn applies_to(acl: &Acl, request: &AccessRequest<'_>) -> bool {
     (acl.host == WILDCARD || acl.host == request.host)
         && (acl.operation == AclOperation::All
             || acl.operation == request.operation
             || (acl.permission == AclPermission::Allow && implies(acl.operation, request.operation)))
 }
 
-/// Whether who may do the one may do the other too.
-fn implies(allowed: AclOperation, asked: AclOperation) -> bool {
+/// Returns true if permission for `allowed` implies permission for `requested`.
+fn implies(allowed: AclOperation, requested: AclOperation) -> bool {
     use AclOperation as Op;
-    match asked {
+    match requested {
         Op::Describe => matches!(allowed, Op::Read | Op::Write | Op::Delete | Op::Alter),
         Op::DescribeConfigs => allowed == Op::AlterConfigs,
         _ => false,

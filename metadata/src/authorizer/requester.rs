@@ -1,27 +1,27 @@
-//! Who asks.
+//! The sender of a request.
 
 use crate::records::{AclOperation, ResourceType};
 
-/// Who asks, and what it may do.
+/// Identity and permissions of the client that sent a request.
 pub trait Requester {
-    /// Whether it may do this to the resource of this name, as it has asked to. If not, that is a refusal, which is told.
-    fn may(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool;
+    /// Returns true if the client may perform `operation` on the resource. Logs a denial.
+    fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool;
 
-    /// The same where it is refused nothing, or not yet.
-    fn could(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        self.may(operation, resource_type, name)
+    /// Like `may`, but does not log a denial. Use it when a denial does not fail the request.
+    fn authorize_silently(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        self.authorize(operation, resource_type, name)
     }
 
-    /// Its principal, `User:alice`.
+    /// Returns the principal, such as `User:alice`.
     fn principal(&self) -> &str;
 
-    /// What its client calls itself.
+    /// Returns the client id.
     fn client_id(&self) -> Option<&str>;
 
-    /// Whether it has shown who it is, by other means than a token: only then may it get tokens, or prolong them.
-    fn may_ask_for_tokens(&self) -> bool;
+    /// Returns true if the client authenticated without a delegation token, as token requests require.
+    fn allows_token_requests(&self) -> bool;
 
-    /// Whether a broker hands on what it asks, and has checked what brokers alone can.
+    /// Returns true if a broker forwarded the request, and so has run the broker-side validation.
     fn is_forwarded(&self) -> bool {
         false
     }

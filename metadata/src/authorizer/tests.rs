@@ -1,4 +1,4 @@
-//! What the authorizer decides: by example, and against a loop over all ACLs.
+//! Authorizer tests: examples, and property tests against a linear scan.
 
 use kraft_bridge_protocol::Uuid;
 use proptest::collection::{btree_set, vec};
@@ -42,17 +42,17 @@ fn deny(principal: &str, operation: AclOperation) -> Acl {
     acl(AclPermission::Deny, principal, operation, WILDCARD)
 }
 
-fn of(acls: impl IntoIterator<Item = (ResourcePattern, Acl)>) -> Authorizer {
-    by(acls.into_iter().collect())
+fn with_acls(acls: impl IntoIterator<Item = (ResourcePattern, Acl)>) -> Authorizer {
+    with_index(acls.into_iter().collect())
 }
 
-fn by(acls: AclIndex) -> Authorizer {
-    Authorizer::new(Mode::Kraft, BTreeSet::new(), false, acls)
+fn with_index(acls: AclIndex) -> Authorizer {
+    Authorizer::new(AuthorizerMode::Kraft, BTreeSet::new(), false, acls)
 }
 
-/// Alice asks from 10.0.0.1.
-fn request(operation: AclOperation, topic: &str) -> Request<'_> {
-    Request {
+/// Returns a request by Alice from 10.0.0.1.
+fn request(operation: AclOperation, topic: &str) -> AccessRequest<'_> {
+    AccessRequest {
         principal: "User:alice".into(),
         host: "10.0.0.1".into(),
         operation,
@@ -61,12 +61,12 @@ fn request(operation: AclOperation, topic: &str) -> Request<'_> {
     }
 }
 
-fn may(authorizer: &Authorizer, operation: AclOperation, topic: &str) -> bool {
-    authorizer.decide(&request(operation, topic)).allowed
+fn is_allowed(authorizer: &Authorizer, operation: AclOperation, topic: &str) -> bool {
+    authorizer.authorize(&request(operation, topic)).allowed
 }
 
 #[test]
-fn a_literal_a_prefix_and_the_wildcard_match_and_the_answer_names_the_acl() {
+fn literal_prefixed_and_wildcard_patterns_match() {
     let read = || allow("User:alice", AclOperation::Read);
     for (pattern, matched, others) in [
         (literal("orders"), &["orders"][..], &["order", "orders.eu"][..]),
@@ -75,90 +75,103 @@ fn a_literal_a_prefix_and_the_wildcard_match_and_the_answer_names_the_acl() {
         (prefixed("*"), &["*", "*a"], &["a"]),
         (prefixed("é"), &["é", "éa"], &["e", "è", "ê"]),
     ] {
-        let authorizer = of([(pattern.clone(), read())]);
+        let authorizer = with_acls([(pattern.clone(), read())]);
         for topic in matched {
-            let by = authorizer.decide(&request(AclOperation::Read, topic)).by;
-            assert_eq!(by, Rule::Allow(&pattern, &read()), "{topic}");
+            let rule = authorizer.authorize(&request(AclOperation::Read, topic)).rule;
+            assert_eq!(rule, AccessRule::Allow(&pattern, &read()), "{topic}");
         }
         for topic in others {
-            let by = authorizer.decide(&request(AclOperation::Read, topic)).by;
-            assert_eq!(by, Rule::NoAclForResource, "{pattern} {topic}");
+            let rule = authorizer.authorize(&request(AclOperation::Read, topic)).rule;
+            assert_eq!(rule, AccessRule::NoAclForResource, "{pattern} {topic}");
         }
     }
 }
 
 #[test]
-fn a_deny_wins_over_every_allow_even_where_the_allow_is_more_specific() {
-    let authorizer = of([
+fn deny_overrides_a_more_specific_allow() {
+    let authorizer = with_acls([
         (literal("orders"), allow("User:alice", AclOperation::All)),
         (literal("*"), deny(ANY_PRINCIPAL, AclOperation::Write)),
     ]);
-    assert!(may(&authorizer, AclOperation::Read, "orders"));
-    assert!(!may(&authorizer, AclOperation::Write, "orders"));
+    assert!(is_allowed(&authorizer, AclOperation::Read, "orders"));
+    assert!(!is_allowed(&authorizer, AclOperation::Write, "orders"));
 }
 
 #[test]
-fn only_an_allow_implies_another_operation() {
+fn only_allow_implies_other_operations() {
     use AclOperation as Op;
-    for (named, implied) in [
+    for (granted, implied) in [
         (Op::Read, Op::Describe),
         (Op::Write, Op::Describe),
         (Op::Delete, Op::Describe),
         (Op::Alter, Op::Describe),
         (Op::AlterConfigs, Op::DescribeConfigs),
     ] {
-        let allowing = of([(literal("orders"), allow("User:alice", named))]);
-        assert!(may(&allowing, implied, "orders"));
-        assert!(!may(&allowing, Op::Create, "orders"));
-        let denying = of([
-            (literal("orders"), deny("User:alice", named)),
+        let allowing = with_acls([(literal("orders"), allow("User:alice", granted))]);
+        assert!(is_allowed(&allowing, implied, "orders"));
+        assert!(!is_allowed(&allowing, Op::Create, "orders"));
+        let denying = with_acls([
+            (literal("orders"), deny("User:alice", granted)),
             (literal("orders"), allow("User:alice", Op::All)),
         ]);
-        assert!(may(&denying, implied, "orders"));
+        assert!(is_allowed(&denying, implied, "orders"));
     }
-    let describing = of([(literal("orders"), allow("User:alice", Op::Describe))]);
-    assert!(!may(&describing, Op::Read, "orders"));
+    let describing = with_acls([(literal("orders"), allow("User:alice", Op::Describe))]);
+    assert!(!is_allowed(&describing, Op::Read, "orders"));
 }
 
 #[test]
-fn the_host_is_compared_as_text() {
-    let here = acl(AclPermission::Allow, "User:alice", AclOperation::Read, "10.0.0.1");
-    let there = acl(AclPermission::Allow, "User:alice", AclOperation::Read, "10.0.0.2");
-    assert!(may(
-        &of([(literal("orders"), here)]),
+fn host_is_compared_as_text() {
+    let same_host = acl(AclPermission::Allow, "User:alice", AclOperation::Read, "10.0.0.1");
+    let other_host = acl(AclPermission::Allow, "User:alice", AclOperation::Read, "10.0.0.2");
+    assert!(is_allowed(
+        &with_acls([(literal("orders"), same_host)]),
         AclOperation::Read,
         "orders"
     ));
-    assert!(!may(
-        &of([(literal("orders"), there)]),
+    assert!(!is_allowed(
+        &with_acls([(literal("orders"), other_host)]),
         AclOperation::Read,
         "orders"
     ));
 }
 
 #[test]
-fn allow_if_none_applies_only_where_no_acl_matches_the_resource_whatever_it_says() {
-    let of_bob = [(prefixed("ord"), deny("User:bob", AclOperation::Write))];
-    let authorizer = Authorizer::new(Mode::Kraft, BTreeSet::new(), true, AclIndex::from_iter(of_bob));
-    let decision = |topic| authorizer.decide(&request(AclOperation::Read, topic));
+fn allow_if_no_acl_applies_only_if_no_pattern_matches() {
+    let bob_acls = [(prefixed("ord"), deny("User:bob", AclOperation::Write))];
+    let authorizer = Authorizer::new(
+        AuthorizerMode::Kraft,
+        BTreeSet::new(),
+        true,
+        AclIndex::from_iter(bob_acls),
+    );
+    let decision = |topic| authorizer.authorize(&request(AclOperation::Read, topic));
     assert_eq!(
-        (decision("audit").allowed, decision("audit").by),
-        (true, Rule::NoAclForResource)
+        (decision("audit").allowed, decision("audit").rule),
+        (true, AccessRule::NoAclForResource)
     );
     assert_eq!(
-        (decision("orders").allowed, decision("orders").by),
-        (false, Rule::NoMatchingAcl)
+        (decision("orders").allowed, decision("orders").rule),
+        (false, AccessRule::NoMatchingAcl)
     );
 }
 
 #[test]
-fn krafts_wildcard_passes_over_longer_names_that_begin_with_it() {
+fn wildcard_matching_depends_on_the_mode() {
     let denied = (literal("*"), deny(ANY_PRINCIPAL, AclOperation::Read));
     for (mode, topic, expected) in [
-        (Mode::Zookeeper, "*x", Rule::Deny(&denied.0, &denied.1)),
-        (Mode::Zookeeper, "*", Rule::Deny(&denied.0, &denied.1)),
-        (Mode::Kraft, "*x", Rule::NoAclForResource),
-        (Mode::Kraft, "*", Rule::Deny(&denied.0, &denied.1)),
+        (
+            AuthorizerMode::Zookeeper,
+            "*x",
+            AccessRule::Deny(&denied.0, &denied.1),
+        ),
+        (
+            AuthorizerMode::Zookeeper,
+            "*",
+            AccessRule::Deny(&denied.0, &denied.1),
+        ),
+        (AuthorizerMode::Kraft, "*x", AccessRule::NoAclForResource),
+        (AuthorizerMode::Kraft, "*", AccessRule::Deny(&denied.0, &denied.1)),
     ] {
         let authorizer = Authorizer::new(
             mode,
@@ -175,20 +188,20 @@ fn krafts_wildcard_passes_over_longer_names_that_begin_with_it() {
 }
 
 #[test]
-fn a_super_user_may_do_what_is_denied() {
+fn super_user_bypasses_deny() {
     let denied = [(literal("*"), deny(ANY_PRINCIPAL, AclOperation::All))];
     let authorizer = Authorizer::new(
-        Mode::Kraft,
+        AuthorizerMode::Kraft,
         BTreeSet::from(["User:alice".to_owned()]),
         false,
         AclIndex::from_iter(denied),
     );
-    let decision = authorizer.decide(&request(AclOperation::Read, "orders"));
-    assert_eq!((decision.allowed, decision.by), (true, Rule::SuperUser));
+    let decision = authorizer.authorize(&request(AclOperation::Read, "orders"));
+    assert_eq!((decision.allowed, decision.rule), (true, AccessRule::SuperUser));
 }
 
 #[test]
-fn of_three_acls_the_two_that_stay_are_enforced_when_one_is_removed() {
+fn removing_one_acl_keeps_the_others_enforced() {
     let (read, write) = (
         allow("User:alice", AclOperation::Read),
         allow("User:alice", AclOperation::Write),
@@ -197,15 +210,17 @@ fn of_three_acls_the_two_that_stay_are_enforced_when_one_is_removed() {
     let orders = literal("orders");
     let mut acls = AclIndex::from_iter([&read, &write, &denied].map(|acl| (orders.clone(), acl.clone())));
     acls.remove(&orders, write, Uuid::ZERO);
-    let authorizer = by(acls);
-    assert!(may(&authorizer, AclOperation::Read, "orders"));
-    assert!(!may(&authorizer, AclOperation::Write, "orders"));
-    let by = authorizer.decide(&request(AclOperation::Delete, "orders")).by;
-    assert_eq!(by, Rule::Deny(&orders, &denied));
+    let authorizer = with_index(acls);
+    assert!(is_allowed(&authorizer, AclOperation::Read, "orders"));
+    assert!(!is_allowed(&authorizer, AclOperation::Write, "orders"));
+    let rule = authorizer
+        .authorize(&request(AclOperation::Delete, "orders"))
+        .rule;
+    assert_eq!(rule, AccessRule::Deny(&orders, &denied));
 }
 
 #[test]
-fn whoever_changes_one_of_many_acls_copies_those_of_its_pattern_alone() {
+fn changing_a_clone_copies_only_the_affected_patterns() {
     let names: Vec<String> = (0..1000).map(|number| format!("orders-{number}")).collect();
     let read = || allow("User:alice", AclOperation::Read);
     let before: AclIndex = names.iter().map(|name| (literal(name), read())).collect();
@@ -219,9 +234,9 @@ fn whoever_changes_one_of_many_acls_copies_those_of_its_pattern_alone() {
     after.remove(&literal("orders-8"), read(), Uuid::ZERO);
 
     let entries = |acls: &AclIndex, name: &str| {
-        let resources = acls.of(ResourceType::Topic).unwrap();
+        let resources = acls.for_type(ResourceType::Topic).unwrap();
         resources
-            .matching(name, Mode::Kraft)
+            .matching(name, AuthorizerMode::Kraft)
             .next()
             .map(std::ptr::from_ref)
     };
@@ -230,38 +245,38 @@ fn whoever_changes_one_of_many_acls_copies_those_of_its_pattern_alone() {
     assert_eq!(others, ["orders-7", "orders-8"]);
 }
 
-/// The rule as a reader of the documentation would apply it: every ACL is looked at, nothing is indexed.
+/// Reference implementation of the documented rules: a linear scan without an index.
 fn oracle(
-    mode: Mode,
+    mode: AuthorizerMode,
     acls: &[(ResourcePattern, Acl)],
     super_users: &BTreeSet<String>,
-    none: bool,
-    asked: &Request<'_>,
+    allow_if_none: bool,
+    request: &AccessRequest<'_>,
 ) -> bool {
-    if super_users.contains(asked.principal.as_ref()) {
+    if super_users.contains(request.principal.as_ref()) {
         return true;
     }
     let (mut any, mut allowed) = (false, false);
     for (pattern, acl) in acls {
-        let named = match pattern.pattern_type {
+        let name_matches = match pattern.pattern_type {
             PatternType::Literal => {
-                let passed_over = mode == Mode::Kraft && asked.resource_name.starts_with('*');
-                pattern.name == asked.resource_name || (pattern.name == "*" && !passed_over)
+                let skipped = mode == AuthorizerMode::Kraft && request.resource_name.starts_with('*');
+                pattern.name == request.resource_name || (pattern.name == "*" && !skipped)
             }
-            PatternType::Prefixed => asked.resource_name.starts_with(&pattern.name),
+            PatternType::Prefixed => request.resource_name.starts_with(&pattern.name),
         };
-        if pattern.resource_type != asked.resource_type || !named {
+        if pattern.resource_type != request.resource_type || !name_matches {
             continue;
         }
         any = true;
-        let principal = acl.principal == asked.principal || acl.principal == "User:*";
-        let host = acl.host == asked.host || acl.host == "*";
+        let principal = acl.principal == request.principal || acl.principal == "User:*";
+        let host = acl.host == request.host || acl.host == "*";
         if !principal || !host {
             continue;
         }
-        let same = ["All", asked.operation.name()].contains(&acl.operation.name());
+        let same = ["All", request.operation.name()].contains(&acl.operation.name());
         let implied = matches!(
-            (acl.operation.name(), asked.operation.name()),
+            (acl.operation.name(), request.operation.name()),
             ("Read" | "Write" | "Delete" | "Alter", "Describe") | ("AlterConfigs", "DescribeConfigs")
         );
         match acl.permission {
@@ -270,10 +285,10 @@ fn oracle(
             _ => {}
         }
     }
-    allowed || (!any && none)
+    allowed || (!any && allow_if_none)
 }
 
-/// Names so alike that prefixes nest, part ways in mid-word, and part ways in mid-character.
+/// Generates similar names, so that prefixes nest and diverge within words and within multi-byte characters.
 fn any_name() -> impl Strategy<Value = String> {
     prop_oneof![8 => "[ab]{0,4}", 2 => "[aé*è]{1,3}", 1 => Just("*".to_owned())]
 }
@@ -314,8 +329,8 @@ prop_compose! {
         operation in select(AclOperation::ALL),
         resource_type in any_resource_type(),
         name in any_name(),
-    ) -> Request<'static> {
-        Request {
+    ) -> AccessRequest<'static> {
+        AccessRequest {
             principal: principal.into(),
             host: host.into(),
             operation,
@@ -327,40 +342,40 @@ prop_compose! {
 
 proptest! {
     #[test]
-    fn the_index_decides_as_a_loop_over_all_acls_does(
+    fn index_matches_a_linear_scan(
         acls in vec(any_acl(), 0..24),
         requests in vec(any_request(), 64),
-        none: bool,
-        mode in select(vec![Mode::Zookeeper, Mode::Kraft]),
+        allow_if_none: bool,
+        mode in select(vec![AuthorizerMode::Zookeeper, AuthorizerMode::Kraft]),
     ) {
         let super_users = BTreeSet::from(["User:root".to_owned()]);
-        let authorizer = Authorizer::new(mode, super_users.clone(), none, acls.iter().cloned().collect());
+        let authorizer = Authorizer::new(mode, super_users.clone(), allow_if_none, acls.iter().cloned().collect());
         for request in &requests {
-            let expected = oracle(mode, &acls, &super_users, none, request);
-            prop_assert_eq!(authorizer.decide(request).allowed, expected, "{:?}", request);
+            let expected = oracle(mode, &acls, &super_users, allow_if_none, request);
+            prop_assert_eq!(authorizer.authorize(request).allowed, expected, "{:?}", request);
         }
     }
 
     #[test]
-    fn what_is_left_after_removals_decides_as_if_there_had_never_been_more(
+    fn index_after_removals_matches_a_rebuilt_index(
         kept in btree_set(any_acl(), 0..12),
-        gone in btree_set(any_acl(), 0..12),
+        removed in btree_set(any_acl(), 0..12),
         requests in vec(any_request(), 64),
     ) {
-        let mut acls: AclIndex = kept.union(&gone).cloned().collect();
+        let mut acls: AclIndex = kept.union(&removed).cloned().collect();
         for (pattern, acl) in &kept {
-            // Once more, by another id: it stays when the first is removed.
+            // Add it again under another id: this copy must survive the removal of the first.
             acls.add(pattern.clone(), acl.clone(), Uuid::ONE);
         }
-        for (pattern, acl) in kept.union(&gone) {
+        for (pattern, acl) in kept.union(&removed) {
             prop_assert!(acls.contains(pattern, acl));
             acls.remove(pattern, acl.clone(), Uuid::ZERO);
             prop_assert_eq!(acls.contains(pattern, acl), kept.contains(&(pattern.clone(), acl.clone())));
         }
-        let authorizer = by(acls);
-        let anew = of(kept);
+        let authorizer = with_index(acls);
+        let rebuilt = with_acls(kept);
         for request in &requests {
-            prop_assert_eq!(authorizer.decide(request), anew.decide(request));
+            prop_assert_eq!(authorizer.authorize(request), rebuilt.authorize(request));
         }
     }
 }

@@ -8,14 +8,14 @@ use crate::acls::{Acl, ResourcePattern};
 use crate::authorizer::AclIndex;
 use crate::records::AccessControlEntryRecord;
 
-/// Entries by id, which are found by what they say as well: there may be many, and they change one by one.
+/// ACLs by id, with an index by content that is updated incrementally.
 #[derive(Clone, Debug, Default)]
 pub struct Acls {
     by_id: RedBlackTreeMapSync<Uuid, AccessControlEntryRecord>,
     index: AclIndex,
 }
 
-/// What is found follows from what there is.
+/// The index is derived from `by_id`, so it is not compared.
 impl PartialEq for Acls {
     fn eq(&self, other: &Acls) -> bool {
         self.by_id == other.by_id
@@ -23,40 +23,40 @@ impl PartialEq for Acls {
 }
 
 impl Acls {
-    /// The entry of this id.
+    /// Returns the entry with this id.
     pub fn get(&self, id: Uuid) -> Option<&AccessControlEntryRecord> {
         self.by_id.get(&id)
     }
 
-    /// All entries, by id.
+    /// Returns all entries, ordered by id.
     pub fn values(&self) -> impl Iterator<Item = &AccessControlEntryRecord> {
         self.by_id.values()
     }
 
-    /// The entries whose pattern matches this name, of every type of resource.
+    /// Returns the entries whose pattern matches this name, for all resource types.
     pub fn matching(&self, name: &str) -> impl Iterator<Item = &AccessControlEntryRecord> {
         let ids = self.index.matching(name);
         ids.map(|id| &self.by_id[&id])
     }
 
-    /// Whether an entry says the same as this one, whatever their ids.
-    pub fn say(&self, entry: &AccessControlEntryRecord) -> bool {
+    /// Returns true if an identical entry exists, ignoring ids.
+    pub fn contains_binding(&self, entry: &AccessControlEntryRecord) -> bool {
         let (pattern, acl) = parts(entry);
         self.index.contains(&pattern, &acl)
     }
 
-    /// What an authorizer decides by.
+    /// Returns the index that an authorizer uses.
     pub fn index(&self) -> &AclIndex {
         &self.index
     }
 
-    /// What each entry says, with the resources that it is about.
+    /// Returns each entry as a resource pattern and an ACL.
     pub fn by_pattern(&self) -> impl Iterator<Item = (ResourcePattern, Acl)> {
         self.values().map(parts)
     }
 
     pub(super) fn set(&mut self, entry: AccessControlEntryRecord) {
-        // Nobody gives an id twice. If it were so, the last one would count.
+        // Ids are never reused. If one were, the last record would win.
         drop(self.remove(entry.id));
         let (pattern, acl) = parts(&entry);
         self.index.add(pattern, acl, entry.id);

@@ -10,7 +10,7 @@ use crate::records::{
     UnregisterBrokerRecord,
 };
 
-/// A registered broker: its record, with what has changed since.
+/// A registered broker: its registration record with later changes applied.
 pub type BrokerRegistration = RegisterBrokerRecord;
 
 type Brokers = BTreeMap<NodeId, BrokerRegistration>;

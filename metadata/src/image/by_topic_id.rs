@@ -1,4 +1,4 @@
-//! Topics by id, in so many maps that a copy of an image shares nearly all of them with it, whatever changes.
+//! Topics by id, sharded so that a change to a cloned image copies only one shard.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,38 +8,38 @@ use kraft_bridge_protocol::Uuid;
 
 use super::Topic;
 
-/// A map for each first byte of an id, which is random.
-const MAPS: usize = 256;
+/// One shard per value of an id's first byte, which is random.
+const SHARDS: usize = 256;
 
-type Map = BTreeMap<Uuid, Arc<Topic>>;
+type Shard = BTreeMap<Uuid, Arc<Topic>>;
 
-/// Reads like a map.
+/// A sharded copy-on-write map from topic id to topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct ByTopicId(Vec<Arc<Map>>);
+pub(super) struct ByTopicId(Vec<Arc<Shard>>);
 
 impl Default for ByTopicId {
     fn default() -> ByTopicId {
-        ByTopicId(vec![Arc::default(); MAPS])
+        ByTopicId(vec![Arc::default(); SHARDS])
     }
 }
 
 impl ByTopicId {
     pub(super) fn get(&self, id: Uuid) -> Option<&Topic> {
-        self.0[place(id)].get(&id).map(|topic| &**topic)
+        self.0[shard(id)].get(&id).map(|topic| &**topic)
     }
 
     pub(super) fn get_mut(&mut self, id: Uuid) -> Option<&mut Topic> {
-        Arc::make_mut(&mut self.0[place(id)])
+        Arc::make_mut(&mut self.0[shard(id)])
             .get_mut(&id)
             .map(Arc::make_mut)
     }
 
     pub(super) fn insert(&mut self, topic: Topic) {
-        Arc::make_mut(&mut self.0[place(topic.id)]).insert(topic.id, Arc::new(topic));
+        Arc::make_mut(&mut self.0[shard(topic.id)]).insert(topic.id, Arc::new(topic));
     }
 
     pub(super) fn remove(&mut self, id: Uuid) -> Option<Arc<Topic>> {
-        Arc::make_mut(&mut self.0[place(id)]).remove(&id)
+        Arc::make_mut(&mut self.0[shard(id)]).remove(&id)
     }
 
     pub(super) fn values(&self) -> impl Iterator<Item = &Topic> {
@@ -51,8 +51,8 @@ impl ByTopicId {
         &'a self,
         before: &'a ByTopicId,
     ) -> impl Iterator<Item = EitherOrBoth<&'a Topic>> {
-        let maps = before.0.iter().zip(&self.0);
-        let unshared = maps.filter(|(old, new)| !Arc::ptr_eq(old, new));
+        let shards = before.0.iter().zip(&self.0);
+        let unshared = shards.filter(|(old, new)| !Arc::ptr_eq(old, new));
         unshared.flat_map(|(old, new)| {
             let pairs = old
                 .iter()
@@ -65,6 +65,6 @@ impl ByTopicId {
     }
 }
 
-fn place(id: Uuid) -> usize {
+fn shard(id: Uuid) -> usize {
     usize::from(id.0[0])
 }

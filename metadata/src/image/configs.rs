@@ -9,15 +9,16 @@ use crate::records::{ConfigRecord, ConfigResource, MetadataRecord};
 /// Config overrides of every resource: name to value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Configs(
-    /// By resource type, then by resource name; the default of all brokers has the empty name. No map is empty.
+    /// By resource type, then by resource name. The cluster-wide broker default has an empty name. No map is
+    /// empty.
     pub BTreeMap<ConfigResource, RedBlackTreeMapSync<String, BTreeMap<String, String>>>,
 );
 
-/// The value of a config as controllers can read it.
+/// Trims the values of the two configs that controllers interpret.
 ///
-/// Stock ones take the two that they go by as they stand: one whose `min.insync.replicas` has a blank fails at each
-/// partition that changes, and the next one too, so that no broker gets into service (KAFKA-20532).
-pub fn as_controllers_read(name: &str, value: String) -> String {
+/// Apache Kafka controllers do not trim them, and can then fail on every partition change, so that no broker
+/// is unfenced (KAFKA-20532).
+pub fn normalize_config_value(name: &str, value: String) -> String {
     match name {
         "min.insync.replicas" | "unclean.leader.election.enable" => value.trim().to_owned(),
         _ => value,
@@ -25,13 +26,16 @@ pub fn as_controllers_read(name: &str, value: String) -> String {
 }
 
 impl Configs {
-    /// The overrides of all resources of one type.
-    pub fn of(&self, resource: ConfigResource) -> impl Iterator<Item = (&str, &BTreeMap<String, String>)> {
+    /// Returns the overrides of all resources of one type.
+    pub fn by_type(
+        &self,
+        resource: ConfigResource,
+    ) -> impl Iterator<Item = (&str, &BTreeMap<String, String>)> {
         let resources = self.0.get(&resource).into_iter().flatten();
         resources.map(|(name, configs)| (name.as_str(), configs))
     }
 
-    /// The overrides of one resource.
+    /// Returns the overrides of one resource.
     pub fn get(&self, resource: ConfigResource, name: &str) -> Option<&BTreeMap<String, String>> {
         self.0.get(&resource)?.get(name)
     }
@@ -61,7 +65,7 @@ impl Configs {
             value,
             ..
         } = record;
-        match value.map(|value| as_controllers_read(&name, value)) {
+        match value.map(|value| normalize_config_value(&name, value)) {
             Some(value) => {
                 let resources = self.0.entry(resource_type).or_default();
                 match resources.get_mut(&resource_name) {
@@ -75,7 +79,8 @@ impl Configs {
         }
     }
 
-    /// A topic's configs go with it. Kafka itself has brought them back for a new topic of the same name.
+    /// Removes a deleted topic's configs. Kafka has had bugs that restored them for a new topic with the same
+    /// name.
     pub(super) fn remove_topic(&mut self, topic: &str) {
         self.change(ConfigResource::Topic, topic, BTreeMap::clear);
     }

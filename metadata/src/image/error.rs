@@ -1,39 +1,39 @@
-//! Why a record cannot be replayed.
+//! Errors from replaying a record.
 
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};
 
-/// The record speaks of something that the log has not told of, or contradicts it.
+/// A record that refers to unknown metadata or conflicts with the image.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
-    /// No topic of that id.
-    #[error("the record is about topic {id}, which is not there")]
+    /// No topic has this id.
+    #[error("record refers to unknown topic id {id}")]
     UnknownTopic {
         /// Topic id.
         id: Uuid,
     },
-    /// No topic of that name.
-    #[error("the record is about topic {name:?}, which is not there")]
+    /// No topic has this name.
+    #[error("record refers to unknown topic {name:?}")]
     UnknownTopicName {
         /// Topic name.
         name: String,
     },
-    /// No partition of that number.
-    #[error("the record changes partition {partition} of topic {id}, which is not there")]
+    /// The topic has no such partition.
+    #[error("record changes unknown partition {partition} of topic {id}")]
     UnknownPartition {
         /// Topic id.
         id: Uuid,
         /// Partition.
         partition: PartitionId,
     },
-    /// Another topic bears the name, or the id, already.
-    #[error("topic {name:?} with id {id}: the name or the id is taken already")]
+    /// A topic with this name or id already exists.
+    #[error("cannot create topic {name:?} with id {id}: the name or id already exists")]
     TopicExists {
         /// Topic name.
         name: String,
         /// Topic id.
         id: Uuid,
     },
-    /// A list of log directories that does not go with the replicas.
+    /// The number of log directories does not match the number of replicas.
     #[error("partition {partition} of topic {id} has {replicas} replicas and {directories} log directories")]
     Directories {
         /// Topic id.
@@ -45,30 +45,30 @@ pub enum ReplayError {
         /// Number of log directories.
         directories: usize,
     },
-    /// The broker is not registered, or under another epoch.
-    #[error("the record is about broker {broker} at epoch {epoch}, which is not registered so")]
+    /// The broker is not registered with this epoch.
+    #[error("record refers to broker {broker}, which is not registered with epoch {epoch}")]
     UnknownBroker {
         /// Broker.
         broker: NodeId,
         /// Epoch.
         epoch: BrokerEpoch,
     },
-    /// No ACL of that id.
-    #[error("the record removes ACL {id}, which is not there")]
+    /// No ACL has this id.
+    #[error("record removes unknown ACL {id}")]
     UnknownAcl {
         /// ACL id.
         id: Uuid,
     },
-    /// A quota of an entity that no release knows.
-    #[error("a quota of {entity}: no kind of entity that is known")]
+    /// A quota for an entity type that no Kafka release supports.
+    #[error("unsupported quota entity type: {entity}")]
     QuotaEntity {
-        /// The entity's types, as the record has them.
+        /// The entity types in the record.
         entity: String,
     },
     /// A transaction began inside another one.
-    #[error("a metadata transaction begins inside another one")]
+    #[error("metadata transaction begins while another is open")]
     NestedTransaction,
-    /// A transaction ended that never began.
-    #[error("a metadata transaction ends that never began")]
+    /// A transaction ended or was aborted while none was open.
+    #[error("metadata transaction ends without having begun")]
     NoTransaction,
 }

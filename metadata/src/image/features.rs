@@ -1,63 +1,64 @@
-//! Finalized features, and how far a migration from ZooKeeper has come.
+//! Finalized features and the ZooKeeper migration state.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use crate::records::{
-    FeatureLevelRecord, FeatureRangeRecord, MetadataRecord, MigrationState, ZkMigrationStateRecord,
+    FeatureLevelRecord, FeatureRangeRecord, MetadataRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use crate::release::MetadataVersion;
 
-/// Feature whose level decides which records are written.
+/// Feature whose level determines the record versions.
 pub const METADATA_VERSION: &str = "metadata.version";
 
-/// Feature that a log has from when its cluster goes back to ZooKeeper on. No release of Kafka's knows it, and a
-/// controller refuses a log with a feature that it does not know: nobody takes it for the log of a finished migration.
-pub const BACK_TO_ZOOKEEPER: &str = "back.to.zookeeper";
+/// Feature that marks a log whose migration is being, or has been, rolled back. No Kafka release supports it,
+/// and controllers reject logs with unknown features, so the log cannot be mistaken for a finalized
+/// migration.
+pub const ROLLBACK_FEATURE: &str = "back.to.zookeeper";
 
-/// Levels of a feature that a node supports, which has registered with these; 0 alone if it does not know the feature.
+/// Returns the levels of `feature` that a registration supports; only 0 if it omits the feature.
 pub fn supported_levels(registered: &[FeatureRangeRecord], feature: &str) -> RangeInclusive<i16> {
-    let known = registered.iter().find(|known| known.name == feature);
-    known.map_or(0..=0, |known| {
-        known.min_supported_version..=known.max_supported_version
+    let range = registered.iter().find(|range| range.name == feature);
+    range.map_or(0..=0, |range| {
+        range.min_supported_version..=range.max_supported_version
     })
 }
 
-/// What the log says about levels.
+/// The finalized feature levels and the migration state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Features {
-    /// Levels above 0 by feature, `metadata.version` among them.
+    /// Nonzero levels by feature name, including `metadata.version`.
     pub levels: BTreeMap<String, i16>,
-    /// State of a migration from ZooKeeper, absent where no record tells (4.0 and newer write none).
-    pub migration_state: Option<MigrationState>,
+    /// The ZooKeeper migration state; `None` if the log has no such record (4.0 and later write none).
+    pub migration_state: Option<ZkMigrationState>,
 }
 
 impl Features {
-    /// Level of `metadata.version`, if the log tells it.
+    /// Returns the `metadata.version`, if the log has one.
     pub fn metadata_version(&self) -> Option<MetadataVersion> {
         self.levels.get(METADATA_VERSION).copied().map(MetadataVersion)
     }
 
-    /// Whether the cluster goes back to ZooKeeper, or has gone: this log changes nothing of it any more.
-    pub fn goes_back(&self) -> bool {
-        self.levels.contains_key(BACK_TO_ZOOKEEPER)
+    /// Returns true if a rollback has started or completed. The log then no longer controls the cluster.
+    pub fn is_rolling_back(&self) -> bool {
+        self.levels.contains_key(ROLLBACK_FEATURE)
     }
 
-    /// Whether ZooKeeper has the cluster again, and all that this log held of it.
-    pub fn has_gone_back(&self) -> bool {
-        self.goes_back() && self.migration_state == Some(MigrationState::None)
+    /// Returns true if the rollback is complete: ZooKeeper has all metadata and is the source of truth again.
+    pub fn is_rolled_back(&self) -> bool {
+        self.is_rolling_back() && self.migration_state == Some(ZkMigrationState::None)
     }
 
-    /// The record after which [`Features::goes_back`] holds.
-    pub fn going_back() -> FeatureLevelRecord {
+    /// Returns the record that makes [`Features::is_rolling_back`] true.
+    pub fn rollback_record() -> FeatureLevelRecord {
         FeatureLevelRecord {
-            name: BACK_TO_ZOOKEEPER.to_owned(),
+            name: ROLLBACK_FEATURE.to_owned(),
             feature_level: 1,
             ..Default::default()
         }
     }
 
-    /// `metadata.version` first, because what follows is read in its light, then the others by name.
+    /// Returns `metadata.version` first, because later records depend on it, then the other features by name.
     pub(super) fn records(&self) -> impl Iterator<Item = MetadataRecord> {
         let is_first = |name: &&str| **name == *METADATA_VERSION;
         let names = self.levels.keys().map(String::as_str);

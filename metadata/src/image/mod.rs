@@ -1,22 +1,22 @@
-//! The metadata image: what all records of a log together say.
+//! The metadata image: the state that results from replaying a log.
 //!
 //! ```text
-//! record ─▶ Replay ─▶ MetadataImage ─ records ─▶ checkpoint
-//!             └─ transactions: what an open one holds is kept apart until it ends
+//! record ─▶ Replay ─▶ MetadataImage ─ records ─▶ snapshot
+//!             └─ transactions: records of an open transaction are not visible until it ends
 //! ```
 //!
-//! The log, the parity check and the controller all use this one type. However records are cut into batches, they give
-//! the same image. Same noun, same file as in [`crate::records`].
+//! The log, the parity check and the controller all use this type. The image does not depend on how records
+//! are split into batches. Modules have the same names as those in [`crate::records`].
 //!
-//! Source: KIP-500 for the idea; the records' own descriptions for what each does.
+//! Source: KIP-500, and the record schemas.
 
 mod acls;
 mod brokers;
 mod by_topic_id;
 mod configs;
 mod error;
-mod excerpt;
 mod features;
+mod partial;
 mod partitions;
 mod quotas;
 mod replay;
@@ -32,12 +32,12 @@ use std::sync::Arc;
 
 pub use acls::Acls;
 pub use brokers::BrokerRegistration;
-pub use configs::{Configs, as_controllers_read};
+pub use configs::{Configs, normalize_config_value};
 pub use error::ReplayError;
-pub use excerpt::{Excerpt, Part};
-pub use features::{BACK_TO_ZOOKEEPER, Features, METADATA_VERSION, supported_levels};
+pub use features::{Features, METADATA_VERSION, ROLLBACK_FEATURE, supported_levels};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::EncodeError;
+pub use partial::{ImagePart, PartialImage};
 pub use partitions::Partitions;
 pub use quotas::{ClientQuotas, QuotaEntity};
 pub use replay::{OpenTransaction, Replay};
@@ -50,7 +50,7 @@ use crate::release::MetadataVersion;
 
 /// The state of a cluster's metadata at one offset of its log.
 ///
-/// A copy shares whatever neither it nor the original changes afterwards, and so is cheap however large the cluster is.
+/// Clones share unchanged data, so cloning is cheap regardless of the cluster's size.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MetadataImage {
     /// Finalized features and the state of a migration from ZooKeeper.
@@ -65,7 +65,8 @@ pub struct MetadataImage {
     pub configs: Configs,
     /// Client quotas.
     pub client_quotas: ClientQuotas,
-    /// Where producer ids go on, absent until one was ever handed out. Who asked for the last block is not kept.
+    /// The next producer id; `None` until a block is allocated. The broker that requested the last block is
+    /// not stored.
     pub producer_ids: Option<ProducerIdsRecord>,
     /// Access control entries.
     pub acls: Acls,
@@ -76,11 +77,11 @@ pub struct MetadataImage {
 }
 
 impl MetadataImage {
-    /// Takes one record in. Transaction markers say nothing here: [`Replay`] heeds them.
+    /// Applies one record. Transaction markers are ignored here; [`Replay`] handles them.
     ///
     /// # Errors
     ///
-    /// [`ReplayError`] when the record speaks of something that is not there; the image has not changed then.
+    /// [`ReplayError`] if the record is inconsistent with the image. The image is then unchanged.
     pub fn replay(&mut self, record: MetadataRecord) -> Result<(), ReplayError> {
         match record {
             MetadataRecord::RegisterBroker(record) => brokers::register(self.brokers_mut(), record),
@@ -137,14 +138,14 @@ impl MetadataImage {
         Arc::make_mut(&mut self.brokers)
     }
 
-    /// The records that say the same as this image: those of a checkpoint, in the order that a JVM's has.
+    /// Returns the records of a snapshot of this image, in the order that Apache Kafka writes them.
     ///
     /// ```text
     /// features ▸ brokers ▸ controllers ▸ topics (each: topic, its partitions) ▸ configs ▸ quotas ▸ producer ids ▸ ACLs
     /// ▸ SCRAM ▸ tokens
     /// ```
     ///
-    /// Within a kind they are sorted, so that nodes with the same image write the same records.
+    /// Records of each type are sorted, so equal images produce identical snapshots.
     pub fn records(&self) -> impl Iterator<Item = MetadataRecord> {
         let brokers = self.brokers.values().cloned().map(MetadataRecord::from);
         let controllers = self.controllers.values().cloned().map(MetadataRecord::from);
@@ -155,7 +156,7 @@ impl MetadataImage {
             .records()
             .chain(brokers)
             .chain(controllers)
-            .chain(self.topics.records(self.level()))
+            .chain(self.topics.records(self.metadata_version()))
             .chain(self.configs.records())
             .chain(self.client_quotas.records())
             .chain(producer_ids)
@@ -164,19 +165,19 @@ impl MetadataImage {
             .chain(tokens)
     }
 
-    /// The records as a checkpoint holds them, at the versions that the image's own level writes.
+    /// Returns the snapshot records, encoded for the image's metadata version.
     ///
-    /// An item is an error when its record has a field that the level lacks: a log that tells such things of a
-    /// level too low was not written by Kafka, and a checkpoint without them would lose what it stands for.
+    /// An item is an error if its record has a field that this version does not support. Kafka never writes
+    /// such a log, and dropping the field would lose metadata.
     pub fn encoded_records(&self) -> impl Iterator<Item = Result<Vec<u8>, EncodeError>> {
-        let level = self.level();
+        let level = self.metadata_version();
         self.records().map(move |record| level.encode(&record))
     }
 
-    /// The level that the log is of.
-    pub fn level(&self) -> MetadataVersion {
+    /// Returns the log's metadata version.
+    pub fn metadata_version(&self) -> MetadataVersion {
         self.features
             .metadata_version()
-            .unwrap_or(MetadataVersion::UNTOLD)
+            .unwrap_or(MetadataVersion::INITIAL)
     }
 }

@@ -1,4 +1,4 @@
-//! The partitions of a topic, by number.
+//! The partitions of a topic, by id.
 
 use std::ops::Index;
 
@@ -6,72 +6,72 @@ use kraft_bridge_protocol::PartitionId;
 
 use super::Partition;
 
-/// Partitions in the order of their numbers. Reads like a map.
+/// A map from partition id to partition, ordered by id.
 ///
-/// They lie side by side, for there may be a million, and numbers hardly ever have gaps: nearly always one is found at
-/// the place that its number says, and a new one comes last.
+/// It is a sorted vector, because there can be a million partitions and ids rarely have gaps: a lookup almost
+/// always hits the index equal to the id, and an insert almost always appends.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Partitions(Vec<(PartitionId, Partition)>);
 
 impl Partitions {
-    /// Their numbers, ascending.
+    /// Returns the partition ids in ascending order.
     pub fn keys(&self) -> impl ExactSizeIterator<Item = &PartitionId> + Clone {
-        self.iter().map(|(number, _)| number)
+        self.iter().map(|(id, _)| id)
     }
 
-    /// How many there are.
+    /// Returns the number of partitions.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none.
+    /// Returns true if there are no partitions.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The partition of that number.
-    pub fn get(&self, number: &PartitionId) -> Option<&Partition> {
-        self.place(*number).ok().map(|at| &self.0[at].1)
+    /// Returns the partition with this id.
+    pub fn get(&self, id: &PartitionId) -> Option<&Partition> {
+        self.search(*id).ok().map(|index| &self.0[index].1)
     }
 
-    /// Partitions with their numbers.
+    /// Returns the partitions with their ids.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&PartitionId, &Partition)> + Clone {
-        self.0.iter().map(|(number, partition)| (number, partition))
+        self.0.iter().map(|(id, partition)| (id, partition))
     }
 
-    /// Partitions without their numbers.
+    /// Returns the partitions without their ids.
     pub fn values(&self) -> impl ExactSizeIterator<Item = &Partition> + Clone {
         self.0.iter().map(|(_, partition)| partition)
     }
 
-    pub(super) fn get_mut(&mut self, number: PartitionId) -> Option<&mut Partition> {
-        self.place(number).ok().map(|at| &mut self.0[at].1)
+    pub(super) fn get_mut(&mut self, id: PartitionId) -> Option<&mut Partition> {
+        self.search(id).ok().map(|index| &mut self.0[index].1)
     }
 
     pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut Partition> {
         self.0.iter_mut().map(|(_, partition)| partition)
     }
 
-    /// Makes room for exactly so many more.
+    /// Reserves capacity for exactly `count` more partitions.
     pub(super) fn reserve(&mut self, count: usize) {
         self.0.reserve_exact(count);
     }
 
-    /// Puts a partition in the place of any other of that number.
-    pub(super) fn insert(&mut self, number: PartitionId, partition: Partition) {
-        match self.place(number) {
-            Ok(at) => self.0[at].1 = partition,
-            Err(at) => self.0.insert(at, (number, partition)),
+    /// Inserts a partition, replacing any with the same id.
+    pub(super) fn insert(&mut self, id: PartitionId, partition: Partition) {
+        match self.search(id) {
+            Ok(index) => self.0[index].1 = partition,
+            Err(index) => self.0.insert(index, (id, partition)),
         }
     }
 
-    /// Where the partition is, or would be.
-    fn place(&self, number: PartitionId) -> Result<usize, usize> {
-        let guess = usize::try_from(number.0).unwrap_or(usize::MAX);
+    /// Returns the partition's index, or the insertion point if it is absent.
+    fn search(&self, id: PartitionId) -> Result<usize, usize> {
+        let guess = usize::try_from(id.0).unwrap_or(usize::MAX);
         match self.0.get(guess) {
-            Some((found, _)) if *found == number => Ok(guess),
-            None if self.0.last().is_none_or(|(last, _)| *last < number) => Err(self.0.len()),
-            _ => self.0.binary_search_by_key(&number, |(number, _)| *number),
+            Some((found, _)) if *found == id => Ok(guess),
+            None if self.0.last().is_none_or(|(last, _)| *last < id) => Err(self.0.len()),
+            _ => self.0.binary_search_by_key(&id, |(id, _)| *id),
         }
     }
 }
@@ -79,8 +79,8 @@ impl Partitions {
 impl Index<&PartitionId> for Partitions {
     type Output = Partition;
 
-    fn index(&self, number: &PartitionId) -> &Partition {
-        self.get(number).expect("there is a partition of that number")
+    fn index(&self, id: &PartitionId) -> &Partition {
+        self.get(id).expect("the partition exists")
     }
 }
 
@@ -92,6 +92,6 @@ impl<'a> IntoIterator for &'a Partitions {
     >;
 
     fn into_iter(self) -> Self::IntoIter {
-        self.0.iter().map(|(number, partition)| (number, partition))
+        self.0.iter().map(|(id, partition)| (id, partition))
     }
 }

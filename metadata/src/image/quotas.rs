@@ -6,13 +6,13 @@ use std::sync::Arc;
 use super::ReplayError;
 use crate::records::{ClientQuotaRecord, MetadataRecord, QuotaEntityPart};
 
-/// Whom a quota applies to: entity type (`user`, `client-id`, `ip`) to name, `None` for the default.
+/// The entity of a quota: maps entity type (`user`, `client-id`, `ip`) to name, or `None` for the default.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;
 
 /// Quotas by entity, then by key. No inner map is empty.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClientQuotas(
-    /// Value by key, by entity.
+    /// Quota values by entity, then by key.
     pub Arc<BTreeMap<QuotaEntity, BTreeMap<String, f64>>>,
 );
 
@@ -51,7 +51,7 @@ impl ClientQuotas {
     }
 }
 
-/// The entity as a record names it.
+/// Converts an entity to its record representation.
 pub(super) fn parts(entity: &QuotaEntity) -> Vec<QuotaEntityPart> {
     let part = |(entity_type, entity_name): (&String, &Option<String>)| QuotaEntityPart {
         entity_type: entity_type.clone(),
@@ -61,14 +61,14 @@ pub(super) fn parts(entity: &QuotaEntity) -> Vec<QuotaEntityPart> {
     entity.iter().map(part).collect()
 }
 
-/// The parts of an entity, whose order in the record means nothing.
+/// Builds an entity from its parts, whose order in the record is irrelevant.
 fn entity(parts: Vec<QuotaEntityPart>) -> Result<QuotaEntity, ReplayError> {
     let types: Vec<&str> = parts.iter().map(|part| part.entity_type.as_str()).collect();
-    let known = matches!(
+    let is_valid = matches!(
         types.as_slice(),
         ["user" | "client-id" | "ip"] | ["user", "client-id"] | ["client-id", "user"]
     );
-    if !known {
+    if !is_valid {
         return Err(ReplayError::QuotaEntity {
             entity: types.join(", "),
         });

@@ -1,13 +1,13 @@
-//! Replays a log or checkpoint, metadata transactions included (KIP-868).
+//! Replays a log or snapshot, including metadata transactions (KIP-868).
 
 use kraft_bridge_protocol::Offset;
 
 use super::{MetadataImage, ReplayError};
 use crate::records::MetadataRecord;
 
-/// An image with the transaction that may be open at its end.
+/// An image and the open transaction, if any, at its end.
 ///
-/// What an open transaction holds is not in the image: it joins when the transaction ends, and is dropped when it is
+/// The records of an open transaction are buffered. They are applied when it ends and discarded if it is
 /// aborted.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Replay {
@@ -16,22 +16,22 @@ pub struct Replay {
     records: u64,
 }
 
-/// A transaction that has begun and not ended.
+/// A transaction that has begun but not ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenTransaction {
-    /// Offset of the record that began it.
-    pub begun_at: Offset,
-    /// What it is for, as that record says.
+    /// Offset of its `BeginTransactionRecord`.
+    pub begin_offset: Offset,
+    /// The name in its `BeginTransactionRecord`.
     pub name: String,
 }
 
 impl Replay {
-    /// Takes the record at `offset` in.
+    /// Applies the record at `offset`.
     ///
     /// # Errors
     ///
-    /// [`ReplayError`] when the record does not go with what came before it. Records of a transaction are tried at
-    /// its end.
+    /// [`ReplayError`] if the record conflicts with earlier ones. Records in a transaction are checked when
+    /// it ends.
     pub fn push(&mut self, offset: Offset, record: MetadataRecord) -> Result<(), ReplayError> {
         self.records += 1;
         match record {
@@ -42,7 +42,7 @@ impl Replay {
                 let name = begin.name.unwrap_or_default();
                 self.open = Some((
                     OpenTransaction {
-                        begun_at: offset,
+                        begin_offset: offset,
                         name,
                     },
                     Vec::new(),
@@ -63,17 +63,17 @@ impl Replay {
         Ok(())
     }
 
-    /// What the records so far say, without those of an open transaction.
+    /// Returns the image, excluding the records of an open transaction.
     pub fn image(&self) -> &MetadataImage {
         &self.image
     }
 
-    /// The transaction that is open after the last record.
+    /// Returns the open transaction, if any.
     pub fn open_transaction(&self) -> Option<&OpenTransaction> {
         self.open.as_ref().map(|(transaction, _)| transaction)
     }
 
-    /// Records taken in so far, transaction markers included.
+    /// Returns the number of records replayed, including transaction markers.
     pub fn records(&self) -> u64 {
         self.records
     }

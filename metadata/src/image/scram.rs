@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::records::{MetadataRecord, ScramMechanism, UserScramCredentialRecord};
 
-/// A credential, as its record tells it.
+/// A SCRAM credential, stored as its record.
 pub type ScramCredential = UserScramCredentialRecord;
 
 /// Credentials by user and mechanism.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::records::DelegationTokenRecord;
 
-/// A token, as its record tells it.
+/// A delegation token, stored as its record.
 pub type DelegationToken = DelegationTokenRecord;
 
 pub(super) fn set(tokens: &mut BTreeMap<String, DelegationToken>, record: DelegationTokenRecord) {

@@ -11,12 +11,12 @@ use crate::records::{
 };
 use crate::release::MetadataVersion;
 
-/// Every topic, found by id or by name.
+/// All topics, indexed by id and by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Topics {
     by_id: ByTopicId,
     ids: RedBlackTreeMapSync<String, Uuid>,
-    /// How many topics metrics know by a name, of those whose names hold `.` or `_`.
+    /// Number of topics per metric name, for names that contain `.` or `_`.
     metric_names: RedBlackTreeMapSync<Box<str>, u32>,
 }
 
@@ -27,34 +27,34 @@ pub struct Topic {
     pub id: Uuid,
     /// Topic name.
     pub name: String,
-    /// Partitions by number.
+    /// Partitions by id.
     pub partitions: Partitions,
 }
 
-/// The state of one partition. Small on purpose: a cluster may have a million of them.
+/// The state of one partition. Kept small because a cluster may have a million of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
-    /// Replicas, the preferred leader first; during a reassignment both old and new ones.
+    /// Replicas, preferred leader first. Includes both old and new replicas during a reassignment.
     pub replicas: NodeIds,
     /// In-sync replicas.
     pub isr: NodeIds,
     /// Leader, if there is one.
     pub leader: Option<NodeId>,
-    /// Grows with each change of leader.
+    /// Incremented on each leader change.
     pub leader_epoch: LeaderEpoch,
-    /// Grows with each change.
+    /// Incremented on each change.
     pub partition_epoch: PartitionEpoch,
-    /// Whether an unclean election has not been recovered from yet.
+    /// Leader recovery state after an unclean election.
     pub recovery: LeaderRecovery,
-    /// Log directory of each replica, in their order; empty while none is known.
+    /// Log directory of each replica, in the order of `replicas`; empty if none is known.
     pub directories: Box<[Uuid]>,
-    /// Who comes and goes, while a reassignment runs.
+    /// The reassignment in progress, if any.
     pub reassignment: Option<Box<Reassignment>>,
-    /// Replicas that may lead although they left the ISR, and the last leader once nobody may (KIP-966).
+    /// Eligible leader replicas and the last known leader (KIP-966).
     pub eligible: Option<Box<EligibleLeaders>>,
 }
 
-/// The two lists of a running reassignment.
+/// A reassignment in progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reassignment {
     /// Replicas that are being added.
@@ -63,43 +63,43 @@ pub struct Reassignment {
     pub removing: NodeIds,
 }
 
-/// What eligible leader replicas add to a partition (KIP-966).
+/// The ELR state of a partition (KIP-966).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EligibleLeaders {
-    /// Replicas that may lead although they left the ISR.
+    /// Replicas that can be elected although they left the ISR.
     pub replicas: NodeIds,
-    /// Last leader, once nobody is eligible any more.
+    /// The last known leader, used when no replica is eligible.
     pub last_known: NodeIds,
 }
 
 impl Partition {
-    /// Replicas that may lead although they left the ISR.
+    /// Returns the replicas that can be elected although they left the ISR.
     pub fn eligible_leader_replicas(&self) -> &[NodeId] {
         self.eligible.as_ref().map_or(&[], |eligible| &eligible.replicas)
     }
 
-    /// Whether a replica is in sync, eligible to lead, or the last that led.
-    pub fn may_be_led_by(&self, id: NodeId) -> bool {
+    /// Returns true if the replica is in the ISR or the ELR, or is the last known leader.
+    pub fn is_leader_candidate(&self, id: NodeId) -> bool {
         let eligible = self.eligible.as_deref();
         let is_listed =
             |lists: &EligibleLeaders| lists.replicas.contains(&id) || lists.last_known.contains(&id);
         self.isr.contains(&id) || eligible.is_some_and(is_listed)
     }
 
-    /// How many replicas it has once a reassignment that is under way has ended.
+    /// Returns the number of replicas after any ongoing reassignment completes.
     pub fn replication_factor(&self) -> usize {
         let removing = self.reassignment.as_ref().map_or(0, |lists| lists.removing.len());
         self.replicas.len().saturating_sub(removing)
     }
 
-    /// The record that makes this partition, for a log of that level.
+    /// Returns the record for this partition at metadata version `level`.
     pub(super) fn record(
         &self,
         topic_id: Uuid,
         partition_id: PartitionId,
         level: MetadataVersion,
     ) -> PartitionRecord {
-        // Where a level has directories, its writers fill them in: with zeros, while none is known.
+        // Versions with directories require one per replica; unknown ones are written as zero.
         let directories = if self.directories.is_empty() && level >= MetadataVersion::DIRECTORIES {
             vec![Uuid::ZERO; self.replicas.len()]
         } else {
@@ -155,55 +155,58 @@ impl Partition {
 }
 
 impl Topics {
-    /// Topics by name.
+    /// Returns all topics, ordered by name.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&str, &Topic)> {
-        self.ids.iter().map(|(name, id)| (name.as_str(), self.known(*id)))
+        self.ids
+            .iter()
+            .map(|(name, id)| (name.as_str(), self.existing(*id)))
     }
 
-    /// The topic of that name.
+    /// Returns the topic with this name.
     pub fn get(&self, name: &str) -> Option<&Topic> {
-        self.ids.get(name).map(|id| self.known(*id))
+        self.ids.get(name).map(|id| self.existing(*id))
     }
 
-    /// The topic of that id.
-    pub fn of_id(&self, id: Uuid) -> Option<&Topic> {
+    /// Returns the topic with this id.
+    pub fn get_by_id(&self, id: Uuid) -> Option<&Topic> {
         self.by_id.get(id)
     }
 
-    fn known(&self, id: Uuid) -> &Topic {
-        self.by_id.get(id).expect("each name has a topic")
+    fn existing(&self, id: Uuid) -> &Topic {
+        self.by_id.get(id).expect("every indexed name has a topic")
     }
 
-    /// Topics that are not the same as they were `before`, each as it was and as it is. Some may only seem to have changed.
+    /// Returns the old and new state of each topic that changed since `before`. May include unchanged topics.
     pub fn changed<'a>(&'a self, before: &'a Topics) -> impl Iterator<Item = EitherOrBoth<&'a Topic>> {
         self.by_id.changed(&before.by_id)
     }
 
-    /// Name of the topic with that id.
+    /// Returns the name of the topic with this id.
     pub fn name(&self, id: Uuid) -> Option<&str> {
-        self.of_id(id).map(|topic| topic.name.as_str())
+        self.get_by_id(id).map(|topic| topic.name.as_str())
     }
 
-    /// Makes room for partitions of a topic, if it is there: so many records are about to bring one each.
+    /// Reserves capacity for more partitions of a topic, if it exists.
     pub fn reserve(&mut self, id: Uuid, partitions: usize) {
         if let Some(topic) = self.by_id.get_mut(id) {
             topic.partitions.reserve(partitions);
         }
     }
 
-    /// Topics that are the same to metrics, which write `_` for `.` (KAFKA-13743), as one of this name.
-    pub fn same_to_metrics<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
-        let own = metric_name(name).filter(|own| self.metric_names.contains_key(own));
-        // Hardly ever is there one: only then it is looked for.
-        own.into_iter().flat_map(|own| {
+    /// Returns the topics whose names collide with `name` in metrics, which replace `.` with `_`
+    /// (KAFKA-13743).
+    pub fn colliding<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+        let key = metric_name(name).filter(|key| self.metric_names.contains_key(key));
+        // Collisions are rare, so scan only if the index has one.
+        key.into_iter().flat_map(|key| {
             let names = self.ids.keys();
             names
-                .filter(move |name| metric_name(name).as_deref() == Some(&*own))
+                .filter(move |name| metric_name(name).as_deref() == Some(&*key))
                 .map(String::as_str)
         })
     }
 
-    /// Each topic with its partitions behind it.
+    /// Returns each topic's record, followed by its partition records.
     pub(super) fn records(&self, level: MetadataVersion) -> impl Iterator<Item = MetadataRecord> {
         self.iter().flat_map(move |(name, topic)| {
             let record = TopicRecord {
@@ -236,7 +239,7 @@ impl Topics {
         Ok(())
     }
 
-    /// Returns the name of the topic that was removed.
+    /// Removes a topic and returns its name.
     pub(super) fn remove(&mut self, id: Uuid) -> Result<String, ReplayError> {
         let topic = self.by_id.remove(id).ok_or(ReplayError::UnknownTopic { id })?;
         let name = topic.name.clone();
@@ -266,19 +269,16 @@ impl Topics {
     }
 
     pub(super) fn change_partition(&mut self, record: PartitionChangeRecord) -> Result<(), ReplayError> {
-        let (id, number) = (record.topic_id, record.partition_id);
-        let found = self.topic(id)?.partitions.get_mut(number);
-        let partition = found.ok_or(ReplayError::UnknownPartition {
-            id,
-            partition: number,
-        })?;
+        let (id, index) = (record.topic_id, record.partition_id);
+        let found = self.topic(id)?.partitions.get_mut(index);
+        let partition = found.ok_or(ReplayError::UnknownPartition { id, partition: index })?;
         let replicas = record
             .replicas
             .as_ref()
             .map_or(partition.replicas.len(), |replicas| replicas.len());
         check_directories(
             id,
-            number,
+            index,
             replicas,
             record.directories.as_deref().unwrap_or_default(),
         )?;
@@ -286,11 +286,11 @@ impl Topics {
         Ok(())
     }
 
-    /// Empties the eligible leader replicas of one topic, or of all for an empty name.
+    /// Clears the ELRs of one topic, or of all topics if `name` is empty.
     pub(super) fn clear_elr(&mut self, name: &str) -> Result<(), ReplayError> {
         if name.is_empty() {
-            let meant = self.by_id.values().filter(|topic| topic.has_elr());
-            let ids: Vec<Uuid> = meant.map(|topic| topic.id).collect();
+            let affected = self.by_id.values().filter(|topic| topic.has_elr());
+            let ids: Vec<Uuid> = affected.map(|topic| topic.id).collect();
             for id in ids {
                 self.topic(id)?.clear_elr();
             }
@@ -308,10 +308,10 @@ impl Topics {
     }
 }
 
-/// What metrics call a topic; nothing if no other could be called so.
+/// Returns a topic's name in metrics, or `None` if it cannot collide with another.
 fn metric_name(name: &str) -> Option<Box<str>> {
-    let is_shared = name.contains(['.', '_']);
-    is_shared.then(|| name.replace('.', "_").into())
+    let can_collide = name.contains(['.', '_']);
+    can_collide.then(|| name.replace('.', "_").into())
 }
 
 impl Topic {
@@ -371,13 +371,14 @@ fn partition(record: PartitionRecord) -> Partition {
     partition
 }
 
-/// A change always moves the partition epoch on, and a change of leader, to none as well, the leader epoch.
+/// Applies a change. The partition epoch is always bumped, and the leader epoch whenever the record sets a
+/// leader or none.
 fn apply(partition: &mut Partition, record: PartitionChangeRecord) {
     if let Some(isr) = record.isr {
         partition.isr = isr;
     }
     if let Some(replicas) = record.replicas {
-        // Directories that the record does not tell stay in their places, whoever is in them now.
+        // If the record has no directories, the old ones keep their positions, even if the replicas differ.
         if replicas.len() != partition.replicas.len() {
             partition.directories = Box::default();
         }

@@ -4,7 +4,7 @@ use kraft_bridge_protocol::{Uuid, codes, messages};
 
 codes! {
     /// Kind of resource that an ACL protects.
-    #[expect(missing_docs, reason = "the names are Kafka's and say it all")]
+    #[expect(missing_docs, reason = "the variants use Kafka's names")]
     ResourceType: i8 {
         Topic = 2,
         Group = 3,
@@ -14,16 +14,16 @@ codes! {
         User = 7,
     }
 
-    /// How the name of a resource matches.
+    /// How an ACL's resource name is matched.
     PatternType: i8 {
-        /// The very name, or every name for `*`.
+        /// The exact name, or every name for `*`.
         Literal = 3,
-        /// Every name that begins so.
+        /// Every name with this prefix.
         Prefixed = 4,
     }
 
-    /// What an ACL lets a principal do, or keeps it from.
-    #[expect(missing_docs, reason = "the names are Kafka's and say it all")]
+    /// An operation that an ACL allows or denies.
+    #[expect(missing_docs, reason = "the variants use Kafka's names")]
     AclOperation: i8 {
         All = 2,
         Read = 3,
@@ -42,7 +42,7 @@ codes! {
     }
 
     /// Whether an ACL allows or denies.
-    #[expect(missing_docs, reason = "the names are Kafka's and say it all")]
+    #[expect(missing_docs, reason = "the variants use Kafka's names")]
     AclPermission: i8 {
         Deny = 2,
         Allow = 3,
@@ -66,7 +66,7 @@ messages! {
         principal: String, since 0;
         /// Address, or `*`.
         host: String, since 0;
-        /// What it is about.
+        /// The operation that is allowed or denied.
         operation: AclOperation = AclOperation::All, since 0;
         /// Allow or deny.
         permission_type: AclPermission = AclPermission::Allow, since 0;

@@ -3,8 +3,8 @@
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Uuid, codes, messages};
 
 codes! {
-    /// How a listener is secured.
-    #[expect(missing_docs, reason = "the names are Kafka's and say it all")]
+    /// Security protocol of a listener.
+    #[expect(missing_docs, reason = "the variants use Kafka's names")]
     SecurityProtocol: i16 {
         Plaintext = 0,
         Ssl = 1,
@@ -12,21 +12,21 @@ codes! {
         SaslSsl = 3,
     }
 
-    /// What a change says of a broker's fencing.
+    /// Change to a broker's fencing state.
     FencingChange: i8 {
-        /// It may lead and be in sync again.
+        /// The broker is unfenced.
         Unfence = -1,
-        /// Nothing.
+        /// No change.
         None = 0,
-        /// It may not.
+        /// The broker is fenced.
         Fence = 1,
     }
 
-    /// What a change says of a broker's controlled shutdown.
+    /// Change to a broker's controlled shutdown state.
     ControlledShutdownChange: i8 {
-        /// Nothing.
+        /// No change.
         None = 0,
-        /// It began.
+        /// The broker has entered controlled shutdown.
         Begin = 1,
     }
 }
@@ -38,7 +38,7 @@ messages! {
     RegisterBrokerRecord (key 0, versions 0..=4) {
         /// Broker.
         broker_id: NodeId, since 0;
-        /// Whether it still runs in ZooKeeper mode, during Kafka's own migration.
+        /// True if the broker runs in ZooKeeper mode during an online migration (KIP-866).
         is_migrating_zk_broker: bool, since 2;
         /// Id of the broker's process.
         incarnation_id: Uuid, since 0;
@@ -46,17 +46,17 @@ messages! {
         broker_epoch: BrokerEpoch, since 0;
         /// Advertised listeners.
         end_points: Vec<ListenerRecord>, since 0;
-        /// Features it supports.
+        /// Supported features.
         features: Vec<FeatureRangeRecord>, since 0;
         /// `broker.rack`.
         rack: Option<String>, since 0;
-        /// Whether it may not lead or be in sync.
+        /// True if the broker is fenced: it cannot be a leader or join an ISR.
         fenced: bool = true, since 0;
-        /// Whether it is shutting down.
+        /// True if the broker is in controlled shutdown.
         in_controlled_shutdown: bool, since 1;
-        /// Ids of its log directories that work.
+        /// Ids of the online log directories.
         log_dirs: Vec<Uuid>, since 3, tag 0;
-        /// Ids of its log directories that take no new replicas.
+        /// Ids of the log directories that accept no new replicas.
         cordoned_log_dirs: Option<Vec<Uuid>>, since 4, tag 1;
     }
 
@@ -68,7 +68,7 @@ messages! {
         host: String, since 0;
         /// Port.
         port: u16, since 0;
-        /// How it is secured.
+        /// Security protocol.
         security_protocol: SecurityProtocol = SecurityProtocol::Plaintext, since 0;
     }
 
@@ -98,7 +98,7 @@ messages! {
     FenceBrokerRecord (key 7, versions 0..=0) {
         /// Broker.
         id: NodeId, since 0;
-        /// Its epoch.
+        /// Broker epoch.
         epoch: BrokerEpoch, since 0;
     }
 
@@ -108,21 +108,21 @@ messages! {
     UnfenceBrokerRecord (key 8, versions 0..=0) {
         /// Broker.
         id: NodeId, since 0;
-        /// Its epoch.
+        /// Broker epoch.
         epoch: BrokerEpoch, since 0;
     }
 
-    /// Changes some of a broker's registration.
+    /// Changes part of a broker's registration.
     ///
     /// Source: `BrokerRegistrationChangeRecord.json`, Kafka 4.3.
     BrokerRegistrationChangeRecord (key 17, versions 0..=3) {
         /// Broker.
         broker_id: NodeId, since 0;
-        /// Epoch of its registration.
+        /// Broker epoch.
         broker_epoch: BrokerEpoch, since 0;
-        /// Fenced or unfenced.
+        /// Change to the fencing state.
         fenced: FencingChange = FencingChange::None, since 0, tag 0;
-        /// Shutting down.
+        /// Change to the controlled shutdown state.
         in_controlled_shutdown: ControlledShutdownChange = ControlledShutdownChange::None, since 1, tag 1;
         /// New log directories; empty for no change.
         log_dirs: Vec<Uuid>, since 2, tag 2;

@@ -4,7 +4,7 @@ use kraft_bridge_protocol::{codes, messages};
 
 codes! {
     /// Kind of resource that a config belongs to.
-    #[expect(missing_docs, reason = "the names are Kafka's and say it all")]
+    #[expect(missing_docs, reason = "the variants use Kafka's names")]
     ConfigResource: i8 {
         Topic = 2,
         Broker = 4,
@@ -21,7 +21,7 @@ messages! {
     ConfigRecord (key 4, versions 0..=0) {
         /// Kind of resource.
         resource_type: ConfigResource = ConfigResource::Topic, since 0;
-        /// Topic name, broker id in decimal, or empty for the default of all brokers.
+        /// Topic name, broker id in decimal, or empty for the cluster-wide broker default.
         resource_name: String, since 0;
         /// Config name.
         name: String, since 0;

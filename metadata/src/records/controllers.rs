@@ -13,11 +13,11 @@ messages! {
         controller_id: NodeId, since 0;
         /// Id of the controller's process.
         incarnation_id: Uuid, since 0;
-        /// Whether it has the settings for Kafka's own migration.
+        /// True if the controller is configured for an online migration (KIP-866).
         zk_migration_ready: bool, since 0;
         /// Listeners.
         end_points: Vec<ListenerRecord>, since 0;
-        /// Features it supports.
+        /// Supported features.
         features: Vec<FeatureRangeRecord>, since 0;
     }
 }

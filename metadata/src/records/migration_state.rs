@@ -1,31 +1,31 @@
-//! State of Kafka's own migration, and the record that says nothing.
+//! The ZooKeeper migration state record, and the no-op record.
 
 use kraft_bridge_protocol::{codes, messages};
 
 codes! {
-    /// How far Kafka's own migration is (KIP-866).
-    MigrationState: i8 {
-        /// Born in KRaft mode.
+    /// State of an online migration from ZooKeeper (KIP-866).
+    ZkMigrationState: i8 {
+        /// No migration: the cluster was created in KRaft mode, or was rolled back.
         None = 0,
-        /// The copy is complete, brokers change over.
+        /// The copy is complete, and brokers are being restarted in KRaft mode.
         Migration = 1,
-        /// The copy is not complete.
+        /// The copy is not complete yet.
         PreMigration = 2,
-        /// Done with ZooKeeper.
+        /// The migration is finalized.
         PostMigration = 3,
     }
 }
 
 messages! {
-    /// Says how far Kafka's own migration is. Kafka 4 neither writes nor heeds it.
+    /// Sets the migration state. Kafka 4 does not write it and ignores it.
     ///
     /// Source: `ZkMigrationRecord.json`, Kafka 4.3.
     ZkMigrationStateRecord (key 21, versions 0..=0) {
         /// The state.
-        zk_migration_state: MigrationState = MigrationState::None, since 0;
+        zk_migration_state: ZkMigrationState = ZkMigrationState::None, since 0;
     }
 
-    /// Keeps the log moving while nothing happens.
+    /// Advances the log while the cluster is idle.
     ///
     /// Source: `NoOpRecord.json`, Kafka 4.3.
     NoOpRecord (key 20, versions 0..=0) {}

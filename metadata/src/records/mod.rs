@@ -1,4 +1,4 @@
-//! Metadata records: what a KRaft log is made of.
+//! The records of the KRaft metadata log.
 //!
 //! ```text
 //! frame version  unsigned varint   1
@@ -7,7 +7,7 @@
 //! body                             a flexible message
 //! ```
 //!
-//! Each record is a table in the file of its noun; [`MetadataRecord`] lists them all.
+//! Each record is declared as a table in the module for its subject; [`MetadataRecord`] lists them all.
 //!
 //! Source: KIP-500, KIP-746; the schemas in Kafka's `metadata` jar, 3.9 to 4.3.
 
@@ -35,7 +35,7 @@ pub use configs::*;
 pub use controllers::*;
 pub use features::*;
 use kraft_bridge_protocol::messages::{EncodeError, Message};
-use kraft_bridge_protocol::wire::{Reader, WireError, WireProblem, write_unsigned_varint};
+use kraft_bridge_protocol::wire::{Reader, WireError, WireErrorKind, write_unsigned_varint};
 pub use migration_state::*;
 pub use producer_ids::*;
 pub use quotas::*;
@@ -53,23 +53,23 @@ macro_rules! records {
         /// Any metadata record.
         #[derive(Clone, Debug, PartialEq, serde::Serialize)]
         #[serde(tag = "type", content = "data")]
-        #[expect(missing_docs, reason = "each is the record of the same name")]
+        #[expect(missing_docs, reason = "each variant wraps the record of the same name")]
         pub enum MetadataRecord {
             $( $kind($record), )*
         }
 
         impl MetadataRecord {
-            /// Name of the record's schema.
+            /// Returns the name of the record's schema.
             pub fn name(&self) -> &'static str {
                 match self { $( MetadataRecord::$kind(_) => $record::NAME, )* }
             }
 
-            /// Record type, as it stands in the frame.
+            /// Returns the record type, as written in the frame.
             pub fn key(&self) -> u32 {
                 match self { $( MetadataRecord::$kind(_) => $record::KEY, )* }
             }
 
-            /// Name of each record with the versions that its table knows.
+            /// Returns the name and supported versions of each record type.
             pub fn kinds() -> impl Iterator<Item = (&'static str, RangeInclusive<i16>)> {
                 [$( ($record::NAME, $record::VERSIONS), )*].into_iter()
             }
@@ -78,7 +78,7 @@ macro_rules! records {
             ///
             /// # Errors
             ///
-            /// Those of `serializer`.
+            /// Any error from `serializer`.
             pub fn serialize_data<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 match self { $( MetadataRecord::$kind(record) => record.serialize(serializer), )* }
             }
@@ -95,7 +95,7 @@ macro_rules! records {
             fn decode_body(key: u32, version: i16, reader: &mut Reader<'_>) -> Result<Self, WireError> {
                 match key {
                     $( $record::KEY => $record::decode(version, reader).map(MetadataRecord::$kind), )*
-                    _ => Err(reader.error(WireProblem::OutOfRange {
+                    _ => Err(reader.error(WireErrorKind::OutOfRange {
                         field: "record type",
                         value: i64::from(key),
                     })),
@@ -143,11 +143,11 @@ records! {
 }
 
 impl MetadataRecord {
-    /// Appends frame and body at `version`.
+    /// Appends the frame and body, encoded at `version`, to `out`.
     ///
     /// # Errors
     ///
-    /// [`EncodeError`] when the version is unknown or lacks a field that is set.
+    /// [`EncodeError`] if the version is unknown or does not have a field that is set.
     pub fn encode(&self, version: i16, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         write_unsigned_varint(out, u64::from(FRAME_VERSION));
         write_unsigned_varint(out, u64::from(self.key()));
@@ -155,16 +155,16 @@ impl MetadataRecord {
         self.encode_body(version, out)
     }
 
-    /// Reads frame and body; returns the record with the version it was written at.
+    /// Decodes a frame and body. Returns the record and its version.
     ///
     /// # Errors
     ///
-    /// [`WireError`] when the type or version is unknown, or the bytes are not such a record, or go on after it.
+    /// [`WireError`] if the type or version is unknown, the body is malformed, or there are trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<(MetadataRecord, i16), WireError> {
         let mut reader = Reader::new(bytes);
         let frame = reader.unsigned_varint()?;
         if frame != FRAME_VERSION {
-            let problem = WireProblem::OutOfRange {
+            let problem = WireErrorKind::OutOfRange {
                 field: "frame version",
                 value: i64::from(frame),
             };
@@ -173,7 +173,7 @@ impl MetadataRecord {
         let key = reader.unsigned_varint()?;
         let version = reader.unsigned_varint()?;
         let version = i16::try_from(version).map_err(|_| {
-            reader.error(WireProblem::OutOfRange {
+            reader.error(WireErrorKind::OutOfRange {
                 field: "record version",
                 value: i64::from(version),
             })

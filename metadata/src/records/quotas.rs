@@ -7,11 +7,11 @@ messages! {
     ///
     /// Source: `ClientQuotaRecord.json`, Kafka 4.3.
     ClientQuotaRecord (key 14, versions 0..=0) {
-        /// Whom it applies to, part by part.
+        /// Parts of the entity that the quota applies to.
         entity: Vec<QuotaEntityPart>, since 0;
         /// Quota key.
         key: String, since 0;
-        /// Quota; meaningless when it is removed.
+        /// Quota value; ignored if `remove` is true.
         value: f64, since 0;
         /// Whether the quota is removed.
         remove: bool, since 0;
@@ -21,7 +21,7 @@ messages! {
     QuotaEntityPart (versions 0..=0) {
         /// `user`, `client-id` or `ip`.
         entity_type: String, since 0;
-        /// Name; `None` for whoever has no quota of their own.
+        /// Entity name; `None` for the default entity.
         entity_name: Option<String>, since 0;
     }
 }

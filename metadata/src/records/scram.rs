@@ -4,7 +4,7 @@ use kraft_bridge_protocol::wire::Blob;
 use kraft_bridge_protocol::{codes, messages};
 
 codes! {
-    /// Hash that a credential is made with.
+    /// A SCRAM mechanism.
     ScramMechanism: i8 {
         /// `SCRAM-SHA-256`
         Sha256 = 1,
@@ -20,15 +20,15 @@ messages! {
     UserScramCredentialRecord (key 11, versions 0..=0) {
         /// User name.
         name: String, since 0;
-        /// Hash.
+        /// SCRAM mechanism.
         mechanism: ScramMechanism = ScramMechanism::Sha256, since 0;
         /// Salt of the password hash.
         salt: Blob, since 0;
-        /// Verifies the client.
+        /// `StoredKey`, which authenticates the client.
         stored_key: Blob, since 0;
-        /// Proves the server.
+        /// `ServerKey`, which authenticates the server.
         server_key: Blob, since 0;
-        /// Rounds of the password hash.
+        /// Iteration count of the password hash.
         iterations: i32, since 0;
     }
 
@@ -38,7 +38,7 @@ messages! {
     RemoveUserScramCredentialRecord (key 22, versions 0..=0) {
         /// User name.
         name: String, since 0;
-        /// Hash.
+        /// SCRAM mechanism.
         mechanism: ScramMechanism = ScramMechanism::Sha256, since 0;
     }
 }

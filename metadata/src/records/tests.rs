@@ -1,4 +1,4 @@
-//! Bytes and JSON that Kafka's own serializer made (`fixtures/records/`), against ours.
+//! Compares records with the bytes and JSON from Kafka's serializer (`fixtures/records/`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,15 +9,16 @@ use serde_json::{Map, Value, json};
 
 use super::*;
 
-/// One value as Kafka has it.
+/// One test case, as serialized by Kafka.
 struct Golden {
-    /// File and name of the value.
+    /// File name and case name.
     title: String,
     json: Map<String, Value>,
     bytes: Vec<u8>,
 }
 
-/// The values of each record and version: `<record>-v<version>.hex` holds blocks of name, JSON and bytes.
+/// Loads the cases by record and version. Each `<record>-v<version>.hex` holds blocks of name, JSON and
+/// bytes.
 fn golden() -> BTreeMap<(String, i16), Vec<Golden>> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/records");
     let mut golden = BTreeMap::new();
@@ -45,28 +46,28 @@ fn golden() -> BTreeMap<(String, i16), Vec<Golden>> {
 fn unhex(text: &str) -> Vec<u8> {
     (0..text.len())
         .step_by(2)
-        .map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap())
+        .map(|index| u8::from_str_radix(&text[index..index + 2], 16).unwrap())
         .collect()
 }
 
-/// Our JSON of a record.
-fn our_json(record: &MetadataRecord) -> Map<String, Value> {
+/// Returns a record's fields as JSON.
+fn to_json(record: &MetadataRecord) -> Map<String, Value> {
     let Value::Object(mut tagged) = serde_json::to_value(record).unwrap() else {
-        panic!("a record is an object");
+        panic!("a record must serialize to an object");
     };
     let Value::Object(data) = tagged["data"].take() else {
-        panic!("its data is one, too");
+        panic!("a record's data must be an object");
     };
     data
 }
 
-/// Kafka's JSON in our words: its codes have names here, and -1 for nobody is null.
-fn in_our_words(record: &str, mut json: Map<String, Value>) -> Map<String, Value> {
+/// Converts Kafka's JSON to this crate's format: enum codes become names, and -1 for "none" becomes null.
+fn from_kafka_json(record: &str, mut json: Map<String, Value>) -> Map<String, Value> {
     for (field, value) in &mut json {
         match value {
             Value::Array(items) => {
                 for item in items.iter_mut().filter_map(Value::as_object_mut) {
-                    *item = in_our_words(record, std::mem::take(item));
+                    *item = from_kafka_json(record, std::mem::take(item));
                 }
             }
             Value::Number(number) => {
@@ -80,7 +81,7 @@ fn in_our_words(record: &str, mut json: Map<String, Value>) -> Map<String, Value
     json
 }
 
-/// What our JSON has instead of a code; `None` for a plain number.
+/// Returns this crate's JSON value for a code, or `None` for a plain number.
 fn name_code(record: &str, field: &str, code: i64) -> Option<Value> {
     let byte = i8::try_from(code).ok();
     let named = |name: Option<&str>| Some(json!(name.unwrap_or("?")));
@@ -108,7 +109,10 @@ fn name_code(record: &str, field: &str, code: i64) -> Option<Value> {
             byte.and_then(ControlledShutdownChange::from_code)
                 .map(ControlledShutdownChange::name),
         ),
-        (_, "zkMigrationState") => named(byte.and_then(MigrationState::from_code).map(MigrationState::name)),
+        (_, "zkMigrationState") => named(
+            byte.and_then(ZkMigrationState::from_code)
+                .map(ZkMigrationState::name),
+        ),
         (_, "securityProtocol") => {
             let code = byte.map(i16::from);
             named(
@@ -121,7 +125,7 @@ fn name_code(record: &str, field: &str, code: i64) -> Option<Value> {
 }
 
 #[test]
-fn records_of_every_kind_and_version_are_kafkas_byte_for_byte() {
+fn all_records_round_trip_kafkas_bytes() {
     for ((record, version), values) in golden() {
         for value in values {
             let (decoded, found) = MetadataRecord::decode(&value.bytes).expect(&value.title);
@@ -139,20 +143,20 @@ fn records_of_every_kind_and_version_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn what_is_decoded_is_what_kafka_says_in_json() {
+fn decoded_records_match_kafkas_json() {
     for ((record, _), values) in golden() {
         for value in values {
             let (decoded, _) = MetadataRecord::decode(&value.bytes).unwrap();
-            // Kafka leaves tagged fields off at their defaults, and those that the version lacks.
-            let mut expected = our_json(&MetadataRecord::default_of(decoded.key()).unwrap());
-            expected.extend(in_our_words(&record, value.json));
-            assert_eq!(our_json(&decoded), expected, "{}", value.title);
+            // Kafka omits tagged fields at their defaults, and fields that the version does not have.
+            let mut expected = to_json(&MetadataRecord::default_of(decoded.key()).unwrap());
+            expected.extend(from_kafka_json(&record, value.json));
+            assert_eq!(to_json(&decoded), expected, "{}", value.title);
         }
     }
 }
 
 #[test]
-fn every_kind_and_version_has_bytes_of_kafka_and_none_is_missing_here() {
+fn every_record_version_has_a_fixture_and_vice_versa() {
     let known: BTreeSet<_> = MetadataRecord::kinds()
         .flat_map(|(name, versions)| versions.map(move |version| (name.to_owned(), version)))
         .collect();
@@ -160,7 +164,7 @@ fn every_kind_and_version_has_bytes_of_kafka_and_none_is_missing_here() {
 }
 
 #[test]
-fn a_field_that_the_version_lacks_is_not_dropped_silently() {
+fn field_unsupported_by_the_version_is_an_error() {
     let record = MetadataRecord::from(PartitionRecord {
         directories: vec![Uuid::ZERO; 2],
         ..PartitionRecord::default()
@@ -173,7 +177,7 @@ fn a_field_that_the_version_lacks_is_not_dropped_silently() {
 }
 
 #[test]
-fn a_version_that_no_schema_knows_is_refused_before_its_body_is_read() {
+fn unknown_version_is_rejected_before_the_body_is_read() {
     let error = MetadataRecord::decode(&unhex("010303ff")).unwrap_err();
     assert_eq!(
         error.to_string(),
@@ -182,13 +186,13 @@ fn a_version_that_no_schema_knows_is_refused_before_its_body_is_read() {
 }
 
 #[test]
-fn bytes_left_over_after_a_record_are_an_error() {
+fn trailing_bytes_are_an_error() {
     assert!(MetadataRecord::decode(&unhex("0114000000")).is_err());
 }
 
 proptest::proptest! {
     #[test]
-    fn any_bytes_are_a_record_or_an_error(
+    fn decoding_arbitrary_bytes_never_panics(
         key in 0u8..30, version in 0u8..5, body in proptest::collection::vec(proptest::prelude::any::<u8>(), 0..120)
     ) {
         let bytes = [&[1, key, version][..], &body].concat();

@@ -3,21 +3,21 @@
 use kraft_bridge_protocol::{Timestamp, messages};
 
 messages! {
-    /// Adds or renews a delegation token. Its HMAC is not here: every node derives it from the secret key.
+    /// Adds or renews a delegation token. Its HMAC is not stored: every node derives it from the secret key.
     ///
     /// Source: `DelegationTokenRecord.json`, Kafka 4.3.
     DelegationTokenRecord (key 10, versions 0..=0) {
-        /// Principal it acts for.
+        /// Principal that the token authenticates as.
         owner: String, since 0;
-        /// Principal that asked for it.
+        /// Principal that requested the token.
         requester: String, since 0;
-        /// Principals that may renew it.
+        /// Principals that may renew the token.
         renewers: Vec<String>, since 0;
-        /// When it was issued.
+        /// Time of issue.
         issue_timestamp: Timestamp, since 0;
-        /// When it ends for good.
+        /// Time beyond which the token cannot be renewed.
         max_timestamp: Timestamp, since 0;
-        /// When it ends unless renewed.
+        /// Time at which the token expires unless it is renewed.
         expiration_timestamp: Timestamp, since 0;
         /// Token id.
         token_id: String, since 0;

@@ -6,22 +6,22 @@ use kraft_bridge_protocol::{
 };
 
 codes! {
-    /// Whether a partition's log has been made whole after an unclean election (KIP-704).
+    /// Leader recovery state of a partition after an unclean election (KIP-704).
     LeaderRecovery: i8 {
-        /// Nothing to recover from.
+        /// No recovery is needed.
         Recovered = 0,
-        /// The leader was elected out of sync and has not recovered yet.
+        /// The leader was elected uncleanly and has not recovered yet.
         Recovering = 1,
     }
 }
 
-/// What a change says of a partition's leader.
+/// Change to a partition's leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub enum NewLeader {
-    /// Nothing (−2 on the wire).
+    /// No change (−2 on the wire).
     #[default]
     Unchanged,
-    /// It has none now (−1), or this one; either way the leader epoch grows.
+    /// The new leader, or `None` (−1). The leader epoch is bumped in either case.
     Changed(Option<NodeId>),
 }
 
@@ -34,16 +34,16 @@ impl Wire for NewLeader {
     }
 
     fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
-        let mut ahead = reader.clone();
-        if i32::read(&mut ahead, field)? == -2 {
-            *reader = ahead;
+        let mut lookahead = reader.clone();
+        if i32::read(&mut lookahead, field)? == -2 {
+            *reader = lookahead;
             return Ok(NewLeader::Unchanged);
         }
         Option::<NodeId>::read(reader, field).map(NewLeader::Changed)
     }
 }
 
-/// What a change says of a partition's recovery.
+/// Change to a partition's leader recovery state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct NewRecovery(
     /// `None` (−1 on the wire) for no change.
@@ -56,9 +56,9 @@ impl Wire for NewRecovery {
     }
 
     fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
-        let mut ahead = reader.clone();
-        if i8::read(&mut ahead, field)? == -1 {
-            *reader = ahead;
+        let mut lookahead = reader.clone();
+        if i8::read(&mut lookahead, field)? == -1 {
+            *reader = lookahead;
             return Ok(NewRecovery(None));
         }
         LeaderRecovery::read(reader, field).map(|recovery| NewRecovery(Some(recovery)))
@@ -76,39 +76,39 @@ messages! {
         topic_id: Uuid, since 0;
     }
 
-    /// The whole state of one partition.
+    /// The full state of one partition.
     ///
     /// Source: `PartitionRecord.json`, Kafka 4.3.
     PartitionRecord (key 3, versions 0..=2) {
         /// Partition number within the topic, counted from 0.
         partition_id: PartitionId = PartitionId(-1), since 0;
-        /// Topic it belongs to.
+        /// Topic id.
         topic_id: Uuid, since 0;
         /// Replicas in order of preference; the first is the preferred leader.
         replicas: NodeIds, since 0;
         /// In-sync replicas.
         isr: NodeIds, since 0;
-        /// Replicas that a running reassignment takes away.
+        /// Replicas that an ongoing reassignment removes.
         removing_replicas: NodeIds, since 0;
-        /// Replicas that a running reassignment adds.
+        /// Replicas that an ongoing reassignment adds.
         adding_replicas: NodeIds, since 0;
         /// `None` (−1 on the wire) while the partition has no leader.
         leader: Option<NodeId>, since 0;
-        /// Left off the wire at its default.
+        /// Leader recovery state; omitted on the wire at its default.
         leader_recovery_state: LeaderRecovery = LeaderRecovery::Recovered, since 0, tag 0;
-        /// Grows by one with each change of leader.
+        /// Incremented on each leader change.
         leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;
-        /// Grows by one with each change.
+        /// Incremented on each change.
         partition_epoch: PartitionEpoch = PartitionEpoch(-1), since 0;
         /// Log directory of each replica, in the order of `replicas`.
         directories: Vec<Uuid>, since 1;
-        /// Replicas that may lead although they left the ISR (KIP-966).
+        /// Replicas that can be elected although they left the ISR (KIP-966).
         eligible_leader_replicas: Option<NodeIds>, since 2, tag 1;
-        /// Last leader, once nobody is eligible any more (KIP-966).
+        /// The last known leader, used when no replica is eligible (KIP-966).
         last_known_elr: Option<NodeIds>, since 2, tag 2;
     }
 
-    /// Changes some of a partition's state; fields left off do not change.
+    /// Changes part of a partition's state. Omitted fields are unchanged.
     ///
     /// Source: `PartitionChangeRecord.json`, Kafka 4.3.
     PartitionChangeRecord (key 5, versions 0..=2) {
@@ -144,7 +144,7 @@ messages! {
         topic_id: Uuid, since 0;
     }
 
-    /// Empties the eligible leader replicas of a topic, or of all.
+    /// Clears the eligible leader replicas of one topic or of all topics.
     ///
     /// Source: `ClearElrRecord.json`, Kafka 4.3.
     ClearElrRecord (key 28, versions 0..=0) {

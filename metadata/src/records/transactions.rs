@@ -3,24 +3,24 @@
 use kraft_bridge_protocol::messages;
 
 messages! {
-    /// What follows is seen by nobody until the transaction ends.
+    /// Begins a transaction. The records that follow are not visible until it ends.
     ///
     /// Source: `BeginTransactionRecord.json`, Kafka 4.3.
     BeginTransactionRecord (key 23, versions 0..=0) {
-        /// What it is for.
+        /// Name of the transaction.
         name: Option<String>, since 0, tag 0;
     }
 
-    /// What came since the transaction began holds.
+    /// Commits the open transaction.
     ///
     /// Source: `EndTransactionRecord.json`, Kafka 4.3.
     EndTransactionRecord (key 24, versions 0..=0) {}
 
-    /// What came since the transaction began never was.
+    /// Aborts the open transaction and discards its records.
     ///
     /// Source: `AbortTransactionRecord.json`, Kafka 4.3.
     AbortTransactionRecord (key 25, versions 0..=0) {
-        /// Why.
+        /// Reason for the abort.
         reason: Option<String>, since 0, tag 0;
     }
 }

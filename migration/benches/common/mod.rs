@@ -1,10 +1,10 @@
-//! What the benchmarks share: each measurement runs in a process of its own, since the peak is that of a process.
+//! Shared benchmark driver. Each measurement runs in its own process, because peak memory is per process.
 
 use std::error::Error;
 use std::process::Command;
 
-/// Runs `prepare` for each number of partitions (those given as arguments, else 10k, 100k and 1M), or, in the process that
-/// [`in_a_process`] starts, `measure`: with what is measured, and its source.
+/// Runs `prepare` for each partition count (the arguments, or 10k, 100k and 1M by default). In a child
+/// started by [`run_in_child`], runs `measure` with the mode and the source instead.
 pub(crate) fn main(
     prepare: impl Fn(&str) -> Result<(), Box<dyn Error>>,
     measure: impl Fn(&str, &str) -> Result<(), Box<dyn Error>>,
@@ -15,19 +15,19 @@ pub(crate) fn main(
         .collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match arguments.as_slice() {
-        [what, source] if what.parse::<u32>().is_err() => measure(what, source),
+        [mode, source] if mode.parse::<u32>().is_err() => measure(mode, source),
         [] => ["10000", "100000", "1000000"].into_iter().try_for_each(prepare),
         sizes => sizes.iter().copied().try_for_each(prepare),
     }
 }
 
-/// Measures `what` of a source in a process of its own.
-pub(crate) fn in_a_process(what: &str, source: &str) -> Result<(), Box<dyn Error>> {
+/// Runs one measurement of `source` in a child process.
+pub(crate) fn run_in_child(mode: &str, source: &str) -> Result<(), Box<dyn Error>> {
     let status = Command::new(std::env::current_exe()?)
-        .args([what, source])
+        .args([mode, source])
         .status()?;
     if status.success() {
         return Ok(());
     }
-    Err(format!("{what}: {status}").into())
+    Err(format!("{mode}: {status}").into())
 }

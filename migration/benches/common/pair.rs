@@ -1,4 +1,4 @@
-//! A KRaft side for a ZooKeeper side, as the bytes of its records, and what comparing the two takes.
+//! Builds the KRaft side of a comparison as encoded records, and the comparison's inputs.
 
 use std::error::Error;
 use std::time::Instant;
@@ -9,20 +9,20 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::diff::acl_matrix::DecisionOptions;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::parity::{Ignore, Terms, Wanted};
+use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, encode};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 
-/// Encoded records, one after the other.
+/// Concatenated encoded records.
 pub(crate) struct Records {
     bytes: Vec<u8>,
     lengths: Vec<usize>,
 }
 
 impl Records {
-    /// The records that the cluster becomes, each partition changed.
-    pub(crate) fn of(
+    /// Translates the cluster to records, applying `change` to each partition.
+    pub(crate) fn from_cluster(
         cluster: &LegacyCluster,
         release: Release,
         mut change: impl FnMut(&mut PartitionRecord),
@@ -47,7 +47,7 @@ impl Records {
         records
     }
 
-    /// Decodes and replays them.
+    /// Decodes and replays the records.
     pub(crate) fn replay(&self) -> Result<Replay, Box<dyn Error>> {
         let mut replay = Replay::default();
         let (mut rest, mut offset) = (self.bytes.as_slice(), 0);
@@ -60,16 +60,16 @@ impl Records {
     }
 }
 
-/// Lets a partition be led as in ZooKeeper: the made-up data directory has no other leaders.
-pub(crate) fn lead(partition: &mut PartitionRecord) {
+/// Sets the leader to the first replica, as in the synthetic data directory.
+pub(crate) fn set_preferred_leader(partition: &mut PartitionRecord) {
     partition.leader = partition.replicas.first().copied();
 }
 
-/// The KRaft side as the comparison takes it.
-pub(crate) fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> Wanted<'a> {
-    Wanted {
+/// Returns the KRaft input of the comparison.
+pub(crate) fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> KraftInput<'a> {
+    KraftInput {
         replay,
-        target: "made up",
+        target: "synthetic",
         is_live: false,
         cluster_id: cluster.cluster_id.as_deref(),
         end: OffsetAndEpoch {
@@ -79,11 +79,11 @@ pub(crate) fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> Want
     }
 }
 
-/// Compares these kinds.
-pub(crate) fn terms(kinds: impl IntoIterator<Item = Kind>) -> Terms {
-    Terms {
+/// Returns options that compare only `kinds`.
+pub(crate) fn compare_options(kinds: impl IntoIterator<Item = Kind>) -> CompareOptions {
+    CompareOptions {
         kinds: kinds.into_iter().collect(),
-        ignore: Ignore::default(),
+        ignore: IgnoreList::default(),
         decisions: DecisionOptions::default(),
         min_insync_replicas: None,
         now: Timestamp(0),
@@ -91,9 +91,9 @@ pub(crate) fn terms(kinds: impl IntoIterator<Item = Kind>) -> Terms {
     }
 }
 
-/// What `work` returns, and how many seconds it took.
+/// Runs `work` and returns its result and the elapsed seconds.
 pub(crate) fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
     let start = Instant::now();
-    let done = work();
-    (done, start.elapsed().as_secs_f64())
+    let result = work();
+    (result, start.elapsed().as_secs_f64())
 }

@@ -1,6 +1,6 @@
-//! The peak of a process (VmHWM).
+//! Peak resident memory of the process (VmHWM).
 
-/// Most memory that this process ever had, in MiB.
+/// Returns the peak resident set size of this process in MiB.
 pub(crate) fn peak_mib() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

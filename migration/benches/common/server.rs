@@ -1,4 +1,4 @@
-//! A real ZooKeeper server, for the benchmarks of what is read live.
+//! A real ZooKeeper server for the live benchmarks.
 
 use std::error::Error;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 
-/// Starts a server on a made-up data directory of so many partitions.
+/// Starts a server on a synthetic data directory with the given number of partitions.
 pub(crate) fn start(dir: &Path, partitions: &str) -> Result<Zookeeper, Box<dyn Error>> {
     write_synthetic(&dir.join("zookeeper"), partitions.parse()?)?;
     let options = ZookeeperOptions {

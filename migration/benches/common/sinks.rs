@@ -1,19 +1,19 @@
-//! Where a capture that is measured goes: nowhere, or into the legacy model.
+//! Sinks for capture benchmarks: one discards znodes, the other decodes them.
 
 use std::error::Error;
 
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 
-/// Takes and forgets.
-struct Nowhere;
+/// A sink that discards everything.
+struct NullSink;
 
-impl ZnodeSink for Nowhere {
+impl ZnodeSink for NullSink {
     fn znode(&mut self, _: &Znode<'_>) -> Result<(), SinkError> {
         Ok(())
     }
 
-    fn gone(&mut self, _: &str) -> Result<(), SinkError> {
+    fn deleted(&mut self, _: &str) -> Result<(), SinkError> {
         Ok(())
     }
 
@@ -22,13 +22,13 @@ impl ZnodeSink for Nowhere {
     }
 }
 
-/// Has `measure` fill the sink that `what` means (`read` or `decode`), with what it is called.
-pub(crate) fn filling(
-    what: &str,
+/// Calls `measure` with the label and the sink for `mode` (`read` or `decode`).
+pub(crate) fn with_sink(
+    mode: &str,
     measure: impl Fn(&str, &mut dyn ZnodeSink) -> Result<(), Box<dyn Error>>,
 ) -> Result<(), Box<dyn Error>> {
-    match what {
-        "read" => measure("read", &mut Nowhere),
+    match mode {
+        "read" => measure("read", &mut NullSink),
         _ => measure("read and decode", &mut Decoder::new()),
     }
 }

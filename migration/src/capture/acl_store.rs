@@ -1,23 +1,23 @@
-//! ACLs from another ensemble: an authorizer may keep them apart from everything else (KIP-515).
+//! Reads ACLs from a separate ensemble, which an authorizer can be configured to use (KIP-515).
 //!
-//! Everything is delivered as from the cluster's own ensemble but the ACLs, which come last, from theirs.
+//! All other znodes come from the cluster's ensemble. The ACLs are delivered last.
 
-use super::{Capture, CaptureError, Summary};
+use super::{Capture, CaptureError, CaptureSummary};
 use crate::znode::{SinkError, Znode, ZnodeSink};
 
-/// Says in [`Summary::source`], which a capture file keeps as well, where the ACLs are from.
+/// Precedes the ACL source in [`CaptureSummary::source`], which is also stored in capture files.
 const WITH_ACLS: &str = ", with the ACLs of ";
 
-impl Summary {
-    /// Whether the ACLs are those of an ensemble of the authorizer's own.
+impl CaptureSummary {
+    /// Returns whether the ACLs were read from a separate authorizer ensemble.
     pub fn has_acl_store(&self) -> bool {
         self.source.contains(WITH_ACLS)
     }
 
-    /// The reading of a cluster whose ACLs are those of another one.
+    /// Merges this summary with the summary of the separate ACL ensemble.
     #[must_use]
-    pub fn with_acls_of(self, acls: &Summary) -> Summary {
-        Summary {
+    pub fn with_acl_store(self, acls: &CaptureSummary) -> CaptureSummary {
+        CaptureSummary {
             source: format!("{}{WITH_ACLS}{} below {}", self.source, acls.source, acls.chroot),
             consistent_cut: self.consistent_cut && acls.consistent_cut,
             reread: self.reread + acls.reread,
@@ -26,7 +26,7 @@ impl Summary {
     }
 }
 
-/// Two sources that are one cluster.
+/// A source that combines a cluster's ensemble with its authorizer's ensemble.
 pub struct WithAclStore {
     /// The cluster's own ensemble.
     cluster: Box<dyn Capture>,
@@ -41,37 +41,37 @@ impl std::fmt::Debug for WithAclStore {
 }
 
 impl WithAclStore {
-    /// `cluster` with the ACLs that `acls` holds in place of its own.
+    /// Creates a source that reads ACLs from `acls` and everything else from `cluster`.
     pub fn new(cluster: Box<dyn Capture>, acls: Box<dyn Capture>) -> WithAclStore {
         WithAclStore { cluster, acls }
     }
 }
 
 impl Capture for WithAclStore {
-    /// The bounds are those of the cluster's ensemble: the two count their transactions apart.
-    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
-        let mut rest = Part::new(sink, false);
-        let cluster = self.cluster.read(&mut rest)?;
-        let counted = (rest.znodes, rest.data_bytes);
-        let mut part = Part::new(sink, true);
-        let acls = self.acls.read(&mut part)?;
-        Ok(Summary {
-            znodes: counted.0 + part.znodes,
-            data_bytes: counted.1 + part.data_bytes,
-            ..cluster.with_acls_of(&acls)
+    /// Reports the zxid bounds of the cluster's ensemble, since zxids of different ensembles are unrelated.
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
+        let mut cluster_sink = AclFilterSink::new(sink, false);
+        let cluster = self.cluster.read(&mut cluster_sink)?;
+        let cluster_counts = (cluster_sink.znodes, cluster_sink.data_bytes);
+        let mut acl_sink = AclFilterSink::new(sink, true);
+        let acls = self.acls.read(&mut acl_sink)?;
+        Ok(CaptureSummary {
+            znodes: cluster_counts.0 + acl_sink.znodes,
+            data_bytes: cluster_counts.1 + acl_sink.data_bytes,
+            ..cluster.with_acl_store(&acls)
         })
     }
 }
 
-/// A sink that lets through either the ACLs or everything else.
-pub struct Part<'a> {
+/// A sink adapter that forwards either only the ACL znodes or only the other znodes.
+pub struct AclFilterSink<'a> {
     sink: &'a mut dyn ZnodeSink,
     acls: bool,
     znodes: u64,
     data_bytes: u64,
 }
 
-impl std::fmt::Debug for Part<'_> {
+impl std::fmt::Debug for AclFilterSink<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Part")
             .field("acls", &self.acls)
@@ -79,10 +79,10 @@ impl std::fmt::Debug for Part<'_> {
     }
 }
 
-impl<'a> Part<'a> {
-    /// Lets the ACLs through to `sink`, or what is none.
-    pub fn new(sink: &'a mut dyn ZnodeSink, acls: bool) -> Part<'a> {
-        Part {
+impl<'a> AclFilterSink<'a> {
+    /// Creates a filter that forwards only ACL znodes if `acls` is true, and only other znodes otherwise.
+    pub fn new(sink: &'a mut dyn ZnodeSink, acls: bool) -> AclFilterSink<'a> {
+        AclFilterSink {
             sink,
             acls,
             znodes: 0,
@@ -90,15 +90,15 @@ impl<'a> Part<'a> {
         }
     }
 
-    fn is_in(&self, path: &str) -> bool {
+    fn accepts(&self, path: &str) -> bool {
         let first = path.split('/').nth(1).unwrap_or_default();
         first.starts_with("kafka-acl") == self.acls
     }
 }
 
-impl ZnodeSink for Part<'_> {
+impl ZnodeSink for AclFilterSink<'_> {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        if !self.is_in(znode.path) {
+        if !self.accepts(znode.path) {
             return Ok(());
         }
         self.znodes += 1;
@@ -106,16 +106,16 @@ impl ZnodeSink for Part<'_> {
         self.sink.znode(znode)
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        if self.is_in(path) {
-            self.sink.gone(path)
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        if self.accepts(path) {
+            self.sink.deleted(path)
         } else {
             Ok(())
         }
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        if self.is_in(path) {
+        if self.accepts(path) {
             self.sink.unreadable(path, reason)
         } else {
             Ok(())
@@ -129,10 +129,10 @@ mod tests {
     use crate::legacy::Decoder;
     use crate::znode::Stat;
 
-    struct Tree(&'static [(&'static str, &'static str)]);
+    struct FakeCapture(&'static [(&'static str, &'static str)]);
 
-    impl Capture for Tree {
-        fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+    impl Capture for FakeCapture {
+        fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
             for (path, data) in self.0 {
                 sink.znode(&Znode {
                     path,
@@ -140,11 +140,11 @@ mod tests {
                     stat: Stat::default(),
                 })?;
             }
-            Ok(Summary {
+            Ok(CaptureSummary {
                 source: "tree".to_owned(),
                 chroot: "/".to_owned(),
                 consistent_cut: true,
-                ..Summary::default()
+                ..CaptureSummary::default()
             })
         }
     }
@@ -152,12 +152,12 @@ mod tests {
     const ACL: &str = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read","host":"*"}]}"#;
 
     #[test]
-    fn t9_acls_are_taken_from_the_authorizers_ensemble_and_nothing_else_is() {
-        let cluster = Tree(&[
+    fn only_acls_are_read_from_authorizer_ensemble() {
+        let cluster = FakeCapture(&[
             ("/brokers/topics/orders", r#"{"partitions":{"0":[1]}}"#),
             ("/kafka-acl/Topic/forgotten", ACL),
         ]);
-        let acls = Tree(&[
+        let acls = FakeCapture(&[
             ("/brokers/topics/foreign", r#"{"partitions":{"0":[1]}}"#),
             ("/kafka-acl/Topic/orders", ACL),
         ]);

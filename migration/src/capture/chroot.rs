@@ -1,37 +1,37 @@
-//! Where in an ensemble Kafka lives: finds the chroot of the only cluster.
+//! Detects the chroot of the only Kafka cluster in an ensemble.
 //!
-//! A znode is the chroot of a Kafka cluster when `brokers/ids` and `brokers/topics` are both below it.
+//! A znode is a Kafka chroot if it has both `brokers/ids` and `brokers/topics` under it.
 
 use std::collections::BTreeMap;
 
 use super::CaptureError;
 
-/// Collects the paths that give a Kafka cluster away.
+/// Collects the paths that identify a Kafka cluster.
 #[derive(Clone, Debug, Default)]
 pub struct ChrootFinder {
-    /// By chroot: whether `brokers/ids` and `brokers/topics` were seen.
+    /// For each candidate chroot, whether `brokers/ids` and `brokers/topics` exist.
     seen: BTreeMap<String, (bool, bool)>,
 }
 
 impl ChrootFinder {
-    /// Takes notice of an absolute path of the ensemble that exists (`true`) or does not any more.
-    pub fn see(&mut self, path: &str, exists: bool) {
+    /// Records whether the znode at the absolute `path` exists.
+    pub fn observe(&mut self, path: &str, exists: bool) {
         if let Some(chroot) = path.strip_suffix("/brokers/ids") {
-            self.note(chroot).0 = exists;
+            self.entry(chroot).0 = exists;
         } else if let Some(chroot) = path.strip_suffix("/brokers/topics") {
-            self.note(chroot).1 = exists;
+            self.entry(chroot).1 = exists;
         }
     }
 
-    fn note(&mut self, chroot: &str) -> &mut (bool, bool) {
+    fn entry(&mut self, chroot: &str) -> &mut (bool, bool) {
         self.seen.entry(chroot.to_owned()).or_default()
     }
 
-    /// The chroot of the only cluster; `/` for none.
+    /// Returns the chroot of the only cluster, or `/` if that cluster has no chroot.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Chroot`] naming the candidates when there are several, or when there is no cluster.
+    /// [`CaptureError::Chroot`] if there is no cluster or more than one. The error lists the candidates.
     pub fn find(&self, source: &str) -> Result<String, CaptureError> {
         let found: Vec<&str> = self
             .seen
@@ -43,13 +43,14 @@ impl ChrootFinder {
             [one] => Ok((*one).to_owned()),
             [] => Err(CaptureError::Chroot {
                 problem: format!(
-                    "{source}: no Kafka cluster is in it (nothing has brokers/ids and brokers/topics below it)"
+                    "{source}: no Kafka cluster found (no znode has both brokers/ids and brokers/topics \
+                     under it)"
                 ),
             }),
             several => Err(CaptureError::Chroot {
                 problem: format!(
-                    "{source}: {} Kafka clusters are in it, at {}: name the chroot of the one to take \
-                     (it is what follows the servers in the brokers' zookeeper.connect)",
+                    "{source}: found {} Kafka clusters, at {}; specify the chroot to read (the path after \
+                     the servers in the brokers' zookeeper.connect)",
                     several.len(),
                     several.join(" and ")
                 ),
@@ -58,13 +59,13 @@ impl ChrootFinder {
     }
 }
 
-/// A chroot as everybody writes it (`kafka`, `/kafka/`, `/`, nothing), in the form of [`super::Summary::chroot`].
+/// Normalizes a chroot (`kafka`, `/kafka/`, `/` or empty) to the form of [`super::Summary::chroot`].
 pub fn normalize(chroot: &str) -> String {
     format!("/{}", chroot.trim_matches('/'))
 }
 
-/// `path` as seen from `chroot` (normalized); `None` when it is outside.
-pub fn below<'a>(chroot: &str, path: &'a str) -> Option<&'a str> {
+/// Returns `path` relative to the normalized `chroot`, or `None` if it is outside the chroot.
+pub fn strip<'a>(chroot: &str, path: &'a str) -> Option<&'a str> {
     let rest = match chroot {
         "/" => path,
         _ => path.strip_prefix(chroot)?,
@@ -82,12 +83,12 @@ mod tests {
 
     fn finder(paths: &[&str]) -> ChrootFinder {
         let mut finder = ChrootFinder::default();
-        paths.iter().for_each(|path| finder.see(path, true));
+        paths.iter().for_each(|path| finder.observe(path, true));
         finder
     }
 
     #[test]
-    fn the_only_cluster_is_found() {
+    fn finds_single_cluster() {
         let root = ["/brokers/ids", "/brokers/topics", "/consumers/brokers/ids"];
         assert_eq!(finder(&root).find("x").unwrap(), "/");
         let below = ["/a/b/brokers/ids", "/a/b/brokers/topics", "/brokers/topics"];
@@ -95,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn several_clusters_are_listed() {
+    fn error_lists_multiple_clusters() {
         let paths = [
             "/brokers/ids",
             "/brokers/topics",
@@ -110,9 +111,9 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_cluster_does_not_count() {
+    fn ignores_deleted_cluster() {
         let mut finder = finder(&["/old/brokers/ids", "/old/brokers/topics"]);
-        finder.see("/old/brokers/ids", false);
+        finder.observe("/old/brokers/ids", false);
         assert!(
             finder
                 .find("data")
@@ -123,12 +124,12 @@ mod tests {
     }
 
     #[test]
-    fn a_chroot_ends_at_a_slash() {
-        assert_eq!(below("/kafka", "/kafka/brokers"), Some("/brokers"));
-        assert_eq!(below("/kafka", "/kafka"), Some("/"));
-        assert_eq!(below("/kafka", "/kafka2/brokers"), None);
-        assert_eq!(below("/", "/brokers"), Some("/brokers"));
-        assert_eq!(below("/", ""), Some("/"));
+    fn chroot_matches_whole_path_segments() {
+        assert_eq!(strip("/kafka", "/kafka/brokers"), Some("/brokers"));
+        assert_eq!(strip("/kafka", "/kafka"), Some("/"));
+        assert_eq!(strip("/kafka", "/kafka2/brokers"), None);
+        assert_eq!(strip("/", "/brokers"), Some("/brokers"));
+        assert_eq!(strip("/", ""), Some("/"));
         assert_eq!(normalize("kafka/"), "/kafka");
         assert_eq!(normalize(""), "/");
     }

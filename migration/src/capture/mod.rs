@@ -1,4 +1,4 @@
-//! A capture: one reading of everything below Kafka's chroot, whatever it is read from.
+//! A capture is one read of all znodes under Kafka's chroot, from any source.
 //!
 //! ```text
 //!  live ensemble ─┐
@@ -6,8 +6,8 @@
 //!  capture file  ─┘
 //! ```
 //!
-//! Znodes arrive in subtree order, parents before children, each once; a source that saw something change
-//! underneath delivers the znode again or says that it is gone. Nothing downstream can tell the sources apart.
+//! Znodes arrive once each, depth first, parents before children. If a znode changes during the read, the
+//! source delivers it again or reports its deletion. All sources look the same to a sink.
 
 pub mod acl_store;
 pub mod chroot;
@@ -16,71 +16,74 @@ pub mod file;
 pub mod redact;
 mod staleness;
 
-pub use acl_store::{Part, WithAclStore};
+pub use acl_store::{AclFilterSink, WithAclStore};
 pub use data_dir::{DataDir, SnapshotFile};
 pub use file::{CaptureFile, CaptureFileWriter};
 
-use crate::znode::{SinkError, Unit, ZnodeSink, Zxid};
+use crate::znode::{SinkError, ZkTransaction, ZnodeSink, Zxid};
 
 /// A source of znodes: a live ensemble, a ZooKeeper data directory or a capture file.
 pub trait Capture {
-    /// Delivers every znode below the chroot to `sink` and says what was read.
+    /// Delivers every znode under the chroot to `sink` and returns a summary of the read.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when the source cannot be read to its end; what the sink got so far is no capture.
-    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError>;
+    /// [`CaptureError`] if the source cannot be read completely. Discard the sink's partial contents.
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError>;
 }
 
-/// A source that goes on: read whole once, from then on only what has changed.
-pub trait Follow: 'static {
-    /// Delivers every znode below the chroot.
+/// A live source that is read in full once and incrementally afterwards.
+pub trait IncrementalCapture: 'static {
+    /// Delivers every znode under the chroot.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when the source cannot be read to its end; then it must be opened anew.
+    /// [`CaptureError`] if the source cannot be read completely. The source must then be reopened.
     fn read(&mut self, sink: &mut dyn ZnodeSink) -> impl Future<Output = Result<(), CaptureError>>;
 
-    /// Delivers what has changed since. Afterwards `sink` knows every transaction that was committed before the call.
+    /// Delivers the changes since the last read, including every transaction committed before this call.
     ///
     /// # Errors
     ///
-    /// As [`Follow::read`].
+    /// Same as [`IncrementalCapture::read`].
     fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> impl Future<Output = Result<(), CaptureError>>;
 
-    /// Notes that `sink` knows of a write by other means: from whoever has made it. It need not be told, unless somebody else has
-    /// changed the znode as well. If somebody else has deleted it, `sink` is told, even if the znode was never read here.
+    /// Records a write that the writer has already applied to the sink. The znode need not be delivered again
+    /// unless another client also changed it. A deletion by another client is always delivered, even if this
+    /// source never read the znode.
     ///
-    /// All writes are to be noted that have succeeded before the next [`Follow::catch_up`].
-    fn wrote(&mut self, path: &str);
+    /// Every successful write must be recorded before the next [`IncrementalCapture::catch_up`].
+    fn record_write(&mut self, path: &str);
 
-    /// Has `write` make many writes, and spares the source to tell of each of them if it can. They are to be noted as all others.
+    /// Runs a bulk `write`, suppressing the change notifications for it if the source can. The writes must
+    /// still be recorded.
     ///
-    /// None of them is a notification, and each request of `write` writes `/migration` once, also that of an empty unit.
+    /// The writes must not include Kafka notification znodes, and each request must write `/migration`
+    /// exactly once, even for an empty transaction.
     ///
     /// # Errors
     ///
-    /// Those of `write`.
-    fn overlook<E>(
+    /// Any error that `write` returns.
+    fn write_unwatched<E>(
         &mut self,
-        units: &[Unit],
-        mut write: impl AsyncFnMut(&[Unit]) -> Result<(), E>,
+        transactions: &[ZkTransaction],
+        mut write: impl AsyncFnMut(&[ZkTransaction]) -> Result<(), E>,
     ) -> impl Future<Output = Result<(), E>> {
-        async move { write(units).await }
+        async move { write(transactions).await }
     }
 
-    /// Has this znode be read again the next time, changed or not.
-    fn doubt(&mut self, path: &str);
+    /// Forces the next catch-up to re-read this znode, even if it has not changed.
+    fn invalidate(&mut self, path: &str);
 
-    /// Ends what is open.
+    /// Closes the source.
     fn close(self) -> impl Future<Output = ()>;
 }
 
-/// What a finished reading was.
+/// Summary of a completed capture.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Summary {
-    /// What was read, as a person would name it. Never holds a password.
+pub struct CaptureSummary {
+    /// Human-readable description of the source. Never contains a password.
     pub source: String,
     /// Chroot inside the ensemble, `/` for none.
     pub chroot: String,
@@ -88,17 +91,17 @@ pub struct Summary {
     pub first_zxid: Zxid,
     /// No transaction after this one is in the capture.
     pub last_zxid: Zxid,
-    /// Whether the znodes are the state of the ensemble at one moment (`last_zxid`).
+    /// True if the znodes are a point-in-time state of the ensemble, as of `last_zxid`.
     pub consistent_cut: bool,
-    /// Znodes delivered, re-read ones counted once.
+    /// Number of distinct znodes delivered.
     pub znodes: u64,
-    /// Znodes that changed underneath and were read again.
+    /// Number of znodes that changed during the capture and were read again.
     pub reread: u64,
-    /// Sum of the payloads' lengths, in bytes.
+    /// Total payload size, in bytes.
     pub data_bytes: u64,
 }
 
-/// Why a source could not be read to its end.
+/// Error that prevents a source from being read completely.
 #[derive(Debug, thiserror::Error)]
 pub enum CaptureError {
     /// A file of the source could not be opened or read.
@@ -106,20 +109,20 @@ pub enum CaptureError {
     Io {
         /// The file or directory.
         path: std::path::PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// A file of the source is damaged, cut off, or not what it should be.
+    /// A source file is corrupt, truncated, or of the wrong type.
     #[error("{path}, offset {offset}: {problem}")]
-    Damaged {
+    Corrupt {
         /// The file.
         path: std::path::PathBuf,
-        /// Byte position of the damage.
+        /// Byte offset of the corruption.
         offset: u64,
-        /// What is wrong and what to do.
+        /// Description of the problem and its remedy.
         problem: String,
     },
-    /// The snapshots and transaction logs of a data directory do not add up to the server's last state.
+    /// The snapshots and transaction logs in a data directory do not cover the server's last state.
     #[error("{path}: {problem}")]
     Incomplete {
         /// The directory in which transaction logs were expected.
@@ -127,24 +130,24 @@ pub enum CaptureError {
         /// The missing data and the remedy.
         problem: String,
     },
-    /// The source holds several Kafka clusters, or none, and the chroot was not given.
+    /// No chroot was given, and the source does not contain exactly one Kafka cluster.
     #[error("{problem}")]
     Chroot {
-        /// What was found and how to choose.
+        /// The clusters that were found and how to select one.
         problem: String,
     },
-    /// The ensemble could not be reached, refused us, or left us in the middle.
+    /// The ensemble was unreachable, rejected the client, or disconnected during the read.
     #[error("{servers}: {problem}")]
     Ensemble {
         /// Connect string, without credentials.
         servers: String,
-        /// What happened and what to do.
+        /// Description of the failure and its remedy.
         problem: String,
     },
-    /// Secrets are needed and were left out, or the passphrase is wrong.
+    /// Required secrets were redacted from the capture, or the passphrase is wrong.
     #[error("{0}")]
     Secrets(String),
-    /// The receiver failed.
+    /// The sink failed.
     #[error(transparent)]
     Sink(#[from] SinkError),
 }

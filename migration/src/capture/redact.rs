@@ -1,20 +1,20 @@
-//! Takes the secrets out of a payload; the znode keeps its place, its stat and everything else in it.
+//! Redacts secrets from znode payloads. The path, the stat and the rest of the payload are kept.
 //!
-//! Secrets that Kafka keeps in ZooKeeper: SCRAM credentials of users, and password-typed broker configs
-//! (encrypted, but whoever has a broker's `server.properties` can open them). Delegation tokens lie there without
-//! their HMAC, which every broker derives anew.
+//! Kafka stores two kinds of secrets in ZooKeeper: SCRAM credentials and password-typed broker configs. The
+//! latter are encrypted, but anyone with a broker's `server.properties` can decrypt them. Delegation tokens
+//! are stored without their HMAC, which each broker derives itself.
 
 use std::borrow::Cow;
 
-use kraft_bridge_controller::is_untold_by_brokers;
+use kraft_bridge_controller::is_sensitive_broker_config;
 use serde_json::{Map, Value};
 
 use crate::legacy::is_foreign;
-use crate::znode::redacted::LEFT_OUT;
+use crate::znode::redacted::REDACTED_SECRET;
 
-/// Config names that are secret, whatever stands before them (a listener's prefix).
+/// Suffixes of secret config names. Any prefix, such as a listener prefix, can precede them.
 ///
-/// The password-typed configs of Kafka 4.3, and what plugins call theirs.
+/// Covers the password-typed configs of Kafka 4.3 and common names used by plugins.
 const SECRET_SUFFIXES: [&str; 10] = [
     "password",
     "secret",
@@ -28,23 +28,23 @@ const SECRET_SUFFIXES: [&str; 10] = [
     "private.key",
 ];
 
-/// The payload of the znode at `path` (below the chroot) with [`LEFT_OUT`] in place of each secret.
+/// Returns the payload with each secret replaced by [`REDACTED_SECRET`]. `path` is relative to the chroot.
 ///
-/// A payload that can hold secrets but is not what Kafka writes is left out as a whole, and so is that of other programs'
-/// znodes: nobody needs it, or knows what is secret in it.
+/// A malformed payload that could contain secrets is replaced entirely. So are the payloads of non-Kafka
+/// znodes, which are not needed and whose secrets cannot be identified.
 pub fn redact<'a>(path: &str, data: &'a [u8]) -> Cow<'a, [u8]> {
     if !data.is_empty() && is_foreign(path) {
-        return Cow::Borrowed(LEFT_OUT.as_bytes());
+        return Cow::Borrowed(REDACTED_SECRET.as_bytes());
     }
-    replace_secrets(path, data, LEFT_OUT)
+    replace_secrets(path, data, REDACTED_SECRET)
 }
 
-/// The payload of one of Kafka's znodes with `substitute` in place of each secret.
+/// Returns the payload of a Kafka znode with each secret replaced by `substitute`.
 pub fn replace_secrets<'a>(path: &str, data: &'a [u8], substitute: &str) -> Cow<'a, [u8]> {
     let is_secret: fn(&str, &str) -> bool = if path.starts_with("/config/users/") {
         |key, _| key.starts_with("SCRAM-")
     } else if path.starts_with("/config/brokers/") {
-        is_secret_of_broker
+        is_redacted_broker_config
     } else {
         return Cow::Borrowed(data);
     };
@@ -67,7 +67,7 @@ pub fn replace_secrets<'a>(path: &str, data: &'a [u8], substitute: &str) -> Cow<
     }
 }
 
-/// Whether there was a secret.
+/// Replaces the secret values and returns whether there were any.
 fn replace_values(
     config: &mut Map<String, Value>,
     is_secret: fn(&str, &str) -> bool,
@@ -83,12 +83,12 @@ fn replace_values(
     found
 }
 
-/// Whether a broker tells nobody what this config of its is.
-pub fn is_secret_of_broker(key: &str, value: &str) -> bool {
-    is_secret_config(key, value) || is_untold_by_brokers(key)
+/// Returns whether a broker config is secret or is one whose value brokers do not disclose.
+pub fn is_redacted_broker_config(key: &str, value: &str) -> bool {
+    is_secret_config(key, value) || is_sensitive_broker_config(key)
 }
 
-/// Whether a config is secret, by its name or its value.
+/// Returns whether a config is secret, judging by its name or value.
 pub fn is_secret_config(key: &str, value: &str) -> bool {
     value.contains("encryptedPassword:") || SECRET_SUFFIXES.iter().any(|suffix| key.ends_with(suffix))
 }
@@ -102,18 +102,18 @@ mod tests {
     }
 
     #[test]
-    fn a_scram_credential_is_left_out_and_a_quota_stays() {
+    fn redacts_scram_credential_and_keeps_quota() {
         let data = r#"{"version":1,"config":{"SCRAM-SHA-256":"salt=x,iterations=4096","producer_byte_rate":"1024"}}"#;
         assert_eq!(
             redacted("/config/users/alice", data),
             format!(
-                r#"{{"config":{{"SCRAM-SHA-256":"{LEFT_OUT}","producer_byte_rate":"1024"}},"version":1}}"#
+                r#"{{"config":{{"SCRAM-SHA-256":"{REDACTED_SECRET}","producer_byte_rate":"1024"}},"version":1}}"#
             )
         );
     }
 
     #[test]
-    fn a_password_of_a_broker_is_left_out_with_any_prefix_or_name() {
+    fn redacts_broker_password_with_any_prefix_or_name() {
         for (key, value) in [
             ("listener.name.tls.ssl.keystore.password", "x"),
             ("listener.name.sasl_ssl.plain.sasl.jaas.config", "x"),
@@ -125,21 +125,24 @@ mod tests {
             ("metrics.reporter.api.token", "x"),
         ] {
             let data = format!(r#"{{"version":1,"config":{{"{key}":"{value}"}}}}"#);
-            assert!(redacted("/config/brokers/1", &data).contains(LEFT_OUT), "{key}");
+            assert!(
+                redacted("/config/brokers/1", &data).contains(REDACTED_SECRET),
+                "{key}"
+            );
         }
     }
 
     #[test]
-    fn what_other_programs_keep_beside_kafka_is_left_out_as_a_whole() {
+    fn redacts_entire_payload_of_non_kafka_znode() {
         let data = r#"{"authentication":{"credentials":{"solr":"made-up-hash"}}}"#;
         for path in ["/security.json", "/hbase/tokenauth/keys/1", "/config/mine/x"] {
-            assert_eq!(redacted(path, data), LEFT_OUT);
+            assert_eq!(redacted(path, data), REDACTED_SECRET);
             assert_eq!(redacted(path, ""), "");
         }
     }
 
     #[test]
-    fn what_holds_no_secret_stays_byte_for_byte() {
+    fn payload_without_secrets_is_unchanged() {
         for (path, data) in [
             (
                 "/config/users/alice",
@@ -160,9 +163,9 @@ mod tests {
     }
 
     #[test]
-    fn a_payload_that_cannot_be_understood_is_left_out_as_a_whole() {
+    fn redacts_entire_malformed_payload() {
         for data in ["SCRAM-SHA-256=salt", "[1]", r#"{"config":"SCRAM-SHA-256"}"#] {
-            assert_eq!(redacted("/config/users/alice", data), LEFT_OUT);
+            assert_eq!(redacted("/config/users/alice", data), REDACTED_SECRET);
         }
     }
 }

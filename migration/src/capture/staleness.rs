@@ -1,21 +1,22 @@
 //! Sources that may be older than the ensemble's last state.
 //!
-//! The reason is recorded in [`Summary::source`], so that a capture file made from such a source keeps it.
+//! The reason is recorded in [`CaptureSummary::source`], so that a capture file created from such a source
+//! keeps it.
 
 use kraft_bridge_protocol::Timestamp;
 
-use super::Summary;
+use super::CaptureSummary;
 use crate::finding::{Finding, Severity};
 use crate::znode::rfc3339;
 
 const HOUR_MILLIS: i64 = 3_600_000;
 
-/// The reason why a source may lack transactions.
+/// The reason why a source may be missing transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Staleness {
-    /// The operator named a snapshot file.
+    /// The operator specified a single snapshot file.
     SnapshotOnly,
-    /// The files of a data directory are valid, but look the same as they would after the loss of a log file.
+    /// The data directory is valid, but indistinguishable from one that lost a log file.
     LogMayBeMissing,
 }
 
@@ -29,27 +30,28 @@ impl Staleness {
     }
 }
 
-impl Summary {
-    /// Returns a finding with the source's zxid and age if the source may lack transactions.
+impl CaptureSummary {
+    /// Returns a finding with the source's zxid and age if the source may be missing transactions.
     ///
     /// `last_modified` is the time of the last write to one of Kafka's znodes.
     pub fn staleness(&self, last_modified: Timestamp, now: Timestamp) -> Option<Finding> {
-        let is = |staleness: Staleness| self.source.contains(staleness.suffix());
-        let (severity, code, cause, action) = if is(Staleness::SnapshotOnly) {
+        let has_suffix = |staleness: Staleness| self.source.contains(staleness.suffix());
+        let (severity, code, cause, action) = if has_suffix(Staleness::SnapshotOnly) {
             (
                 Severity::Warning,
                 "snapshot-without-logs",
                 "the source is a ZooKeeper snapshot without its transaction logs",
-                "later changes are not included: use this source only if the snapshot was taken after the last broker stopped",
+                "later changes are not included; use this source only if the snapshot was taken after the \
+                 last broker stopped",
             )
-        } else if is(Staleness::LogMayBeMissing) {
+        } else if has_suffix(Staleness::LogMayBeMissing) {
             (
                 Severity::Blocker,
                 "transaction-log-may-be-missing",
-                "no transaction log starts directly after the newest ZooKeeper snapshot, so either a log file is missing or the \
-                 server logged nothing at that point",
-                "read the live ensemble or another server's directory; if no log file was lost, pass --accept \
-                 transaction-log-may-be-missing",
+                "no transaction log starts directly after the newest ZooKeeper snapshot, so either a log \
+                 file is missing or the server logged nothing at that point",
+                "read the live ensemble or another server's directory; if no log file was lost, pass \
+                 --accept transaction-log-may-be-missing",
             )
         } else {
             return None;

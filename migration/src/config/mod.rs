@@ -4,5 +4,5 @@ mod online_migration;
 mod zk_broker;
 mod zookeeper;
 
-pub use online_migration::OnlineMigration;
-pub use zk_broker::{ALLOW_EVERYONE, LegacyBroker};
+pub use online_migration::OnlineMigrationConfig;
+pub use zk_broker::{ALLOW_EVERYONE, ZkBrokerConfig};

@@ -1,38 +1,40 @@
-//! The configuration file of a ZooKeeper-mode broker: how to reach its ensemble, and what znodes cannot tell.
+//! The configuration of a ZooKeeper-mode broker: its ensemble, and the settings that are not stored in
+//! ZooKeeper.
 //!
 //! ```text
-//! server.properties ─Properties─▶ LegacyBroker ─┬─▶ ConnectOptions      the ensemble, and where the ACLs are
-//!                                               ├─▶ PasswordEncoder     opens the passwords of broker configs
+//! server.properties ─Properties─▶ LegacyBroker ─┬─▶ ConnectOptions      the ensemble, and the ACL store
+//!                                               ├─▶ PasswordEncoder     decrypts passwords in broker configs
 //!                                               └─▶ preflight           log.dirs, authorizer, tokens, protocol version
 //! ```
 //!
-//! The keys and their defaults are those of `KafkaConfig` up to 3.9.
+//! The keys and their defaults are those of Kafka's `KafkaConfig` up to 3.9.
 
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::{ConfigError, Properties, log_dirs};
 use kraft_bridge_protocol::{NodeId, Secret};
 
-use super::zookeeper::{Owner, acl_store, connect_options, without_tls};
-use crate::capture::Summary;
+use super::zookeeper::{ZkClientRole, acl_store, connect_options, without_tls};
+use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::preflight::BrokerFacts;
 use crate::zk::ConnectOptions;
 
+/// The key that allows access to resources without ACLs.
 pub const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 const DELETE_TOPIC_ENABLE: &str = "delete.topic.enable";
 
 /// The configuration of one broker in ZooKeeper mode.
 #[derive(Clone, Debug)]
-pub struct LegacyBroker {
-    /// `broker.id`; `None` if the broker was given a generated one.
+pub struct ZkBrokerConfig {
+    /// `broker.id`, or `None` if the ID is generated.
     pub(crate) broker_id: Option<NodeId>,
     /// `log.dirs`, else `log.dir`, else `/tmp/kafka-logs`, as written.
     pub(crate) log_dirs: Vec<PathBuf>,
-    /// `zookeeper.*`: the ensemble, without TLS settings. Use [`LegacyBroker::connections`] to connect.
+    /// `zookeeper.*`: the ensemble, without TLS settings. Use [`ZkBrokerConfig::connections`] to connect.
     zookeeper: ConnectOptions,
-    /// Where the ACLs are if not with everything else (`authorizer.zookeeper.url`).
+    /// The authorizer's separate ensemble or chroot, if any (`authorizer.zookeeper.url`).
     acl_store: Option<ConnectOptions>,
     /// `authorizer.class.name`, if any.
     pub authorizer: Option<String>,
@@ -44,20 +46,21 @@ pub struct LegacyBroker {
     pub(crate) delete_topic_enable: Option<bool>,
     /// `password.encoder.secret` and `password.encoder.old.secret`.
     pub password_encoder: Option<PasswordEncoder>,
-    /// Whether there is a `delegation.token.secret.key`, also under its old name.
+    /// Whether `delegation.token.secret.key` or its deprecated alias is set.
     pub(crate) delegation_tokens: bool,
     /// `min.insync.replicas`, 1 by default.
     pub min_insync_replicas: u32,
     /// `inter.broker.protocol.version`, if any.
     pub(crate) inter_broker_protocol_version: Option<String>,
-    /// The file.
+    /// Path of the configuration file.
     pub path: PathBuf,
-    /// Every key of the file.
+    /// All keys and values of the file.
     pub properties: Properties,
 }
 
-impl LegacyBroker {
-    /// Under which settings the brokers' authorizer decides; they are not known without an authorizer.
+impl ZkBrokerConfig {
+    /// Returns the authorizer settings for comparing ACL decisions. `allow_everyone` is `None` without an
+    /// authorizer.
     pub fn decision_options(&self) -> DecisionOptions {
         let super_users = self.super_users.iter().flat_map(|users| users.split(';'));
         let super_users = super_users
@@ -73,30 +76,30 @@ impl LegacyBroker {
         }
     }
 
-    /// Reads and checks the file.
+    /// Reads and validates a configuration file.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] names the file, the key and the remedy.
-    pub fn load(path: &Path) -> Result<LegacyBroker, ConfigError> {
-        LegacyBroker::decode(&Properties::load(path)?)
+    /// [`ConfigError`] with the file, the key and the fix.
+    pub fn load(path: &Path) -> Result<ZkBrokerConfig, ConfigError> {
+        ZkBrokerConfig::decode(&Properties::load(path)?)
     }
 
-    /// Checks what a file holds.
+    /// Validates parsed properties.
     ///
     /// # Errors
     ///
-    /// As [`LegacyBroker::load`].
-    pub fn decode(properties: &Properties) -> Result<LegacyBroker, ConfigError> {
-        refuse_kraft_node(properties)?;
-        let authorizer = properties.plain("authorizer.class.name")?.map(str::to_owned);
-        let zookeeper = without_tls(properties, Owner::Broker)?;
+    /// Same as [`ZkBrokerConfig::load`].
+    pub fn decode(properties: &Properties) -> Result<ZkBrokerConfig, ConfigError> {
+        reject_kraft_node(properties)?;
+        let authorizer = properties.string("authorizer.class.name")?.map(str::to_owned);
+        let zookeeper = without_tls(properties, ZkClientRole::Broker)?;
         let acl_store = match &authorizer {
             Some(_) => acl_store(properties, &zookeeper)?,
             None => None,
         };
-        let flag = |key| properties.plain(key)?.map(|_| properties.flag(key)).transpose();
-        Ok(LegacyBroker {
+        let flag = |key| properties.string(key)?.map(|_| properties.flag(key)).transpose();
+        Ok(ZkBrokerConfig {
             broker_id: properties
                 .parsed("broker.id", "a number")?
                 .filter(|id| *id >= 0)
@@ -105,7 +108,7 @@ impl LegacyBroker {
             zookeeper,
             acl_store,
             authorizer,
-            super_users: properties.plain("super.users")?.map(str::to_owned),
+            super_users: properties.string("super.users")?.map(str::to_owned),
             allow_everyone: flag(ALLOW_EVERYONE)?,
             delete_topic_enable: flag(DELETE_TOPIC_ENABLE)?,
             password_encoder: password_encoder(properties)?,
@@ -114,7 +117,7 @@ impl LegacyBroker {
                 .any(|key| properties.get(key).is_some_and(|value| !value.is_empty())),
             min_insync_replicas: min_insync_replicas(properties)?,
             inter_broker_protocol_version: properties
-                .plain("inter.broker.protocol.version")?
+                .string("inter.broker.protocol.version")?
                 .map(str::to_owned),
             path: properties.path().to_owned(),
             properties: properties.clone(),
@@ -134,19 +137,19 @@ impl LegacyBroker {
     pub fn connections(&self) -> Result<(ConnectOptions, Option<ConnectOptions>), ConfigError> {
         let properties = Properties::load(&self.path)?;
         let options = |owner| connect_options(&properties, owner);
-        let acls = self.acl_store.as_ref().map(|_| options(Owner::Authorizer));
-        Ok((options(Owner::Broker)?, acls.transpose()?))
+        let acls = self.acl_store.as_ref().map(|_| options(ZkClientRole::Authorizer));
+        Ok((options(ZkClientRole::Broker)?, acls.transpose()?))
     }
 
-    /// Where the authorizer keeps its ACLs, if whoever has read the cluster has not read them there.
-    pub fn acls_elsewhere(&self, read: &Summary) -> Option<String> {
-        let store = self.acl_store.as_ref().filter(|_| !read.has_acl_store());
+    /// Returns the location of the authorizer's separate ACL store, if the capture does not include it.
+    pub fn uncaptured_acl_store(&self, summary: &CaptureSummary) -> Option<String> {
+        let store = self.acl_store.as_ref().filter(|_| !summary.has_acl_store());
         store.map(|store| format!("{}{}", store.servers, store.chroot))
     }
 
-    /// What preflight looks at beside the cluster that was read.
-    pub fn facts(&self, read: &Summary) -> BrokerFacts {
-        let configs = self.properties.under("");
+    /// Returns the broker settings that preflight checks together with the capture.
+    pub fn facts(&self, summary: &CaptureSummary) -> BrokerFacts {
+        let configs = self.properties.with_prefix("");
         let configs = configs.map(|(key, value)| (key.to_owned(), value.to_owned()));
         BrokerFacts {
             configs: Secret(configs.collect()),
@@ -156,20 +159,21 @@ impl LegacyBroker {
             delete_topic_enable: self.delete_topic_enable,
             authorizer: self.authorizer.clone(),
             super_users: self.super_users.is_some(),
-            acls_elsewhere: self.acls_elsewhere(read),
+            unread_acl_store: self.uncaptured_acl_store(summary),
             delegation_tokens: self.delegation_tokens,
             inter_broker_protocol_version: self.inter_broker_protocol_version.clone(),
         }
     }
 }
 
-/// The new file in place of the old one would be read as a cluster without znodes.
-fn refuse_kraft_node(properties: &Properties) -> Result<(), ConfigError> {
+/// Rejects a KRaft node's file, which would look like a cluster without znodes.
+fn reject_kraft_node(properties: &Properties) -> Result<(), ConfigError> {
     let key = "process.roles";
-    if properties.plain(key)?.is_some() {
+    if properties.string(key)?.is_some() {
         return Err(properties.invalid(
             key,
-            "this is the file of a KRaft node: give the server.properties that a broker ran with in ZooKeeper mode",
+            "this is a KRaft node's configuration; specify the server.properties that a broker used in \
+             ZooKeeper mode",
         ));
     }
     Ok(())
@@ -177,13 +181,13 @@ fn refuse_kraft_node(properties: &Properties) -> Result<(), ConfigError> {
 
 pub(super) fn password_encoder(properties: &Properties) -> Result<Option<PasswordEncoder>, ConfigError> {
     let secret =
-        |key| -> Result<_, ConfigError> { Ok(properties.plain(key)?.map(|text| Secret(text.to_owned()))) };
+        |key| -> Result<_, ConfigError> { Ok(properties.string(key)?.map(|text| Secret(text.to_owned()))) };
     let old = secret("password.encoder.old.secret")?;
     Ok(secret("password.encoder.secret")?.map(|secret| PasswordEncoder::new(secret, old)))
 }
 
 fn min_insync_replicas(properties: &Properties) -> Result<u32, ConfigError> {
-    let (key, expected) = ("min.insync.replicas", "a number of at least 1");
+    let (key, expected) = ("min.insync.replicas", "a positive number");
     match properties.parsed(key, expected)? {
         Some(0) => Err(properties.invalid(key, format!("expected {expected}"))),
         replicas => Ok(replicas.unwrap_or(1)),
@@ -194,12 +198,12 @@ fn min_insync_replicas(properties: &Properties) -> Result<u32, ConfigError> {
 mod tests {
     use super::*;
 
-    fn decode(text: &str) -> Result<LegacyBroker, ConfigError> {
-        LegacyBroker::decode(&Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap())
+    fn decode(text: &str) -> Result<ZkBrokerConfig, ConfigError> {
+        ZkBrokerConfig::decode(&Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap())
     }
 
     #[test]
-    fn a_broker_s_file_says_what_znodes_cannot() {
+    fn static_settings_are_read() {
         let broker = decode(
             "broker.id=4\nzookeeper.connect=z1:2181/kafka\nlog.dirs=/d1,/d2\nmin.insync.replicas=2\n\
              authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nsuper.users=User:admin\n\
@@ -223,9 +227,9 @@ mod tests {
     }
 
     #[test]
-    fn an_authorizer_allows_nobody_without_acls_unless_it_is_told_to() {
+    fn allow_everyone_defaults_to_false_with_an_authorizer() {
         let file = "zookeeper.connect=z1\nsuper.users=User:admin; User:CN=ops,O=x\n";
-        let options = |more: &str| decode(&format!("{file}{more}")).unwrap().decision_options();
+        let options = |extra: &str| decode(&format!("{file}{extra}")).unwrap().decision_options();
 
         assert_eq!(options("").allow_everyone, None);
         let strict = options("authorizer.class.name=x.Authorizer");
@@ -236,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_file_does_not_say_is_kafkas_default() {
+    fn unset_keys_have_kafka_defaults() {
         let broker = decode("zookeeper.connect=z1").unwrap();
 
         assert_eq!(broker.broker_id, None);
@@ -247,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_with_a_generated_id_has_none_in_its_file() {
+    fn generated_broker_id_is_none() {
         assert_eq!(
             decode("zookeeper.connect=z1\nbroker.id=-1").unwrap().broker_id,
             None
@@ -255,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_of_a_kraft_node_is_refused_with_what_to_give_instead() {
+    fn kraft_node_file_is_rejected() {
         let error = decode("process.roles=broker\nnode.id=1").unwrap_err().to_string();
 
         assert!(
@@ -266,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn t9_acls_in_another_zookeeper_are_known_as_soon_as_an_authorizer_reads_them() {
+    fn separate_acl_store_requires_an_authorizer() {
         let file = "zookeeper.connect=z1:2181/kafka\nzookeeper.session.timeout.ms=5000\n\
                     authorizer.zookeeper.url=z9:2181/acls\nauthorizer.zookeeper.session.timeout.ms=7000\n";
         assert!(decode(file).unwrap().acl_store.is_none());
@@ -283,32 +287,32 @@ mod tests {
     }
 
     #[test]
-    fn t9_an_override_that_names_the_same_place_is_none() {
-        for place in ["z1:2181/kafka/", "Z2/kafka", "z3:2181,z2:2181/kafka"] {
+    fn acl_store_at_same_location_is_ignored() {
+        for url in ["z1:2181/kafka/", "Z2/kafka", "z3:2181,z2:2181/kafka"] {
             let broker = decode(&format!(
                 "zookeeper.connect=z1:2181,z2:2181/kafka\nauthorizer.class.name=x.Authorizer\n\
-                 authorizer.zookeeper.url={place}"
+                 authorizer.zookeeper.url={url}"
             ));
-            assert!(broker.unwrap().acl_store.is_none(), "{place}");
+            assert!(broker.unwrap().acl_store.is_none(), "{url}");
         }
     }
 
     #[test]
-    fn preflight_is_told_where_the_acls_are() {
-        let read = Summary {
+    fn facts_include_uncaptured_acl_store() {
+        let summary = CaptureSummary {
             source: "zk://z1".to_owned(),
             chroot: "/".to_owned(),
             consistent_cut: true,
-            ..Summary::default()
+            ..CaptureSummary::default()
         };
         let facts = decode(
             "zookeeper.connect=z1\nauthorizer.class.name=x.Authorizer\nauthorizer.zookeeper.url=z9:2181/acls\n\
              log.dirs=/d1,/d2\nbroker.id=4",
         )
         .unwrap()
-        .facts(&read);
+        .facts(&summary);
 
-        assert_eq!(facts.acls_elsewhere.as_deref(), Some("z9:2181/acls"));
+        assert_eq!(facts.unread_acl_store.as_deref(), Some("z9:2181/acls"));
         assert_eq!(
             (facts.broker, facts.log_dirs, facts.super_users),
             (Some(NodeId(4)), 2, false)
@@ -316,16 +320,16 @@ mod tests {
     }
 
     #[test]
-    fn odd_values_are_refused_by_key() {
-        for more in [
+    fn invalid_value_error_names_the_key() {
+        for extra in [
             "min.insync.replicas=0",
             "broker.id=four",
             "delete.topic.enable=yes",
             "log.dirs=/a,/a",
         ] {
-            let error = decode(&format!("zookeeper.connect=z1\n{more}")).unwrap_err();
+            let error = decode(&format!("zookeeper.connect=z1\n{extra}")).unwrap_err();
             assert!(
-                error.to_string().contains(more.split('=').next().unwrap()),
+                error.to_string().contains(extra.split('=').next().unwrap()),
                 "{error}"
             );
         }
@@ -335,7 +339,7 @@ mod tests {
     fn tls_settings_are_checked_only_for_a_connection() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("server.properties");
-        for (more, key) in [
+        for (extra, key) in [
             ("", "zookeeper.ssl.truststore.location=/missing.jks"),
             (
                 "zookeeper.ssl.truststore.type=BCFKS",
@@ -348,10 +352,10 @@ mod tests {
         ] {
             let text = format!(
                 "zookeeper.connect=z1\nauthorizer.class.name=x.Authorizer\nzookeeper.ssl.client.enable=true\n\
-                 zookeeper.ssl.truststore.location=/missing.jks\n{more}"
+                 zookeeper.ssl.truststore.location=/missing.jks\n{extra}"
             );
             std::fs::write(&file, text).unwrap();
-            let error = LegacyBroker::load(&file)
+            let error = ZkBrokerConfig::load(&file)
                 .unwrap()
                 .connections()
                 .unwrap_err()

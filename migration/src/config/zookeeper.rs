@@ -1,26 +1,26 @@
-//! `zookeeper.*` of a broker's file: the ensemble, its chroot, TLS and timeouts.
+//! A broker's `zookeeper.*` settings: the ensemble, chroot, TLS and timeouts.
 //!
-//! The authorizer may keep its ACLs in another ensemble: each key has a second form for it, `authorizer.zookeeper.…`,
-//! that counts for the authorizer alone and falls back to the broker's (KIP-515).
+//! The authorizer may store its ACLs in another ensemble. Each key has an `authorizer.zookeeper.…` variant
+//! that applies only to the authorizer and defaults to the broker's value (KIP-515).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use kraft_bridge_config::keystore::{KeyMaterial, KindByDefault, StoreKeys, key_material};
+use kraft_bridge_config::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
 use kraft_bridge_config::{ConfigError, Properties};
 
 use crate::zk::{ConnectOptions, JUTE_MAXBUFFER, Outage, TlsOptions};
 
-/// Whose connection it is.
+/// The component that a ZooKeeper connection belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Owner {
-    /// The broker's own.
+pub(super) enum ZkClientRole {
+    /// The broker's connection.
     Broker,
-    /// The authorizer's.
+    /// The authorizer's connection.
     Authorizer,
 }
 
-/// A setting: the broker's key and the authorizer's.
+/// The broker's key and the authorizer's key for one setting.
 type Key = [&'static str; 2];
 
 const CONNECT: Key = ["zookeeper.connect", "authorizer.zookeeper.url"];
@@ -77,14 +77,17 @@ const TRUST_STORE: [Key; 3] = [
 
 const DEFAULT_SESSION_TIMEOUT_MS: u64 = 18_000;
 
-/// The connection that a broker's file describes.
+/// Returns the ZooKeeper connection options from a broker's configuration.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if the ensemble is not named, a value is malformed, or a key store is of a kind that Java alone reads.
-pub(super) fn connect_options(properties: &Properties, owner: Owner) -> Result<ConnectOptions, ConfigError> {
-    let options = without_tls(properties, owner)?;
-    let tls = Settings { properties, owner }.tls()?;
+/// [`ConfigError`] if `zookeeper.connect` is not set, a value is malformed, or a store is in JKS format.
+pub(super) fn connect_options(
+    properties: &Properties,
+    role: ZkClientRole,
+) -> Result<ConnectOptions, ConfigError> {
+    let options = without_tls(properties, role)?;
+    let tls = ZkSettings { properties, role }.tls()?;
     Ok(ConnectOptions { tls, ..options })
 }
 
@@ -92,14 +95,17 @@ pub(super) fn connect_options(properties: &Properties, owner: Owner) -> Result<C
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if the ensemble is not named or a value is malformed.
-pub(super) fn without_tls(properties: &Properties, owner: Owner) -> Result<ConnectOptions, ConfigError> {
-    let settings = Settings { properties, owner };
+/// [`ConfigError`] if `zookeeper.connect` is not set or a value is malformed.
+pub(super) fn without_tls(
+    properties: &Properties,
+    role: ZkClientRole,
+) -> Result<ConnectOptions, ConfigError> {
+    let settings = ZkSettings { properties, role };
     let connect = settings.key(CONNECT);
-    let Some(text) = properties.plain(connect)? else {
+    let Some(text) = properties.string(connect)? else {
         return Err(properties.missing(
             connect,
-            "this is no file of a ZooKeeper-mode broker: give the one that a broker ran with",
+            "specify the configuration file of a broker in ZooKeeper mode",
         ));
     };
     let (servers, chroot) = split(text).map_err(|problem| properties.invalid(connect, problem))?;
@@ -123,17 +129,18 @@ pub(super) fn without_tls(properties: &Properties, owner: Owner) -> Result<Conne
 ///
 /// # Errors
 ///
-/// As [`without_tls`].
+/// Same as [`without_tls`].
 pub(super) fn acl_store(
     properties: &Properties,
     zookeeper: &ConnectOptions,
 ) -> Result<Option<ConnectOptions>, ConfigError> {
-    let acls = without_tls(properties, Owner::Authorizer)?;
-    Ok(Some(acls).filter(|acls| !is_same_place(acls, zookeeper)))
+    let acls = without_tls(properties, ZkClientRole::Authorizer)?;
+    Ok(Some(acls).filter(|acls| !is_same_location(acls, zookeeper)))
 }
 
-/// A server belongs to one ensemble, and not every file names all servers.
-fn is_same_place(one: &ConnectOptions, other: &ConnectOptions) -> bool {
+/// Returns whether both have the same chroot and share a server. A file need not list all servers of its
+/// ensemble.
+fn is_same_location(one: &ConnectOptions, other: &ConnectOptions) -> bool {
     let servers = |options: &ConnectOptions| -> BTreeSet<String> {
         let servers = options.servers.split(',');
         servers
@@ -143,7 +150,7 @@ fn is_same_place(one: &ConnectOptions, other: &ConnectOptions) -> bool {
     one.chroot == other.chroot && !servers(one).is_disjoint(&servers(other))
 }
 
-/// Servers and chroot of `host1:2181,host2:2181/chroot`; the chroot begins at the first slash and is `/` for none.
+/// Splits `host1:2181,host2:2181/chroot` at the first slash. The chroot defaults to `/`.
 fn split(text: &str) -> Result<(String, String), &'static str> {
     let (servers, chroot) = text.split_at(text.find('/').unwrap_or(text.len()));
     let servers: Vec<&str> = servers
@@ -152,29 +159,29 @@ fn split(text: &str) -> Result<(String, String), &'static str> {
         .filter(|server| !server.is_empty())
         .collect();
     if servers.is_empty() {
-        return Err("it names no server: expected host1:2181,host2:2181/chroot");
+        return Err("no servers; expected host1:2181,host2:2181/chroot");
     }
     let chroot = chroot.trim_end_matches('/');
     if chroot.contains("//") {
-        return Err("the chroot has an empty part");
+        return Err("the chroot contains an empty path segment");
     }
     let chroot = if chroot.is_empty() { "/" } else { chroot };
     Ok((servers.join(","), chroot.to_owned()))
 }
 
-/// The keys of one owner.
-struct Settings<'a> {
+/// The `zookeeper.*` settings for one role.
+struct ZkSettings<'a> {
     properties: &'a Properties,
-    owner: Owner,
+    role: ZkClientRole,
 }
 
-impl Settings<'_> {
-    /// The key that counts: the authorizer's own where there is one, for the authorizer.
-    fn key(&self, [of_broker, of_authorizer]: Key) -> &'static str {
-        if self.owner == Owner::Authorizer && self.properties.get(of_authorizer).is_some() {
-            of_authorizer
+impl ZkSettings<'_> {
+    /// Returns the effective key: for the authorizer, its override if that is set.
+    fn key(&self, [broker_key, authorizer_key]: Key) -> &'static str {
+        if self.role == ZkClientRole::Authorizer && self.properties.get(authorizer_key).is_some() {
+            authorizer_key
         } else {
-            of_broker
+            broker_key
         }
     }
 
@@ -185,20 +192,20 @@ impl Settings<'_> {
         let socket = self.key(CLIENT_SOCKET);
         if self
             .properties
-            .plain(socket)?
+            .string(socket)?
             .is_some_and(|class| class.ends_with("NIO"))
         {
             return Err(self.properties.invalid(
                 socket,
-                "with it Kafka's connection is not encrypted, although zookeeper.ssl.client.enable is true: \
-                 give a file in which both agree",
+                "this socket class does not encrypt, but zookeeper.ssl.client.enable is true; make the two \
+                 settings consistent",
             ));
         }
         let identification = self.properties.get(self.key(IDENTIFICATION));
         Ok(Some(TlsOptions {
             trust: self.key_material(TRUST_STORE)?,
             identity: self.key_material(KEY_STORE)?,
-            // Switched off by an empty value only.
+            // Only an empty value disables verification.
             verify_host_name: identification.is_none_or(|algorithm| algorithm.eq_ignore_ascii_case("https")),
         }))
     }
@@ -210,7 +217,7 @@ impl Settings<'_> {
             kind,
             password,
         };
-        key_material(self.properties, keys, KindByDefault::ByEnding)
+        key_material(self.properties, keys, DefaultStoreType::FromExtension)
     }
 }
 
@@ -227,17 +234,17 @@ mod tests {
     const TLS: &str = "zookeeper.connect=z1:2182\nzookeeper.ssl.client.enable=true\n\
                        zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty\n";
 
-    fn decode(text: &str, owner: Owner) -> Result<ConnectOptions, ConfigError> {
+    fn decode(text: &str, role: ZkClientRole) -> Result<ConnectOptions, ConfigError> {
         let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
-        connect_options(&properties, owner)
+        connect_options(&properties, role)
     }
 
-    fn tls(more: &str) -> Result<TlsOptions, ConfigError> {
-        decode(&format!("{TLS}{more}"), Owner::Broker).map(|options| options.tls.unwrap())
+    fn tls(extra: &str) -> Result<TlsOptions, ConfigError> {
+        decode(&format!("{TLS}{extra}"), ZkClientRole::Broker).map(|options| options.tls.unwrap())
     }
 
     #[test]
-    fn the_chroot_begins_at_the_first_slash() {
+    fn chroot_starts_at_first_slash() {
         for (text, servers, chroot) in [
             ("z1:2181", "z1:2181", "/"),
             ("z1:2181, z2:2181/", "z1:2181,z2:2181", "/"),
@@ -252,9 +259,9 @@ mod tests {
     }
 
     #[test]
-    fn timeouts_are_kafkas_unless_given() {
-        let timeouts = |more: &str| {
-            let options = decode(&format!("zookeeper.connect=z1\n{more}"), Owner::Broker).unwrap();
+    fn timeouts_default_to_kafka_values() {
+        let timeouts = |extra: &str| {
+            let options = decode(&format!("zookeeper.connect=z1\n{extra}"), ZkClientRole::Broker).unwrap();
             (
                 options.session_timeout.as_millis(),
                 options.connection_timeout.as_millis(),
@@ -266,22 +273,22 @@ mod tests {
     }
 
     #[test]
-    fn t29_answers_as_long_as_kafka_s_own_client_takes_are_taken() {
-        let options = decode("zookeeper.connect=z1", Owner::Broker).unwrap();
+    fn jute_maxbuffer_matches_kafka_client() {
+        let options = decode("zookeeper.connect=z1", ZkClientRole::Broker).unwrap();
         assert_eq!(options.jute_maxbuffer, 4_194_304);
     }
 
     #[test]
-    fn without_the_switch_key_stores_are_not_looked_at() {
+    fn stores_are_ignored_without_ssl_enable() {
         let options = decode(
             "zookeeper.connect=z1\nzookeeper.ssl.keystore.location=/x.jks",
-            Owner::Broker,
+            ZkClientRole::Broker,
         );
         assert!(options.unwrap().tls.is_none());
     }
 
     #[test]
-    fn key_stores_are_of_the_type_given_or_of_their_ending() {
+    fn store_type_comes_from_key_or_extension() {
         let options = tls(
             "zookeeper.ssl.keystore.location=/k.store\nzookeeper.ssl.keystore.type=pkcs12\n\
              zookeeper.ssl.keystore.password=hush\nzookeeper.ssl.truststore.location=/t.pem\n",
@@ -297,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_jks_store_is_refused_with_the_command_that_converts_it() {
+    fn jks_store_error_suggests_keytool() {
         let directory = tempfile::tempdir().unwrap();
         let store = directory.path().join("k.jks");
         std::fs::write(&store, [JKS_MAGIC.as_slice(), &[0; 8]].concat()).unwrap();
@@ -315,8 +322,8 @@ mod tests {
     }
 
     #[test]
-    fn a_store_of_unknown_form_and_a_socket_without_tls_are_refused() {
-        for (more, named) in [
+    fn unknown_store_type_and_nio_socket_are_rejected() {
+        for (extra, expected) in [
             (
                 "zookeeper.ssl.keystore.location=/k",
                 "zookeeper.ssl.keystore.location=/k: ",
@@ -330,23 +337,26 @@ mod tests {
                 "zookeeper.clientCnxnSocket=",
             ),
         ] {
-            let error = tls(more).unwrap_err().to_string();
-            assert!(error.contains(named), "{error}");
+            let error = tls(extra).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
         }
     }
 
     #[test]
-    fn host_names_are_not_verified_if_the_algorithm_is_empty() {
+    fn empty_algorithm_disables_hostname_verification() {
         let key = "zookeeper.ssl.endpoint.identification.algorithm";
         assert!(!tls(&format!("{key}=")).unwrap().verify_host_name);
         assert!(tls(&format!("{key}=https")).unwrap().verify_host_name);
     }
 
     #[test]
-    fn t9_the_authorizer_s_keys_count_for_the_authorizer_alone() {
+    fn authorizer_keys_apply_only_to_authorizer() {
         let file = format!("{TLS}authorizer.zookeeper.ssl.client.enable=false\nauthorizer.zookeeper.url=z9");
 
-        let (broker, authorizer) = (decode(&file, Owner::Broker), decode(&file, Owner::Authorizer));
+        let (broker, authorizer) = (
+            decode(&file, ZkClientRole::Broker),
+            decode(&file, ZkClientRole::Authorizer),
+        );
 
         let (broker, authorizer) = (broker.unwrap(), authorizer.unwrap());
         assert!(broker.tls.is_some() && authorizer.tls.is_none());
@@ -357,14 +367,16 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_an_ensemble_is_refused() {
-        let error = decode("log.dirs=/d", Owner::Broker).unwrap_err().to_string();
+    fn zookeeper_connect_is_required() {
+        let error = decode("log.dirs=/d", ZkClientRole::Broker)
+            .unwrap_err()
+            .to_string();
         assert!(error.contains("zookeeper.connect is missing"), "{error}");
     }
 
     proptest! {
         #[test]
-        fn any_connect_string_is_split_or_refused(text: String) {
+        fn split_yields_valid_parts_or_an_error(text: String) {
             if let Ok((servers, chroot)) = split(&text) {
                 prop_assert!(!servers.is_empty() && !servers.contains('/') && chroot.starts_with('/'));
             }

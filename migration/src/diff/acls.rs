@@ -1,4 +1,4 @@
-//! Access control entries. Ids are KRaft's own and mean nothing here.
+//! Diffs access control entries. ACL ids exist only in KRaft and are ignored.
 
 use std::collections::BTreeSet;
 
@@ -6,32 +6,32 @@ use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 
 use super::kind::Kind;
-use super::sink::{count, together};
-use super::{Diff, Entity, Item, Rule, Sink, Value};
+use super::sink::{count, outer_join};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 
 type AclSet = BTreeSet<Acl>;
 
 impl Diff<'_> {
-    pub(super) fn acls(&self, sink: &mut dyn Sink) {
-        for (pattern, zookeeper, kraft) in together(self.observed.acls.iter(), self.wanted.acls().iter()) {
-            acls_of(pattern, zookeeper, kraft, sink);
+    pub(super) fn acls(&self, sink: &mut dyn DiffSink) {
+        for (pattern, zookeeper, kraft) in outer_join(self.observed.acls.iter(), self.wanted.acls().iter()) {
+            diff_resource(pattern, zookeeper, kraft, sink);
         }
     }
 }
 
-fn acls_of(
+fn diff_resource(
     pattern: &ResourcePattern,
     zookeeper: Option<&AclSet>,
     kraft: Option<&AclSet>,
-    sink: &mut dyn Sink,
+    sink: &mut dyn DiffSink,
 ) {
     let len = |acls: Option<&AclSet>| count(acls.map_or(0, BTreeSet::len));
     sink.count(Kind::Acls, len(zookeeper), len(kraft));
     if zookeeper == kraft {
         return;
     }
-    let none = AclSet::new();
-    let (zookeeper, kraft) = (zookeeper.unwrap_or(&none), kraft.unwrap_or(&none));
+    let empty = AclSet::new();
+    let (zookeeper, kraft) = (zookeeper.unwrap_or(&empty), kraft.unwrap_or(&empty));
     let mut only_in_kraft: Vec<&Acl> = kraft.difference(zookeeper).collect();
     for acl in zookeeper.difference(kraft) {
         let entity = Entity::Acl(pattern.clone(), acl.clone());
@@ -39,39 +39,39 @@ fn acls_of(
             .iter()
             .position(|other| changed_field(acl, other).is_some());
         let item = match changed
-            .map(|at| only_in_kraft.remove(at))
+            .map(|index| only_in_kraft.remove(index))
             .and_then(|other| changed_field(acl, other))
         {
-            Some((field, old, new)) => Item::different(entity, field, old, new),
-            None => Item::missing(entity, Value::shown(acl)),
+            Some((field, old, new)) => DiffItem::different(entity, field, old, new),
+            None => DiffItem::missing(entity, DiffValue::plain(acl)),
         };
         sink.item(item);
     }
     let has_no_znode = !is_znode_name(&pattern.name);
     for acl in only_in_kraft {
-        let item = Item::only_in_kraft(Entity::Acl(pattern.clone(), acl.clone()), Value::shown(acl));
-        sink.item(item.because(has_no_znode.then_some(Rule::NotRepresentable)));
+        let item = DiffItem::only_in_kraft(Entity::Acl(pattern.clone(), acl.clone()), DiffValue::plain(acl));
+        sink.item(item.with_rule(has_no_znode.then_some(Rule::NotRepresentable)));
     }
 }
 
-/// The one field in which two entries differ, with both values; `None` when they differ in more.
-fn changed_field(a: &Acl, b: &Acl) -> Option<(&'static str, Value, Value)> {
+/// Returns the only field in which two entries differ, with both values; `None` if several differ.
+fn changed_field(a: &Acl, b: &Acl) -> Option<(&'static str, DiffValue, DiffValue)> {
     let fields = [
         (
             "principal",
-            Value::shown(&a.principal),
-            Value::shown(&b.principal),
+            DiffValue::plain(&a.principal),
+            DiffValue::plain(&b.principal),
         ),
-        ("host", Value::shown(&a.host), Value::shown(&b.host)),
+        ("host", DiffValue::plain(&a.host), DiffValue::plain(&b.host)),
         (
             "operation",
-            Value::shown(a.operation.name()),
-            Value::shown(b.operation.name()),
+            DiffValue::plain(a.operation.name()),
+            DiffValue::plain(b.operation.name()),
         ),
         (
             "permission",
-            Value::shown(a.permission.name()),
-            Value::shown(b.permission.name()),
+            DiffValue::plain(a.permission.name()),
+            DiffValue::plain(b.permission.name()),
         ),
     ];
     let mut different = fields.into_iter().filter(|(_, a, b)| a != b);

@@ -1,21 +1,21 @@
-//! Brokers: those that ZooKeeper lists as alive, and those registered with KRaft.
+//! Diffs the live brokers in ZooKeeper against the brokers registered with KRaft.
 //!
-//! Once KRaft has taken over, brokers leave `/brokers/ids` and register anew, so nothing here can be held against
-//! either side. In dual write each broker in ZooKeeper mode stands in both.
+//! After the migration, brokers leave `/brokers/ids` and register with KRaft, so all differences are
+//! expected. In dual write, each ZooKeeper-mode broker must appear in both.
 
 use kraft_bridge_metadata::image::BrokerRegistration;
 use kraft_bridge_protocol::NodeId;
 
 use super::kind::Kind;
-use super::sink::{count, together};
-use super::{Diff, Entity, Item, Rule, Sink, Value};
+use super::sink::{count, outer_join};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::legacy::Broker;
 
 impl Diff<'_> {
-    pub(super) fn brokers(&self, sink: &mut dyn Sink) {
+    pub(super) fn brokers(&self, sink: &mut dyn DiffSink) {
         let (observed, wanted) = (&self.observed.brokers, &self.wanted.image.brokers);
         sink.count(Kind::Brokers, count(observed.len()), count(wanted.len()));
-        for (id, zookeeper, kraft) in together(observed.iter(), wanted.iter()) {
+        for (id, zookeeper, kraft) in outer_join(observed.iter(), wanted.iter()) {
             self.broker(*id, zookeeper, kraft, sink);
         }
     }
@@ -25,31 +25,31 @@ impl Diff<'_> {
         id: NodeId,
         zookeeper: Option<&Broker>,
         kraft: Option<&BrokerRegistration>,
-        sink: &mut dyn Sink,
+        sink: &mut dyn DiffSink,
     ) {
         let entity = Entity::Broker(id);
         match (zookeeper, kraft) {
             (Some(broker), None) => {
-                let item = Item::missing(
+                let item = DiffItem::missing(
                     entity,
-                    Value::shown(format_args!("alive{}", rack(broker.rack.as_deref()))),
+                    DiffValue::plain(format_args!("alive{}", rack(broker.rack.as_deref()))),
                 );
-                sink.item(item.because(self.translated().then_some(Rule::BrokerRegistration)));
+                sink.item(item.with_rule(self.is_translated().then_some(Rule::BrokerRegistration)));
             }
             (None, Some(broker)) => {
-                let lost = !self.translated() && broker.is_migrating_zk_broker && !broker.fenced;
-                let item = Item::only_in_kraft(entity, Value::shown(state(broker)));
-                sink.item(item.because((!lost).then_some(Rule::BrokerRegistration)));
+                let lost = !self.is_translated() && broker.is_migrating_zk_broker && !broker.fenced;
+                let item = DiffItem::only_in_kraft(entity, DiffValue::plain(state(broker)));
+                sink.item(item.with_rule((!lost).then_some(Rule::BrokerRegistration)));
             }
             (Some(zookeeper), Some(kraft))
-                if !self.translated() && kraft.is_migrating_zk_broker && zookeeper.rack != kraft.rack =>
+                if !self.is_translated() && kraft.is_migrating_zk_broker && zookeeper.rack != kraft.rack =>
             {
-                let shown = |rack: &Option<String>| Value::shown(rack.as_deref().unwrap_or("none"));
-                sink.item(Item::different(
+                let rack_value = |rack: &Option<String>| DiffValue::plain(rack.as_deref().unwrap_or("none"));
+                sink.item(DiffItem::different(
                     entity,
                     "rack",
-                    shown(&zookeeper.rack),
-                    shown(&kraft.rack),
+                    rack_value(&zookeeper.rack),
+                    rack_value(&kraft.rack),
                 ));
             }
             _ => {}

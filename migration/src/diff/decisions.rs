@@ -1,31 +1,31 @@
-//! What the ACLs decide, as items.
+//! Diffs the authorization decisions that the ACLs produce.
 
 use std::borrow::Cow;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 
-use super::acl_matrix::{Answer, DecisionDifference, compare_decisions};
+use super::acl_matrix::{AclDecision, DecisionDifference, compare_decisions};
 use super::kind::Kind;
-use super::{Diff, Entity, Item, Rule, Sink, Value};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 
 impl Diff<'_> {
-    pub(super) fn decisions(&self, sink: &mut dyn Sink) {
+    pub(super) fn decisions(&self, sink: &mut dyn DiffSink) {
         let (observed, mut wanted) = (&self.observed.acls, Cow::Borrowed(self.wanted.acls()));
-        // What no znode can hold is told of as an entry.
+        // ACLs that no znode can store are already reported by the ACL diff.
         if wanted.keys().any(|pattern| !is_znode_name(&pattern.name)) {
             wanted.to_mut().retain(|pattern, _| is_znode_name(&pattern.name));
         }
-        let compared = compare_decisions(observed, &wanted, self.decisions);
-        sink.count(Kind::AclDecisions, compared.asked, compared.asked);
-        // The same entries decide alike but for what the two authorizers themselves do otherwise.
+        let comparison = compare_decisions(observed, &wanted, self.decisions);
+        sink.count(Kind::AclDecisions, comparison.asked, comparison.asked);
+        // With identical ACLs, any difference comes from the authorizer implementations.
         let rule = (observed == wanted.as_ref()).then_some(Rule::AuthorizerOfMode);
-        for difference in &compared.differences {
-            sink.item(item(difference).because(rule));
+        for difference in &comparison.differences {
+            sink.item(item(difference).with_rule(rule));
         }
     }
 }
 
-fn item(difference: &DecisionDifference) -> Item {
+fn item(difference: &DecisionDifference) -> DiffItem {
     let request = &difference.request;
     let mut text = format!(
         "{} may {} {}:{} from {}",
@@ -39,18 +39,18 @@ fn item(difference: &DecisionDifference) -> Item {
         text.push_str(&format!(" if allow.everyone.if.no.acl.found={value}"));
     }
     if difference.requests > 1 {
-        text.push_str(&format!(", and {} requests like it", difference.requests - 1));
+        text.push_str(&format!(", and {} similar requests", difference.requests - 1));
     }
     let entity = Entity::Decision(text);
-    Item::different(
+    DiffItem::different(
         entity,
         "decision",
-        answer(&difference.zookeeper),
-        answer(&difference.kraft),
+        decision_value(&difference.zookeeper),
+        decision_value(&difference.kraft),
     )
 }
 
-fn answer(answer: &Answer) -> Value {
-    let word = if answer.allowed { "yes" } else { "no" };
-    Value::shown(format_args!("{word}: {}", answer.cause))
+fn decision_value(decision: &AclDecision) -> DiffValue {
+    let allowed = if decision.allowed { "yes" } else { "no" };
+    DiffValue::plain(format_args!("{allowed}: {}", decision.cause))
 }

@@ -1,4 +1,4 @@
-//! One difference between the two sides, as a report lists it.
+//! A difference between ZooKeeper and KRaft, as listed in a report.
 
 use std::fmt;
 
@@ -6,60 +6,60 @@ use serde::{Deserialize, Serialize};
 
 use super::kind::Kind;
 
-/// What differs. Ordered: the worst first.
+/// Type of a difference, ordered from most to least severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum What {
-    /// ZooKeeper has it, KRaft does not.
+pub enum DifferenceKind {
+    /// The entity exists only in ZooKeeper.
     MissingInKraft,
-    /// Both have it, with another value in one field.
+    /// The entity exists in both, but a field differs.
     Different,
-    /// KRaft has it, ZooKeeper does not.
+    /// The entity exists only in KRaft.
     OnlyInKraft,
 }
 
-impl What {
-    /// The word that names it in JSON.
+impl DifferenceKind {
+    /// Returns the name used in JSON.
     pub const fn name(self) -> &'static str {
         match self {
-            What::MissingInKraft => "missing-in-kraft",
-            What::Different => "different",
-            What::OnlyInKraft => "only-in-kraft",
+            DifferenceKind::MissingInKraft => "missing-in-kraft",
+            DifferenceKind::Different => "different",
+            DifferenceKind::OnlyInKraft => "only-in-kraft",
         }
     }
 }
 
-impl fmt::Display for What {
+impl fmt::Display for DifferenceKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
 }
 
-/// One difference: which entity, which field of it, and what each side says.
+/// One difference: the entity, the field, and the values in ZooKeeper and KRaft.
 ///
-/// An entity that only one side has is one difference, whatever its fields; otherwise there is one for each field.
+/// An entity that exists on only one side is a single difference. Otherwise there is one per differing field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Difference {
     /// Kind of the entity.
     pub kind: Kind,
-    /// Which one, in Kafka's own words: `orders`, `orders-3`, `User:alice, client-id:<default>`.
+    /// Name of the entity: `orders`, `orders-3`, `User:alice, client-id:<default>`.
     pub entity: String,
-    /// Where ZooKeeper keeps it, or would.
+    /// Path of the entity's znode, whether or not it exists.
     pub path: String,
-    /// What differs.
-    pub what: What,
-    /// The field, if a field differs.
+    /// Type of the difference.
+    pub what: DifferenceKind,
+    /// The differing field; `None` if the entity exists on only one side.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
-    /// What ZooKeeper says; absent when it says nothing. A secret is `[redacted]`.
+    /// The value in ZooKeeper, if any. Secrets are shown as `[redacted]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zookeeper: Option<String>,
-    /// What KRaft says; absent when it says nothing. A secret is `[redacted]`.
+    /// The value in KRaft, if any. Secrets are shown as `[redacted]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kraft: Option<String>,
-    /// Name of the rule that explains or ignores it, or would if no broker were in ZooKeeper mode; absent for all else that needs
-    /// an operator.
+    /// The rule or ignore line that covers the difference, or the rule that would if no broker were in
+    /// ZooKeeper mode. `None` for all other differences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
 }
@@ -74,9 +74,9 @@ impl fmt::Display for Difference {
             write!(f, ", {field}")?;
         }
         match self.what {
-            What::MissingInKraft => write!(f, ": missing in KRaft; ZooKeeper has {zookeeper}")?,
-            What::OnlyInKraft => write!(f, ": only in KRaft, which has {kraft}")?,
-            What::Different => write!(f, ": ZooKeeper has {zookeeper}, KRaft has {kraft}")?,
+            DifferenceKind::MissingInKraft => write!(f, ": missing in KRaft; ZooKeeper has {zookeeper}")?,
+            DifferenceKind::OnlyInKraft => write!(f, ": only in KRaft, which has {kraft}")?,
+            DifferenceKind::Different => write!(f, ": ZooKeeper has {zookeeper}, KRaft has {kraft}")?,
         }
         write!(f, " ({})", self.path)?;
         self.rule.as_ref().map_or(Ok(()), |rule| write!(f, " [{rule}]"))

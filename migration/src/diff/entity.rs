@@ -1,4 +1,4 @@
-//! What a difference is about, and where ZooKeeper keeps it.
+//! The metadata entities that can differ, and their znode paths.
 
 use std::fmt;
 
@@ -13,7 +13,7 @@ use crate::legacy::paths::{
 };
 use crate::legacy::{QuotaEntity, QuotaName, scram};
 
-/// One entity of a cluster's metadata: the smallest thing that one side can have and the other can lack.
+/// A metadata entity: the smallest unit that can exist in only one of ZooKeeper and KRaft.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Entity {
     /// The cluster's id.
@@ -24,7 +24,7 @@ pub enum Entity {
     Partition(String, PartitionId),
     /// One config of a topic.
     TopicConfig(String, String),
-    /// One config of a broker, `None` for the default of all.
+    /// One config of a broker; `None` for the cluster-wide default.
     BrokerConfig(Option<NodeId>, String),
     /// One quota of an entity.
     Quota(QuotaEntity, String),
@@ -32,22 +32,22 @@ pub enum Entity {
     Scram(String, ScramMechanism),
     /// An access control entry of a resource.
     Acl(ResourcePattern, Acl),
-    /// A request, in words, that the ACLs decide.
+    /// An authorization request, as text.
     Decision(String),
     /// A delegation token, by its id.
     Token(String),
-    /// The producer ids to be given out next.
+    /// The next producer id to allocate.
     ProducerIds,
     /// A finalized feature.
     Feature(String),
     /// A broker.
     Broker(NodeId),
-    /// One config of a resource that ZooKeeper mode does not have.
+    /// One config of a resource type that exists only in KRaft.
     OtherConfig(ConfigResource, String, String),
 }
 
 impl Entity {
-    /// Its kind.
+    /// Returns the kind of this entity.
     pub fn kind(&self) -> Kind {
         match self {
             Entity::ClusterId => Kind::ClusterId,
@@ -67,7 +67,7 @@ impl Entity {
         }
     }
 
-    /// The znode that holds it, or would; for what ZooKeeper mode does not have, where Kafka's tools look for it.
+    /// Returns the entity's znode path, or its type and name if it exists only in KRaft.
     pub fn path(&self) -> String {
         match self {
             Entity::ClusterId => "/cluster/id".to_owned(),
@@ -83,12 +83,12 @@ impl Entity {
             Entity::ProducerIds => "/latest_producer_id_block".to_owned(),
             Entity::Feature(_) => "/feature".to_owned(),
             Entity::Broker(id) => format!("/brokers/ids/{id}"),
-            Entity::OtherConfig(resource, name, _) => format!("{} {name}", other_resource(*resource)),
+            Entity::OtherConfig(resource, name, _) => format!("{} {name}", entity_type_name(*resource)),
         }
     }
 }
 
-/// In Kafka's own words, as an operator would say it.
+/// Formats the entity in Kafka's terms.
 impl fmt::Display for Entity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -97,7 +97,7 @@ impl fmt::Display for Entity {
             Entity::Partition(topic, id) => write!(f, "{topic}-{id}"),
             Entity::TopicConfig(topic, key) => write!(f, "{topic}: {key}"),
             Entity::BrokerConfig(Some(broker), key) => write!(f, "broker {broker}: {key}"),
-            Entity::BrokerConfig(None, key) => write!(f, "default of all brokers: {key}"),
+            Entity::BrokerConfig(None, key) => write!(f, "cluster-wide default: {key}"),
             Entity::Quota(entity, key) => write!(f, "{entity}: {key}"),
             Entity::Scram(user, mechanism) => write!(f, "{user}: {}", scram::key(*mechanism)),
             Entity::Acl(pattern, acl) => write!(f, "{acl} on {pattern}"),
@@ -107,14 +107,14 @@ impl fmt::Display for Entity {
             Entity::Feature(name) => f.write_str(name),
             Entity::Broker(id) => write!(f, "broker {id}"),
             Entity::OtherConfig(resource, name, key) => {
-                write!(f, "{} {name}: {key}", other_resource(*resource))
+                write!(f, "{} {name}: {key}", entity_type_name(*resource))
             }
         }
     }
 }
 
-/// As Kafka's tools name the entity type.
-fn other_resource(resource: ConfigResource) -> &'static str {
+/// Returns the entity type as Kafka's tools name it.
+fn entity_type_name(resource: ConfigResource) -> &'static str {
     match resource {
         ConfigResource::Topic => "topic",
         ConfigResource::Broker => "broker",

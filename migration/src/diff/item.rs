@@ -1,63 +1,63 @@
-//! One raw difference, before it is put into words.
+//! A single difference, before it is formatted for a report.
 
 use std::fmt;
 
-use super::difference::{Difference, What};
+use super::difference::{Difference, DifferenceKind};
 use super::{Entity, Rule};
 
-/// A side's value of a field, as text; secrets never leave it.
+/// A field's value in ZooKeeper or KRaft. Secrets are kept only as digests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Value {
-    /// What it is.
-    Shown(String),
-    /// A secret, by its salted digest.
+pub enum DiffValue {
+    /// A non-secret value, as text.
+    Plain(String),
+    /// The salted digest of a secret.
     Secret(SecretDigest),
 }
 
-/// Salted SHA-256 of a secret: equal for equal secrets of one run, useless in any other.
+/// Salted SHA-256 of a secret. Comparable only within one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SecretDigest(pub [u8; 32]);
 
-impl Value {
-    /// A value that may be shown.
-    pub fn shown(value: impl fmt::Display) -> Value {
-        Value::Shown(value.to_string())
+impl DiffValue {
+    /// Creates a non-secret value.
+    pub fn plain(value: impl fmt::Display) -> DiffValue {
+        DiffValue::Plain(value.to_string())
     }
 }
 
-impl fmt::Display for Value {
+impl fmt::Display for DiffValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Value::Shown(text) => f.write_str(text),
-            Value::Secret(_) => f.write_str("[redacted]"),
+            DiffValue::Plain(text) => f.write_str(text),
+            DiffValue::Secret(_) => f.write_str("[redacted]"),
         }
     }
 }
 
-/// One difference: an entity that only one side has, or one field in which both differ.
+/// One difference: an entity that exists on only one side, or a field whose values differ.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item {
-    /// What it is about.
+pub struct DiffItem {
+    /// The affected entity.
     pub entity: Entity,
-    /// What differs.
-    pub what: What,
-    /// The field, if a field differs.
+    /// Whether the entity is missing, extra or different.
+    pub change: DifferenceKind,
+    /// The differing field; `None` if the entity exists on only one side.
     pub field: Option<&'static str>,
-    /// What ZooKeeper says, if anything.
-    pub zookeeper: Option<Value>,
-    /// What KRaft says, if anything.
-    pub kraft: Option<Value>,
-    /// Why it is to be expected, if it is.
+    /// The value in ZooKeeper, if any.
+    pub zookeeper: Option<DiffValue>,
+    /// The value in KRaft, if any.
+    pub kraft: Option<DiffValue>,
+    /// The rule that explains the difference; `None` if it is unexpected.
     pub rule: Option<Rule>,
 }
 
-impl Item {
-    /// What only ZooKeeper has.
-    pub fn missing(entity: Entity, zookeeper: Value) -> Item {
+impl DiffItem {
+    /// Creates an item for an entity that exists only in ZooKeeper.
+    pub fn missing(entity: Entity, zookeeper: DiffValue) -> DiffItem {
         let (zookeeper, kraft) = (Some(zookeeper), None);
-        Item {
+        DiffItem {
             entity,
-            what: What::MissingInKraft,
+            change: DifferenceKind::MissingInKraft,
             field: None,
             zookeeper,
             kraft,
@@ -65,12 +65,12 @@ impl Item {
         }
     }
 
-    /// What only KRaft has.
-    pub fn only_in_kraft(entity: Entity, kraft: Value) -> Item {
+    /// Creates an item for an entity that exists only in KRaft.
+    pub fn only_in_kraft(entity: Entity, kraft: DiffValue) -> DiffItem {
         let (zookeeper, kraft) = (None, Some(kraft));
-        Item {
+        DiffItem {
             entity,
-            what: What::OnlyInKraft,
+            change: DifferenceKind::OnlyInKraft,
             field: None,
             zookeeper,
             kraft,
@@ -78,12 +78,17 @@ impl Item {
         }
     }
 
-    /// A field in which both sides differ.
-    pub fn different(entity: Entity, field: &'static str, zookeeper: Value, kraft: Value) -> Item {
+    /// Creates an item for a field whose values differ.
+    pub fn different(
+        entity: Entity,
+        field: &'static str,
+        zookeeper: DiffValue,
+        kraft: DiffValue,
+    ) -> DiffItem {
         let (zookeeper, kraft) = (Some(zookeeper), Some(kraft));
-        Item {
+        DiffItem {
             entity,
-            what: What::Different,
+            change: DifferenceKind::Different,
             field: Some(field),
             zookeeper,
             kraft,
@@ -91,43 +96,43 @@ impl Item {
         }
     }
 
-    /// Compares one value that each side may have; `None` if they say the same.
-    pub(super) fn of_value<T: PartialEq>(
+    /// Compares two optional values. Returns `None` if they are equal.
+    pub(super) fn from_values<T: PartialEq>(
         entity: impl FnOnce() -> Entity,
         field: &'static str,
         (zookeeper, kraft): (Option<T>, Option<T>),
-        value: impl Fn(T) -> Value,
-    ) -> Option<Item> {
+        value: impl Fn(T) -> DiffValue,
+    ) -> Option<DiffItem> {
         match (zookeeper, kraft) {
             (Some(old), Some(new)) if old != new => {
-                Some(Item::different(entity(), field, value(old), value(new)))
+                Some(DiffItem::different(entity(), field, value(old), value(new)))
             }
-            (Some(zookeeper), None) => Some(Item::missing(entity(), value(zookeeper))),
-            (None, Some(kraft)) => Some(Item::only_in_kraft(entity(), value(kraft))),
+            (Some(zookeeper), None) => Some(DiffItem::missing(entity(), value(zookeeper))),
+            (None, Some(kraft)) => Some(DiffItem::only_in_kraft(entity(), value(kraft))),
             _ => None,
         }
     }
 
-    /// With the rule by which it is to be expected, if there is one.
+    /// Sets the rule that explains this difference, if any.
     #[must_use]
-    pub fn because(self, rule: impl Into<Option<Rule>>) -> Item {
-        Item {
+    pub fn with_rule(self, rule: impl Into<Option<Rule>>) -> DiffItem {
+        DiffItem {
             rule: rule.into(),
             ..self
         }
     }
 }
 
-impl From<&Item> for Difference {
-    fn from(item: &Item) -> Difference {
+impl From<&DiffItem> for Difference {
+    fn from(item: &DiffItem) -> Difference {
         Difference {
             kind: item.entity.kind(),
             entity: item.entity.to_string(),
             path: item.entity.path(),
-            what: item.what,
+            what: item.change,
             field: item.field.map(str::to_owned),
-            zookeeper: item.zookeeper.as_ref().map(Value::to_string),
-            kraft: item.kraft.as_ref().map(Value::to_string),
+            zookeeper: item.zookeeper.as_ref().map(DiffValue::to_string),
+            kraft: item.kraft.as_ref().map(DiffValue::to_string),
             rule: item.rule.map(|rule| rule.name().to_owned()),
         }
     }

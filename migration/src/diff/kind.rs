@@ -1,4 +1,4 @@
-//! What is compared, kind by kind: one for each noun of a cluster's metadata.
+//! The kinds of metadata that are compared.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,20 +7,20 @@ use serde::{Deserialize, Serialize};
 
 macro_rules! kinds {
     ($( $(#[$doc:meta])* $kind:ident = $name:literal, $title:literal; )*) => {
-        /// A kind of entity. Ordered as reports list them.
+        /// A kind of metadata entity, ordered as in reports.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         pub enum Kind { $( $(#[$doc])* #[serde(rename = $name)] $kind, )* }
 
         impl Kind {
-            /// Every kind, in the order of reports.
+            /// All kinds, in report order.
             pub const ALL: &'static [Kind] = &[$( Kind::$kind, )*];
 
-            /// The word that names it on the command line and in JSON.
+            /// Returns the name used on the command line and in JSON.
             pub const fn name(self) -> &'static str {
                 match self { $( Kind::$kind => $name, )* }
             }
 
-            /// What a reader calls it.
+            /// Returns the human-readable title.
             pub const fn title(self) -> &'static str {
                 match self { $( Kind::$kind => $title, )* }
             }
@@ -31,36 +31,36 @@ macro_rules! kinds {
 kinds! {
     /// The cluster's id.
     ClusterId = "cluster-id", "Cluster id";
-    /// Topics: whether they are there, and under which id.
+    /// Topics: existence and id.
     Topics = "topics", "Topics";
     /// Partitions: replicas, reassignment, leadership.
     Partitions = "partitions", "Partitions";
     /// Config overrides of topics, key by key.
     TopicConfigs = "topic-configs", "Topic configs";
-    /// Dynamic configs of brokers and their default, key by key.
+    /// Per-broker and cluster-wide dynamic configs, key by key.
     BrokerConfigs = "broker-configs", "Broker configs";
-    /// Client quotas of every combination of user, client and address, key by key.
+    /// Client quotas for every combination of user, client id and IP address, key by key.
     Quotas = "quotas", "Client quotas";
     /// SCRAM credentials.
     Scram = "scram", "SCRAM credentials";
     /// Access control entries.
     Acls = "acls", "ACLs";
-    /// What the ACLs decide, request by request.
+    /// Authorization decisions, request by request.
     AclDecisions = "acl-decisions", "ACL decisions";
     /// Delegation tokens.
     Tokens = "tokens", "Delegation tokens";
-    /// The block of producer ids to be given out next.
+    /// The next block of producer ids to allocate.
     ProducerIds = "producer-ids", "Producer ids";
     /// Finalized features.
     Features = "features", "Features";
-    /// Brokers that are alive or registered.
+    /// Live or registered brokers.
     Brokers = "brokers", "Brokers";
-    /// Configs of resources that ZooKeeper mode does not have: client metrics, groups.
+    /// Configs of KRaft-only resources: client metrics and groups.
     OtherConfigs = "other-configs", "Other configs";
 }
 
 impl Kind {
-    /// The kind whose walk comes by the entities of this one.
+    /// Returns the kind whose traversal also covers this kind.
     pub(crate) fn walked_with(self) -> Kind {
         match self {
             Kind::Partitions | Kind::TopicConfigs => Kind::Topics,
@@ -75,11 +75,11 @@ impl fmt::Display for Kind {
     }
 }
 
-/// The text names no kind.
+/// Error for an unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is nothing that is compared: give {}", names())]
+#[error("unknown kind {text:?}; expected one of {}", names())]
 pub struct ParseKindError {
-    /// What was given.
+    /// The invalid input.
     pub text: String,
 }
 

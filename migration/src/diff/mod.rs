@@ -1,13 +1,13 @@
-//! The one diff of the two sides: for the parity report, and for whoever writes what is missing.
+//! The diff between ZooKeeper and KRaft, shared by the parity report and by dual write.
 //!
 //! ```text
-//! LegacyCluster  (observed: what ZooKeeper holds) ─┐
-//!                                                  ├─▶ diff ─▶ Sink: one Item for each difference
-//! Projection     (wanted: what KRaft says)  ───────┘
+//! LegacyCluster  (observed: ZooKeeper's state) ─┐
+//!                                               ├─▶ diff ─▶ DiffSink: one DiffItem per difference
+//! Projection     (wanted: KRaft's state)  ──────┘
 //! ```
 //!
-//! Both sides are walked together in their common order; what is equal costs no allocation. An item knows by which
-//! rule it is to be expected, if it is. Same noun, same file as in [`crate::legacy`].
+//! The two sides are merge-joined in sorted order, without allocating for equal entities. An expected
+//! difference is tagged with the rule that explains it. The files are named like those in [`crate::legacy`].
 
 mod acls;
 mod brokers;
@@ -20,11 +20,11 @@ mod producer_ids;
 mod quotas;
 mod rule;
 mod scope;
+mod scope_tracker;
 mod scram;
 mod sink;
 mod tokens;
 mod topics;
-mod touched;
 
 pub mod acl_matrix;
 mod difference;
@@ -34,49 +34,48 @@ mod relation;
 use std::collections::BTreeSet;
 
 use acl_matrix::DecisionOptions;
-pub use difference::{Difference, What};
+pub use difference::{Difference, DifferenceKind};
 pub use entity::Entity;
-pub use item::{Item, SecretDigest, Value};
+pub use item::{DiffItem, DiffValue, SecretDigest};
 pub use kind::Kind;
 pub(crate) use kind::ParseKindError;
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::Timestamp;
 pub use relation::Relation;
 pub use rule::Rule;
 pub use scope::Scope;
-pub use sink::Sink;
+pub use scope_tracker::ScopeTracker;
+pub use sink::DiffSink;
 pub(crate) use topics::ASSIGNMENT_FIELDS;
-pub use touched::Touched;
 
 use crate::legacy::LegacyCluster;
 use crate::translate::project::Projection;
 
-/// Both sides, and what is known about how they stand to each other.
+/// The inputs of a diff: the ZooKeeper state, the KRaft state and how they relate.
 #[derive(Clone, Copy, Debug)]
 pub struct Diff<'a> {
-    /// What ZooKeeper holds, passwords opened.
+    /// The ZooKeeper state, with passwords decrypted.
     pub observed: &'a LegacyCluster,
-    /// What KRaft says.
+    /// The KRaft state.
     pub wanted: &'a Projection<'a>,
     /// The KRaft side's cluster id, if it is known.
     pub kraft_cluster_id: Option<&'a str>,
-    /// How the sides stand to each other.
+    /// How the KRaft state relates to the ZooKeeper state.
     pub relation: Relation,
-    /// The present, for what expires.
+    /// Current time, used to check expiry.
     pub now: Timestamp,
-    /// Which requests the ACLs are asked.
+    /// Options for comparing authorization decisions.
     pub decisions: &'a DecisionOptions,
-    /// `min.insync.replicas` in the brokers' files, if it is known.
+    /// The brokers' static `min.insync.replicas`, if known.
     pub min_insync_replicas: Option<u32>,
-    /// Random bytes of this run, for the digests of secrets.
+    /// Random per-run salt for the digests of secrets.
     pub salt: [u8; 32],
 }
 
 impl Diff<'_> {
-    /// Reports every difference of one kind, and of those that are walked with it, to `sink`, with how many entities
-    /// each side has.
-    pub fn of(&self, kind: Kind, sink: &mut dyn Sink) {
+    /// Reports the differences and entity counts of `kind`, and of the kinds that share its traversal.
+    pub fn for_kind(&self, kind: Kind, sink: &mut dyn DiffSink) {
         match kind {
             Kind::ClusterId => self.cluster_id(sink),
             Kind::Topics | Kind::Partitions | Kind::TopicConfigs => self.topics(sink),
@@ -94,48 +93,48 @@ impl Diff<'_> {
     }
 
     /// Reports every difference of these kinds to `sink`.
-    pub fn all(&self, kinds: &BTreeSet<Kind>, sink: &mut dyn Sink) {
+    pub fn for_kinds(&self, kinds: &BTreeSet<Kind>, sink: &mut dyn DiffSink) {
         let walked: BTreeSet<Kind> = kinds.iter().map(|kind| kind.walked_with()).collect();
-        walked.into_iter().for_each(|kind| self.of(kind, sink));
+        walked.into_iter().for_each(|kind| self.for_kind(kind, sink));
     }
 
-    /// Whether KRaft took ZooKeeper's state over once and has gone on since.
-    fn copied(&self) -> bool {
+    /// Returns whether KRaft was copied from ZooKeeper once and has evolved independently since.
+    fn is_copied(&self) -> bool {
         self.relation == Relation::Copied
     }
 
-    /// Whether KRaft has what was made of ZooKeeper's state, and writes nothing back.
-    fn translated(&self) -> bool {
+    /// Returns whether KRaft was translated from ZooKeeper and does not write back to it.
+    fn is_translated(&self) -> bool {
         self.relation != Relation::DualWrite
     }
 }
 
-/// How the two sides stand to each other, as both of them tell it.
+/// Determines how the KRaft state relates to the ZooKeeper state.
 ///
-/// In dual write `/migration` names an offset that is in ZooKeeper, and the log says that the migration runs.
+/// In dual write, `/migration` records a written offset and the log is in the `Migration` state.
 pub fn relation(observed: &LegacyCluster, wanted: &MetadataImage) -> Relation {
     match wanted.features.migration_state {
-        Some(MigrationState::Migration) if was_dual_written(observed) => Relation::DualWrite,
+        Some(ZkMigrationState::Migration) if was_dual_written(observed) => Relation::DualWrite,
         _ if is_shadow(wanted) => Relation::Shadow,
         _ => Relation::Copied,
     }
 }
 
-/// Whether the log holds a copy that does not count yet.
+/// Returns whether the log contains a copy while ZooKeeper is still the source of truth.
 pub(crate) fn is_shadow(wanted: &MetadataImage) -> bool {
-    let holds_a_copy = wanted.topics.iter().len() > 0;
-    wanted.features.migration_state == Some(MigrationState::PreMigration) && holds_a_copy
+    let has_copy = wanted.topics.iter().len() > 0;
+    wanted.features.migration_state == Some(ZkMigrationState::PreMigration) && has_copy
 }
 
-/// Whether a KRaft controller has ever told the brokers in ZooKeeper mode what to do: it leaves `/controller` behind.
-fn is_known_to_kraft(observed: &LegacyCluster) -> bool {
-    let of_kraft = observed
+/// Returns whether a KRaft controller has ever controlled the ZooKeeper-mode brokers.
+fn had_kraft_controller(observed: &LegacyCluster) -> bool {
+    let has_kraft_epoch = observed
         .controller
         .is_some_and(|controller| controller.kraft_epoch.is_some());
-    of_kraft || was_dual_written(observed)
+    has_kraft_epoch || was_dual_written(observed)
 }
 
-/// Whether a migrating controller has written ZooKeeper: `/migration` names an offset that is there.
+/// Returns whether a KRaft controller has written to ZooKeeper, according to `/migration`.
 fn was_dual_written(observed: &LegacyCluster) -> bool {
     observed
         .migration

@@ -1,12 +1,12 @@
-//! Producer ids, and the cluster's own id.
+//! Diffs the producer id allocation and the cluster id.
 
 use super::kind::Kind;
-use super::{Diff, Entity, Item, Rule, Sink, Value};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 
 impl Diff<'_> {
-    /// ZooKeeper holds the block handed out last, KRaft where the next one begins. An id that is given out twice
-    /// would let one producer's records pass for another's.
-    pub(super) fn producer_ids(&self, sink: &mut dyn Sink) {
+    /// Compares the end of ZooKeeper's last allocated block with the start of KRaft's next one. Reusing an id
+    /// would attribute one producer's records to another.
+    pub(super) fn producer_ids(&self, sink: &mut dyn DiffSink) {
         let zookeeper = self.observed.producer_ids.map(|block| block.last.0 + 1);
         let kraft = self
             .wanted
@@ -20,22 +20,23 @@ impl Diff<'_> {
             kraft.is_some().into(),
         );
         let values = (zookeeper, kraft);
-        if let Some(item) = Item::of_value(|| Entity::ProducerIds, "next id", values, Value::shown) {
-            sink.item(item.because(self.producer_ids_rule(zookeeper, kraft)));
+        if let Some(item) = DiffItem::from_values(|| Entity::ProducerIds, "next id", values, DiffValue::plain)
+        {
+            sink.item(item.with_rule(self.producer_ids_rule(zookeeper, kraft)));
         }
     }
 
     fn producer_ids_rule(&self, zookeeper: Option<i64>, kraft: Option<i64>) -> Option<Rule> {
-        if self.copied() {
+        if self.is_copied() {
             return (kraft > zookeeper).then_some(Rule::ProducerIdsMovedOn);
         }
-        // A lower id in KRaft is explained by nothing else: it would be given out again.
-        let begins = self.observed.producer_ids.map(|block| block.first.0);
-        (!self.translated() && kraft.is_some() && begins == kraft).then_some(Rule::ProducerIdsAhead)
+        // No other rule may explain a lower id in KRaft, because ids would be reused.
+        let block_start = self.observed.producer_ids.map(|block| block.first.0);
+        (!self.is_translated() && kraft.is_some() && block_start == kraft).then_some(Rule::ProducerIdsAhead)
     }
 
-    /// A directory or quorum of another cluster differs here first.
-    pub(super) fn cluster_id(&self, sink: &mut dyn Sink) {
+    /// Compares the cluster ids, which detects a log directory or quorum of a different cluster.
+    pub(super) fn cluster_id(&self, sink: &mut dyn DiffSink) {
         let (zookeeper, kraft) = (self.observed.cluster_id.as_deref(), self.kraft_cluster_id);
         sink.count(
             Kind::ClusterId,
@@ -46,11 +47,11 @@ impl Diff<'_> {
             return;
         };
         if zookeeper != kraft {
-            sink.item(Item::different(
+            sink.item(DiffItem::different(
                 Entity::ClusterId,
                 "id",
-                Value::shown(zookeeper),
-                Value::shown(kraft),
+                DiffValue::plain(zookeeper),
+                DiffValue::plain(kraft),
             ));
         }
     }

@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-/// How the two sides stand to each other, which decides what may differ.
+/// How the KRaft state relates to the ZooKeeper state. Determines which differences are expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Relation {
-    /// KRaft was made from ZooKeeper once; since then only KRaft goes on.
+    /// KRaft was copied from ZooKeeper once, and only KRaft has changed since.
     Copied,
-    /// ZooKeeper alone counts; a migrating controller keeps a copy in step with it.
+    /// ZooKeeper is the source of truth, and the active controller keeps a copy in sync with it.
     Shadow,
-    /// A migrating controller writes every change to both.
+    /// The active controller writes every change to both KRaft and ZooKeeper.
     DualWrite,
 }

@@ -1,10 +1,10 @@
-//! Rules: why two sides that hold the same cluster may differ. Each is named in the report.
+//! Rules that explain expected differences between ZooKeeper and KRaft. Reports refer to them by name.
 
 macro_rules! rules {
     ($( $(#[doc = $doc:literal])* $rule:ident = $name:literal; )*) => {
-        /// Why a difference is to be expected.
+        /// The reason why a difference is expected.
         ///
-        /// Source: KIP-866 for what the migration leaves out, KIP-966 for eligible leaders.
+        /// Source: KIP-866 for what is not migrated, KIP-966 for eligible leader replicas.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Rule { $( $(#[doc = $doc])* $rule, )* }
 
@@ -12,12 +12,12 @@ macro_rules! rules {
             /// Every rule.
             pub const ALL: &'static [Rule] = &[$( Rule::$rule, )*];
 
-            /// Stable name, as reports give it.
+            /// Returns the stable name used in reports.
             pub const fn name(self) -> &'static str {
                 match self { $( Rule::$rule => $name, )* }
             }
 
-            /// What the rule says, for whoever reads a report.
+            /// Returns the explanation shown in reports.
             pub const fn text(self) -> &'static str {
                 match self { $( Rule::$rule => concat!($( $doc, )*).trim_ascii(), )* }
             }
@@ -26,47 +26,50 @@ macro_rules! rules {
 }
 
 rules! {
-    /// The topic is pending deletion in ZooKeeper, so it is not carried over.
+    /// The topic is pending deletion in ZooKeeper, so it is not migrated.
     PendingDeletion = "pending-deletion";
-    /// The cluster gave the topic no id; the one in KRaft is derived from its name and creation.
+    /// The topic has no id in ZooKeeper; its KRaft id is derived from its name and creation zxid.
     DerivedTopicId = "derived-topic-id";
-    /// No broker is assigned to the partition, or to any of the topic; Kafka ignores it.
+    /// The partition, or the whole topic, has no assigned replicas; Kafka ignores it.
     NoAssignment = "no-assignment";
-    /// No state was ever written for the partition; every replica counts as in sync, and the first one leads.
+    /// The partition has no state znode; all replicas are treated as in sync, and the first is the leader.
     NoState = "no-state";
-    /// The partition has no leader yet: its brokers have not registered with the KRaft controllers.
+    /// The partition has no leader yet because its brokers have not registered with the KRaft controllers.
     LeaderFenced = "leader-fenced";
-    /// The in-sync replicas are written as eligible leader replicas: each of them may lead as soon as it returns.
+    /// The in-sync replicas are migrated as eligible leader replicas; each can become leader when it returns.
     IsrAsElr = "isr-as-elr";
-    /// The stored ISR names brokers without a replica, or nobody although the only replica has everything.
-    IsrMended = "isr-mended";
-    /// KRaft has elected leaders and changed the ISR since it took over; its epochs are higher than ZooKeeper's.
+    /// The stored ISR was repaired: it listed non-replicas, or it was empty for a single-replica partition.
+    IsrRepaired = "isr-mended";
+    /// KRaft has changed the leader or the ISR since the migration; its epochs are higher than ZooKeeper's.
     LeadershipMovedOn = "leadership-moved-on";
-    /// Since KRaft took over, the reassignment that was running has been completed.
+    /// The reassignment that was in progress at the time of the migration has since completed.
     ReassignmentCompleted = "reassignment-completed";
-    /// The config exists for no release from 4.0 on, which drops it when it reads the log.
+    /// The config was removed in Kafka 4.0, which drops it when it replays the log.
     ConfigDropped = "config-dropped";
-    /// The config belongs to a topic that does not exist, so it is not carried over.
+    /// The config belongs to a topic that does not exist, so it is not migrated.
     ConfigWithoutTopic = "config-without-topic";
-    /// With eligible leader replicas, min.insync.replicas is kept for the whole cluster and for no single broker: the highest that any of them had.
+    /// With eligible leader replicas, min.insync.replicas is set only cluster-wide, to the highest value that
+    /// any broker had.
     MinInsyncReplicas = "min-insync-replicas";
-    /// The token has expired; KRaft removes such tokens.
+    /// The token has expired; KRaft removes expired tokens.
     TokenExpired = "token-expired";
-    /// The token has been renewed since KRaft took over, as its clients do by themselves.
+    /// The token has been renewed since the migration; clients do this automatically.
     TokenRenewed = "token-renewed";
-    /// Producer ids have been given out since KRaft took over.
+    /// Producer ids have been allocated since the migration.
     ProducerIdsMovedOn = "producer-ids-moved-on";
-    /// ZooKeeper mode has no such thing, so only KRaft can hold it.
+    /// This kind of metadata exists only in KRaft.
     KraftOnly = "kraft-only";
-    /// ZooKeeper mode cannot hold a resource of such a name; going back to it would lose the entry.
+    /// ZooKeeper cannot store a resource with this name; a rollback would lose the entry.
     NotRepresentable = "not-representable";
-    /// The entries are the same on both sides; KRaft's authorizer does not take a name that begins with * for one that * covers.
+    /// The ACLs are identical, but KRaft's authorizer does not apply wildcard ACLs to some resource names.
     AuthorizerOfMode = "authorizer-of-mode";
-    /// In dual write a znode counts its writes and a partition its changes, of which one write may hold several.
+    /// In dual write the znode version counts writes, and one write can contain several partition epoch
+    /// changes.
     PartitionEpochCounted = "partition-epoch-counted";
-    /// In dual write Kafka keeps in ZooKeeper the block that begins where KRaft goes on; no id is given out twice.
+    /// In dual write ZooKeeper stores the block that starts at KRaft's next producer id; no id is allocated
+    /// twice.
     ProducerIdsAhead = "producer-ids-ahead";
-    /// ZooKeeper lists brokers in ZooKeeper mode that are alive, KRaft those that have registered with it.
+    /// ZooKeeper lists the live ZooKeeper-mode brokers, while KRaft lists the brokers registered with it.
     BrokerRegistration = "broker-registration";
 }
 
@@ -75,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_document_of_the_report_lists_every_rule_with_its_text() {
+    fn docs_list_every_rule_with_its_text() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/parity-report.md");
         let document = std::fs::read_to_string(path).unwrap();
         for rule in Rule::ALL {

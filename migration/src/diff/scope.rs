@@ -1,4 +1,4 @@
-//! What a change touches: the part of the diff that has to be looked at again.
+//! Scopes: the parts of the diff that must be recomputed after a change.
 
 use std::collections::BTreeSet;
 
@@ -6,32 +6,32 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{ConfigResource, MetadataRecord};
 
 use super::kind::Kind;
-use super::{Diff, Entity, Sink};
+use super::{Diff, DiffSink, Entity};
 
-/// A part of the diff that can be looked at on its own.
+/// A part of the diff that can be computed independently.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
-    /// Everything, because how the sides stand to each other may have changed.
+    /// Everything, because the relation between ZooKeeper and KRaft may have changed.
     All,
-    /// Everything of one kind.
+    /// All entities of one kind.
     Kind(Kind),
     /// A topic with its partitions and configs.
     Topic(String),
 }
 
 impl Scope {
-    /// Most scopes that are remembered one by one: a few megabytes with the longest names.
-    pub const REMEMBERED_MAX: usize = 10_000;
+    /// Maximum number of individually tracked scopes: a few megabytes with the longest topic names.
+    pub const TRACKED_MAX: usize = 10_000;
 
-    /// Has everything stand for scopes that are too many. Topics may come and go without end while ZooKeeper is away.
+    /// Collapses an oversized set to `All`. Topic churn is unbounded while ZooKeeper is unavailable.
     pub fn bound(scopes: &mut BTreeSet<Scope>) {
-        if scopes.len() > Scope::REMEMBERED_MAX {
+        if scopes.len() > Scope::TRACKED_MAX {
             *scopes = BTreeSet::from([Scope::All]);
         }
     }
 
-    /// The smallest scope that the entity is in.
-    pub fn of_entity(entity: &Entity) -> Scope {
+    /// Returns the smallest scope that contains the entity.
+    pub fn for_entity(entity: &Entity) -> Scope {
         match entity {
             Entity::Topic(name) | Entity::Partition(name, _) | Entity::TopicConfig(name, _) => {
                 Scope::Topic(name.clone())
@@ -40,7 +40,7 @@ impl Scope {
         }
     }
 
-    /// Adds what a changed znode touches.
+    /// Adds the scopes that a change of the znode at `path` affects.
     pub fn add_path(path: &str, scopes: &mut BTreeSet<Scope>) {
         let mut segments = path.split('/').skip(1);
         let mut next = || segments.next().unwrap_or_default();
@@ -64,7 +64,7 @@ impl Scope {
         scopes.extend(kinds.iter().map(|kind| Scope::Kind(*kind)));
     }
 
-    /// Adds where a record that is about to be replayed on `image` changes what ZooKeeper holds as well, within [`Scope::bound`].
+    /// Like `add_record`, but skips KRaft-only records and applies [`Scope::bound`].
     pub fn add_change(record: &MetadataRecord, image: &MetadataImage, scopes: &mut BTreeSet<Scope>) {
         let is_kraft_only = matches!(
             record,
@@ -78,7 +78,7 @@ impl Scope {
         }
     }
 
-    /// Adds what a record touches that is about to be replayed on `image`.
+    /// Adds the scopes that `record` affects. Call it before replaying the record on `image`.
     pub fn add_record(record: &MetadataRecord, image: &MetadataImage, scopes: &mut BTreeSet<Scope>) {
         let topic = |id| image.topics.name(id).map(|name| Scope::Topic(name.to_owned()));
         let touched = match record {
@@ -104,14 +104,15 @@ impl Scope {
                 Some(Scope::Kind(Kind::Tokens))
             }
             MetadataRecord::RegisterBroker(_) | MetadataRecord::UnregisterBroker(_) => {
-                // What only KRaft can hold may differ once no broker is in ZooKeeper mode.
+                // Entities that only KRaft can store are allowed once no broker is in ZooKeeper mode.
                 scopes.extend([Kind::Acls, Kind::Quotas, Kind::Scram].map(Scope::Kind));
                 Some(Scope::Kind(Kind::Brokers))
             }
             MetadataRecord::FenceBroker(_)
             | MetadataRecord::UnfenceBroker(_)
             | MetadataRecord::BrokerRegistrationChange(_) => Some(Scope::Kind(Kind::Brokers)),
-            // Levels and the migration's state decide what may differ; a transaction may hold anything.
+            // Feature levels and migration state decide which rules apply; a transaction can contain
+            // anything.
             MetadataRecord::FeatureLevel(_)
             | MetadataRecord::ZkMigrationState(_)
             | MetadataRecord::RegisterController(_)
@@ -126,17 +127,17 @@ impl Scope {
 }
 
 impl Diff<'_> {
-    /// Reports every difference of these kinds in one scope to `sink`, and maybe some of other kinds.
-    pub fn within(&self, scope: &Scope, kinds: &BTreeSet<Kind>, sink: &mut dyn Sink) {
+    /// Reports the differences of these kinds within `scope`. May also report other kinds.
+    pub fn for_scope(&self, scope: &Scope, kinds: &BTreeSet<Kind>, sink: &mut dyn DiffSink) {
         match scope {
-            Scope::All => self.all(kinds, sink),
+            Scope::All => self.for_kinds(kinds, sink),
             Scope::Kind(kind) if !kinds.contains(kind) => {}
-            Scope::Kind(kind) => self.of(*kind, sink),
+            Scope::Kind(kind) => self.for_kind(*kind, sink),
             Scope::Topic(name) => {
                 let zookeeper = self.observed.topics.get(name);
                 let kraft = self.wanted.image.topics.get(name);
                 if zookeeper.is_none() && kraft.is_none() {
-                    self.configs_of_no_topic(name, sink);
+                    self.orphaned_configs(name, sink);
                 } else {
                     self.topic(name, zookeeper, kraft, sink);
                 }

@@ -1,28 +1,28 @@
-//! SCRAM credentials. All but the number of iterations is secret.
+//! Diffs SCRAM credentials. Everything except the iteration count is secret.
 
 use kraft_bridge_metadata::image;
 
 use super::kind::Kind;
-use super::sink::{count, together};
-use super::{Diff, Entity, Item, Rule, Sink, Value};
+use super::sink::{count, outer_join};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::legacy::ScramCredential;
-use crate::znode::is_path;
+use crate::znode::is_valid_path;
 
 impl Diff<'_> {
-    pub(super) fn scram(&self, sink: &mut dyn Sink) {
+    pub(super) fn scram(&self, sink: &mut dyn DiffSink) {
         let (observed, wanted) = (&self.observed.scram, &self.wanted.image.scram.0);
         sink.count(Kind::Scram, count(observed.len()), count(wanted.len()));
-        for (key, zookeeper, kraft) in together(observed.iter(), wanted.iter()) {
+        for (key, zookeeper, kraft) in outer_join(observed.iter(), wanted.iter()) {
             let entity = || Entity::Scram(key.0.clone(), key.1);
             match (zookeeper, kraft) {
                 (Some(zookeeper), Some(kraft)) => self.credential(&entity, zookeeper, kraft, sink),
                 (Some(zookeeper), None) => {
-                    sink.item(Item::missing(entity(), iterations(zookeeper.iterations)))
+                    sink.item(DiffItem::missing(entity(), iterations(zookeeper.iterations)))
                 }
                 (None, Some(kraft)) => {
-                    let item = Item::only_in_kraft(entity(), iterations(kraft.iterations));
-                    let has_no_znode = !is_path(&entity().path());
-                    sink.item(item.because(has_no_znode.then_some(Rule::NotRepresentable)));
+                    let item = DiffItem::only_in_kraft(entity(), iterations(kraft.iterations));
+                    let has_no_znode = !is_valid_path(&entity().path());
+                    sink.item(item.with_rule(has_no_znode.then_some(Rule::NotRepresentable)));
                 }
                 (None, None) => {}
             }
@@ -34,7 +34,7 @@ impl Diff<'_> {
         entity: &dyn Fn() -> Entity,
         zookeeper: &ScramCredential,
         kraft: &image::ScramCredential,
-        sink: &mut dyn Sink,
+        sink: &mut dyn DiffSink,
     ) {
         for (field, old, new) in [
             ("salt", &zookeeper.salt, &kraft.salt.0),
@@ -43,16 +43,19 @@ impl Diff<'_> {
         ] {
             let (old, new) = (self.secret(&[old]), self.secret(&[new]));
             if old != new {
-                sink.item(Item::different(entity(), field, old, new));
+                sink.item(DiffItem::different(entity(), field, old, new));
             }
         }
         if zookeeper.iterations != kraft.iterations {
-            let (old, new) = (Value::shown(zookeeper.iterations), Value::shown(kraft.iterations));
-            sink.item(Item::different(entity(), "iterations", old, new));
+            let (old, new) = (
+                DiffValue::plain(zookeeper.iterations),
+                DiffValue::plain(kraft.iterations),
+            );
+            sink.item(DiffItem::different(entity(), "iterations", old, new));
         }
     }
 }
 
-fn iterations(iterations: i32) -> Value {
-    Value::shown(format_args!("a credential of {iterations} iterations"))
+fn iterations(iterations: i32) -> DiffValue {
+    DiffValue::plain(format_args!("a credential with {iterations} iterations"))
 }

@@ -1,26 +1,26 @@
-//! Where a diff reports to, and how two sorted sides are walked.
+//! The receiver of a diff, and a merge join over sorted entities.
 
 use itertools::{EitherOrBoth, Itertools};
 
 use super::kind::Kind;
-use super::{Item, Rule};
+use super::{DiffItem, Rule};
 
-/// Receives what a diff finds.
-pub trait Sink {
-    /// One difference.
-    fn item(&mut self, item: Item);
+/// Receiver of the differences that a diff finds.
+pub trait DiffSink {
+    /// Handles one difference.
+    fn item(&mut self, item: DiffItem);
 
-    /// One difference of that kind, of which there may be one for each partition; `make` makes it, if it is wanted.
-    fn offer(&mut self, _: Kind, rule: Option<Rule>, make: &dyn Fn() -> Item) {
-        self.item(make().because(rule));
+    /// Handles a difference that can occur for every partition. `make` builds it only if it is needed.
+    fn lazy_item(&mut self, _: Kind, rule: Option<Rule>, make: &dyn Fn() -> DiffItem) {
+        self.item(make().with_rule(rule));
     }
 
-    /// So many entities of a kind were looked at on each side.
+    /// Adds to the number of entities of `kind` that were examined in ZooKeeper and in KRaft.
     fn count(&mut self, kind: Kind, zookeeper: u64, kraft: u64);
 }
 
-/// Walks two iterators of sorted keys together.
-pub(super) fn together<K: Ord, A, B>(
+/// Full outer join of two iterators that are sorted by key.
+pub(super) fn outer_join<K: Ord, A, B>(
     left: impl Iterator<Item = (K, A)>,
     right: impl Iterator<Item = (K, B)>,
 ) -> impl Iterator<Item = (K, Option<A>, Option<B>)> {
@@ -32,7 +32,7 @@ pub(super) fn together<K: Ord, A, B>(
         })
 }
 
-/// Numbers of entities as [`Sink::count`] takes them.
+/// Converts a length for [`DiffSink::count`].
 pub(super) fn count(entities: usize) -> u64 {
     u64::try_from(entities).unwrap_or(u64::MAX)
 }

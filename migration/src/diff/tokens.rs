@@ -1,26 +1,26 @@
-//! Delegation tokens.
+//! Diffs delegation tokens.
 
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::image;
 
 use super::kind::Kind;
-use super::sink::{count, together};
-use super::{Diff, Entity, Item, Rule, Sink, Value};
+use super::sink::{count, outer_join};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::legacy::DelegationToken;
 
 const EXPIRY: &str = "expiry timestamp";
 
 impl Diff<'_> {
-    pub(super) fn tokens(&self, sink: &mut dyn Sink) {
+    pub(super) fn tokens(&self, sink: &mut dyn DiffSink) {
         let (observed, wanted) = (&self.observed.tokens, &self.wanted.image.tokens);
         sink.count(Kind::Tokens, count(observed.len()), count(wanted.len()));
-        for (id, zookeeper, kraft) in together(observed.iter(), wanted.iter()) {
+        for (id, zookeeper, kraft) in outer_join(observed.iter(), wanted.iter()) {
             let entity = || Entity::Token(id.clone());
             match (zookeeper, kraft) {
                 (Some(zookeeper), Some(kraft)) => {
                     let expires = kraft.expiration_timestamp;
-                    let is_renewed = self.copied()
+                    let is_renewed = self.is_copied()
                         && zookeeper.expiry_timestamp < expires
                         && expires <= kraft.max_timestamp;
                     let renewed = is_renewed.then_some(Rule::TokenRenewed);
@@ -29,12 +29,12 @@ impl Diff<'_> {
                 (Some(zookeeper), None) => {
                     let expired = zookeeper.has_expired(self.now).then_some(Rule::TokenExpired);
                     let item =
-                        Item::missing(entity(), summary(&zookeeper.owner, zookeeper.expiry_timestamp.0));
-                    sink.item(item.because(expired));
+                        DiffItem::missing(entity(), summary(&zookeeper.owner, zookeeper.expiry_timestamp.0));
+                    sink.item(item.with_rule(expired));
                 }
                 (None, Some(kraft)) => {
                     let value = summary(&kraft.owner, kraft.expiration_timestamp.0);
-                    sink.item(Item::only_in_kraft(entity(), value));
+                    sink.item(DiffItem::only_in_kraft(entity(), value));
                 }
                 (None, None) => {}
             }
@@ -42,8 +42,8 @@ impl Diff<'_> {
     }
 }
 
-fn summary(owner: &str, expires: i64) -> Value {
-    Value::shown(format_args!("a token of {owner} that expires at {expires}"))
+fn summary(owner: &str, expires: i64) -> DiffValue {
+    DiffValue::plain(format_args!("a token owned by {owner} that expires at {expires}"))
 }
 
 fn fields(
@@ -51,22 +51,22 @@ fn fields(
     zookeeper: &DelegationToken,
     kraft: &image::DelegationToken,
     renewed: Option<Rule>,
-    sink: &mut dyn Sink,
+    sink: &mut dyn DiffSink,
 ) {
     let renewers = |renewers: &[String]| {
         let sorted: BTreeSet<&str> = renewers.iter().map(String::as_str).collect();
-        Value::shown(sorted.into_iter().collect::<Vec<_>>().join(", "))
+        DiffValue::plain(sorted.into_iter().collect::<Vec<_>>().join(", "))
     };
     for (field, old, new) in [
         (
             "owner",
-            Value::shown(&zookeeper.owner),
-            Value::shown(&kraft.owner),
+            DiffValue::plain(&zookeeper.owner),
+            DiffValue::plain(&kraft.owner),
         ),
         (
             "requester",
-            Value::shown(&zookeeper.requester),
-            Value::shown(&kraft.requester),
+            DiffValue::plain(&zookeeper.requester),
+            DiffValue::plain(&kraft.requester),
         ),
         (
             "renewers",
@@ -75,23 +75,23 @@ fn fields(
         ),
         (
             "issue timestamp",
-            Value::shown(zookeeper.issue_timestamp),
-            Value::shown(kraft.issue_timestamp),
+            DiffValue::plain(zookeeper.issue_timestamp),
+            DiffValue::plain(kraft.issue_timestamp),
         ),
         (
             "max timestamp",
-            Value::shown(zookeeper.max_timestamp),
-            Value::shown(kraft.max_timestamp),
+            DiffValue::plain(zookeeper.max_timestamp),
+            DiffValue::plain(kraft.max_timestamp),
         ),
         (
             EXPIRY,
-            Value::shown(zookeeper.expiry_timestamp),
-            Value::shown(kraft.expiration_timestamp),
+            DiffValue::plain(zookeeper.expiry_timestamp),
+            DiffValue::plain(kraft.expiration_timestamp),
         ),
     ] {
         if old != new {
             let rule = renewed.filter(|_| field == EXPIRY);
-            sink.item(Item::different(entity(), field, old, new).because(rule));
+            sink.item(DiffItem::different(entity(), field, old, new).with_rule(rule));
         }
     }
 }

@@ -1,39 +1,39 @@
-//! Topics, their partitions and their configs.
+//! Diffs topics, their partitions and their configs.
 
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId};
 
 use super::kind::Kind;
-use super::sink::{count, together};
-use super::{Diff, Entity, Item, Rule, Sink, Value, is_known_to_kraft, was_dual_written};
+use super::sink::{count, outer_join};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule, had_kraft_controller, was_dual_written};
 use crate::legacy::{Partition, Topic};
 use crate::translate::ids;
 
-/// Fields of a partition that its topic's znode holds. The others are in the znode of its state.
+/// Partition fields stored in the topic znode. The other fields are in the state znode.
 pub(crate) const ASSIGNMENT_FIELDS: [&str; 3] = ["replicas", "adding replicas", "removing replicas"];
 
 impl Diff<'_> {
-    /// Every topic, with its partitions and configs, and the configs of topics that do not exist.
-    pub(super) fn topics(&self, sink: &mut dyn Sink) {
+    /// Diffs all topics with their partitions and configs, and then the orphaned topic configs.
+    pub(super) fn topics(&self, sink: &mut dyn DiffSink) {
         let observed = self
             .observed
             .topics
             .iter()
             .map(|(name, topic)| (name.as_str(), topic));
-        for (name, zookeeper, kraft) in together(observed, self.wanted.image.topics.iter()) {
+        for (name, zookeeper, kraft) in outer_join(observed, self.wanted.image.topics.iter()) {
             self.topic(name, zookeeper, kraft, sink);
         }
-        self.configs_without_topic(sink);
+        self.all_orphaned_configs(sink);
     }
 
-    /// One topic, with its partitions and configs.
+    /// Diffs one topic with its partitions and configs.
     pub fn topic(
         &self,
         name: &str,
         zookeeper: Option<&Topic>,
         kraft: Option<&image::Topic>,
-        sink: &mut dyn Sink,
+        sink: &mut dyn DiffSink,
     ) {
         let entity = || Entity::Topic(name.to_owned());
         if self.observed.pending_deletions.contains(name) {
@@ -48,78 +48,81 @@ impl Diff<'_> {
             }
             (Some(zookeeper), None) => {
                 let ignored = (!zookeeper.has_replicas()).then_some(Rule::NoAssignment);
-                let item = Item::missing(entity(), self.summary_of_observed(name, zookeeper));
-                sink.item(item.because(ignored));
+                let item = DiffItem::missing(entity(), self.observed_summary(name, zookeeper));
+                sink.item(item.with_rule(ignored));
             }
-            (None, Some(kraft)) => {
-                sink.item(Item::only_in_kraft(entity(), self.summary_of_wanted(name, kraft)))
-            }
+            (None, Some(kraft)) => sink.item(DiffItem::only_in_kraft(
+                entity(),
+                self.wanted_summary(name, kraft),
+            )),
             (None, None) => {}
         }
     }
 
-    /// A topic that ZooKeeper mode was about to delete must not be in KRaft.
+    /// Checks that a topic pending deletion in ZooKeeper does not exist in KRaft.
     fn deleted_topic(
         &self,
         name: &str,
         zookeeper: Option<&Topic>,
         kraft: Option<&image::Topic>,
-        sink: &mut dyn Sink,
+        sink: &mut dyn DiffSink,
     ) {
         let entity = Entity::Topic(name.to_owned());
         sink.count(Kind::Topics, zookeeper.is_some().into(), kraft.is_some().into());
         match (zookeeper, kraft) {
             (Some(zookeeper), None) => {
-                let item = Item::missing(entity, self.summary_of_observed(name, zookeeper));
-                sink.item(item.because(Rule::PendingDeletion));
-                // The next topic of that name would get them.
+                let item = DiffItem::missing(entity, self.observed_summary(name, zookeeper));
+                sink.item(item.with_rule(Rule::PendingDeletion));
+                // A new topic with the same name would inherit these configs.
                 if self.wanted.topic_configs(name).is_some() {
-                    self.configs_of_no_topic(name, sink);
+                    self.orphaned_configs(name, sink);
                 }
             }
             (_, Some(_)) => {
-                let (yes, no) = (Value::shown("to be deleted"), Value::shown("to be kept"));
-                sink.item(Item::different(entity, "deletion", yes, no));
+                let (yes, no) = (DiffValue::plain("to be deleted"), DiffValue::plain("to be kept"));
+                sink.item(DiffItem::different(entity, "deletion", yes, no));
             }
             (None, None) => {}
         }
     }
 
-    fn topic_id(&self, name: &str, zookeeper: &Topic, kraft: &image::Topic, sink: &mut dyn Sink) {
+    fn topic_id(&self, name: &str, zookeeper: &Topic, kraft: &image::Topic, sink: &mut dyn DiffSink) {
         if zookeeper.id == Some(kraft.id) {
             return;
         }
         let cluster_id = self.observed.cluster_id.as_deref().unwrap_or_default();
         let derived = zookeeper.id.is_none() && ids::topic_id(cluster_id, name, zookeeper) == kraft.id;
-        let zookeeper = zookeeper.id.map_or_else(|| Value::shown("none"), Value::shown);
-        let item = Item::different(
+        let zookeeper = zookeeper
+            .id
+            .map_or_else(|| DiffValue::plain("none"), DiffValue::plain);
+        let item = DiffItem::different(
             Entity::Topic(name.to_owned()),
             "id",
             zookeeper,
-            Value::shown(kraft.id),
+            DiffValue::plain(kraft.id),
         );
-        sink.item(item.because(derived.then_some(Rule::DerivedTopicId)));
+        sink.item(item.with_rule(derived.then_some(Rule::DerivedTopicId)));
     }
 
-    fn partitions(&self, topic: &str, zookeeper: &Topic, kraft: &image::Topic, sink: &mut dyn Sink) {
+    fn partitions(&self, topic: &str, zookeeper: &Topic, kraft: &image::Topic, sink: &mut dyn DiffSink) {
         sink.count(
             Kind::Partitions,
             count(zookeeper.partitions.len()),
             count(kraft.partitions.len()),
         );
-        for (id, zookeeper, kraft) in together(zookeeper.partitions.iter(), kraft.partitions.iter()) {
+        for (id, zookeeper, kraft) in outer_join(zookeeper.partitions.iter(), kraft.partitions.iter()) {
             let entity = || Entity::Partition(topic.to_owned(), *id);
             match (zookeeper, kraft) {
                 (Some(zookeeper), Some(kraft)) => self.partition(topic, *id, zookeeper, kraft, sink),
                 (Some(zookeeper), None) => {
                     let unassigned = zookeeper.replicas.is_empty() && zookeeper.state.is_some();
                     let ignored = unassigned.then_some(Rule::NoAssignment);
-                    let value = Value::shown(format_args!("replicas {}", List(&zookeeper.replicas)));
-                    sink.item(Item::missing(entity(), value).because(ignored));
+                    let value = DiffValue::plain(format_args!("replicas {}", List(&zookeeper.replicas)));
+                    sink.item(DiffItem::missing(entity(), value).with_rule(ignored));
                 }
                 (None, Some(kraft)) => {
-                    let value = Value::shown(format_args!("replicas {}", List(&kraft.replicas)));
-                    sink.item(Item::only_in_kraft(entity(), value));
+                    let value = DiffValue::plain(format_args!("replicas {}", List(&kraft.replicas)));
+                    sink.item(DiffItem::only_in_kraft(entity(), value));
                 }
                 (None, None) => {}
             }
@@ -132,30 +135,30 @@ impl Diff<'_> {
         id: PartitionId,
         zookeeper: &Partition,
         kraft: &image::Partition,
-        sink: &mut dyn Sink,
+        sink: &mut dyn DiffSink,
     ) {
         let entity = || Entity::Partition(topic.to_owned(), id);
-        let pair = Pair {
+        let pair = PartitionPair {
             zookeeper,
             kraft,
-            copied: self.copied(),
-            translated: self.translated(),
+            copied: self.is_copied(),
+            translated: self.is_translated(),
             dual_written: was_dual_written(self.observed),
-            begun_leaderless: self.copied() && !is_known_to_kraft(self.observed),
+            started_leaderless: self.is_copied() && !had_kraft_controller(self.observed),
         };
         let completed = pair
             .reassignment_completed()
             .then_some(Rule::ReassignmentCompleted);
         if zookeeper.replicas != kraft.replicas {
-            let item = Item::different(
+            let item = DiffItem::different(
                 entity(),
                 ASSIGNMENT_FIELDS[0],
                 list(&zookeeper.replicas),
                 list(&kraft.replicas),
             );
-            sink.item(item.because(completed));
+            sink.item(item.with_rule(completed));
         }
-        let (old, new) = (zookeeper.reassigned.as_deref(), kraft.reassignment.as_deref());
+        let (old, new) = (zookeeper.reassignment.as_deref(), kraft.reassignment.as_deref());
         let adding = (old.map(|lists| &*lists.adding), new.map(|lists| &*lists.adding));
         let removing = (
             old.map(|lists| &*lists.removing),
@@ -164,20 +167,20 @@ impl Diff<'_> {
         for (field, (old, new)) in ASSIGNMENT_FIELDS[1..].iter().zip([adding, removing]) {
             let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
             if !same_set(old, new) {
-                sink.item(Item::different(entity(), field, list(old), list(new)).because(completed));
+                sink.item(DiffItem::different(entity(), field, list(old), list(new)).with_rule(completed));
             }
         }
-        if pair.moved_on() {
-            sink.offer(Kind::Partitions, Some(Rule::LeadershipMovedOn), &|| {
+        if pair.has_advanced() {
+            sink.lazy_item(Kind::Partitions, Some(Rule::LeadershipMovedOn), &|| {
                 let (old, new) = (pair.observed_leadership(), pair.wanted_leadership());
-                Item::different(entity(), "leadership", old, new)
+                DiffItem::different(entity(), "leadership", old, new)
             });
         } else {
             pair.leadership(&entity, sink);
         }
     }
 
-    fn summary_of_observed(&self, name: &str, topic: &Topic) -> Value {
+    fn observed_summary(&self, name: &str, topic: &Topic) -> DiffValue {
         let configs = self.observed.topic_configs.get(name);
         summary(
             topic.id.map(|id| id.to_string()),
@@ -186,7 +189,7 @@ impl Diff<'_> {
         )
     }
 
-    fn summary_of_wanted(&self, name: &str, topic: &image::Topic) -> Value {
+    fn wanted_summary(&self, name: &str, topic: &image::Topic) -> DiffValue {
         let configs = self.wanted.topic_configs(name);
         summary(
             Some(topic.id.to_string()),
@@ -196,27 +199,27 @@ impl Diff<'_> {
     }
 }
 
-fn summary(id: Option<String>, partitions: usize, configs: usize) -> Value {
+fn summary(id: Option<String>, partitions: usize, configs: usize) -> DiffValue {
     let id = id.unwrap_or_else(|| "none".to_owned());
-    Value::shown(format_args!(
+    DiffValue::plain(format_args!(
         "id {id}, {partitions} partitions, {configs} configs"
     ))
 }
 
-/// One partition as both sides have it.
-struct Pair<'a> {
+/// One partition as stored in ZooKeeper and in KRaft.
+struct PartitionPair<'a> {
     zookeeper: &'a Partition,
     kraft: &'a image::Partition,
     copied: bool,
     translated: bool,
-    /// Whether a migrating controller has ever written ZooKeeper: the version of the state's znode then counts its
-    /// writes, and KRaft's partition epoch the changes, of which one write may hold several.
+    /// True if a KRaft controller has ever written to ZooKeeper. The state znode's version then counts
+    /// writes, and one write can contain several increments of KRaft's partition epoch.
     dual_written: bool,
-    /// Whether KRaft began with the partition as it is in ZooKeeper, and with nobody leading it.
-    begun_leaderless: bool,
+    /// True if KRaft started from ZooKeeper's state of the partition, but without a leader.
+    started_leaderless: bool,
 }
 
-impl Pair<'_> {
+impl PartitionPair<'_> {
     fn observed_epochs(&self) -> (LeaderEpoch, PartitionEpoch) {
         let state = self.zookeeper.state.as_ref();
         state.map_or((LeaderEpoch(0), PartitionEpoch(0)), |state| {
@@ -224,45 +227,45 @@ impl Pair<'_> {
         })
     }
 
-    /// Whether KRaft has gone on with the partition since it took over, and by no more than its own rules allow.
-    fn moved_on(&self) -> bool {
+    /// Returns whether the partition has advanced in KRaft since the migration, by valid transitions only.
+    fn has_advanced(&self) -> bool {
         let observed = self.observed_epochs();
         let wanted = (self.kraft.leader_epoch, self.kraft.partition_epoch);
-        let grown = if self.dual_written {
-            wanted.0 > observed.0 || (wanted.0 == observed.0 && self.has_another_isr())
+        let advanced = if self.dual_written {
+            wanted.0 > observed.0 || (wanted.0 == observed.0 && self.isr_differs())
         } else {
-            // Whoever changes the leader changes the partition.
+            // Every leader change also increments the partition epoch.
             let changes = i64::from(wanted.1.0) - i64::from(observed.1.0);
             let leaders = self.new_leader_epochs();
             leaders >= 0 && changes >= leaders
         };
-        self.copied && wanted != observed && grown && self.is_led_as_kraft_does()
+        self.copied && wanted != observed && advanced && self.is_leadership_valid()
     }
 
     fn new_leader_epochs(&self) -> i64 {
         i64::from(self.kraft.leader_epoch.0) - i64::from(self.observed_epochs().0.0)
     }
 
-    fn has_another_isr(&self) -> bool {
+    fn isr_differs(&self) -> bool {
         !same_set(&self.kraft.isr, self.isr_as_stored())
     }
 
-    /// A leader epoch has one leader only, who is in sync, and only replicas ever join the ISR.
-    fn is_led_as_kraft_does(&self) -> bool {
+    /// Checks that an epoch has one leader, that the leader is in sync, and that only replicas join the ISR.
+    fn is_leadership_valid(&self) -> bool {
         let kraft = self.kraft;
         let observed = self.observed_leader().or_else(|| self.leader_without_state());
-        let of_this_epoch = kraft.leader == observed;
-        let led = match kraft.leader {
-            None => self.may_be_led(),
-            Some(_) if kraft.leader_epoch == self.observed_epochs().0 => of_this_epoch,
+        let same_leader = kraft.leader == observed;
+        let is_valid = match kraft.leader {
+            None => self.has_leader_candidate(),
+            Some(_) if kraft.leader_epoch == self.observed_epochs().0 => same_leader,
             Some(leader) => kraft.isr.contains(&leader) && !self.was_elected_uncleanly(leader),
         };
-        let joined = |id: &NodeId| kraft.replicas.contains(id) || self.isr_as_stored().contains(id);
-        led && kraft.isr.iter().all(joined)
+        let may_be_in_isr = |id: &NodeId| kraft.replicas.contains(id) || self.isr_as_stored().contains(id);
+        is_valid && kraft.isr.iter().all(may_be_in_isr)
     }
 
-    /// Whether KRaft knows of a replica that may lead, unless ZooKeeper knew of none either.
-    fn may_be_led(&self) -> bool {
+    /// Returns whether KRaft has a leader candidate, or ZooKeeper had none either.
+    fn has_leader_candidate(&self) -> bool {
         let kraft = self.kraft;
         let eligible = kraft.eligible.iter();
         let eligible = eligible.flat_map(|lists| lists.replicas.iter().chain(&lists.last_known));
@@ -270,11 +273,12 @@ impl Pair<'_> {
         candidates.any(|id| kraft.replicas.contains(id)) || self.zookeeper.in_sync().next().is_none()
     }
 
-    /// Whether a leader that KRaft has elected lacks messages. KRaft says so itself until another replica joins the ISR. Only
-    /// under a leader do replicas join it, so that the first one comes from ZooKeeper's.
+    /// Returns whether KRaft elected a leader that may be missing messages. KRaft marks the partition as
+    /// recovering until another replica joins the ISR. Replicas join only under a leader, so the first leader
+    /// must come from ZooKeeper's ISR.
     fn was_elected_uncleanly(&self, leader: NodeId) -> bool {
-        let is_first = self.begun_leaderless && self.new_leader_epochs() == 1;
-        // The only replica never gets another ISR, which would end that: a killed broker's has it for good.
+        let is_first = self.started_leaderless && self.new_leader_epochs() == 1;
+        // A single-replica partition never changes its ISR, so after an unclean shutdown it stays recovering.
         let recovers = self.kraft.recovery == LeaderRecovery::Recovering
             && !self.was_recovering()
             && self.kraft.replicas.len() > 1;
@@ -291,46 +295,54 @@ impl Pair<'_> {
         self.zookeeper.state.as_ref().and_then(|state| state.leader)
     }
 
-    /// Whom Kafka's own migration lets lead a partition that has no state.
+    /// Returns the leader that Kafka's own migration picks for a partition without a state znode.
     fn leader_without_state(&self) -> Option<NodeId> {
         let replicas = &self.zookeeper.replicas;
-        let without = self.translated && self.zookeeper.state.is_none();
-        replicas.first().copied().filter(|_| without)
+        let has_no_state = self.translated && self.zookeeper.state.is_none();
+        replicas.first().copied().filter(|_| has_no_state)
     }
 
-    /// Whether the reassignment that ran in ZooKeeper mode has come to its end in KRaft.
+    /// Returns whether the reassignment that was in progress in ZooKeeper mode has completed in KRaft.
     fn reassignment_completed(&self) -> bool {
-        let Some(lists) = self.zookeeper.reassigned.as_deref() else {
+        let Some(lists) = self.zookeeper.reassignment.as_deref() else {
             return false;
         };
-        let stayed = self
+        let target = self
             .zookeeper
             .replicas
             .iter()
             .filter(|id| !lists.removing.contains(id));
-        self.moved_on() && self.kraft.reassignment.is_none() && stayed.eq(self.kraft.replicas.iter())
+        self.has_advanced() && self.kraft.reassignment.is_none() && target.eq(self.kraft.replicas.iter())
     }
 
-    /// Leader, epochs, ISR and recovery, field by field.
-    fn leadership(&self, entity: &dyn Fn() -> Entity, sink: &mut dyn Sink) {
+    /// Diffs the leader, the epochs, the ISR and the recovery state individually.
+    fn leadership(&self, entity: &dyn Fn() -> Entity, sink: &mut dyn DiffSink) {
         let (leader_epoch, partition_epoch) = self.observed_epochs();
         self.leader(entity, sink);
         if leader_epoch != self.kraft.leader_epoch {
-            let (old, new) = (Value::shown(leader_epoch), Value::shown(self.kraft.leader_epoch));
-            sink.item(Item::different(entity(), "leader epoch", old, new));
+            let (old, new) = (
+                DiffValue::plain(leader_epoch),
+                DiffValue::plain(self.kraft.leader_epoch),
+            );
+            sink.item(DiffItem::different(entity(), "leader epoch", old, new));
         }
         if partition_epoch != self.kraft.partition_epoch {
-            let counted = (self.dual_written || !self.translated).then_some(Rule::PartitionEpochCounted);
-            sink.offer(Kind::Partitions, counted, &|| {
+            let rule = (self.dual_written || !self.translated).then_some(Rule::PartitionEpochCounted);
+            sink.lazy_item(Kind::Partitions, rule, &|| {
                 let (old, new) = (partition_epoch, self.kraft.partition_epoch);
-                Item::different(entity(), "partition epoch", Value::shown(old), Value::shown(new))
+                DiffItem::different(
+                    entity(),
+                    "partition epoch",
+                    DiffValue::plain(old),
+                    DiffValue::plain(new),
+                )
             });
         }
         self.isr(entity, sink);
         let observed = self.was_recovering();
         let wanted = self.kraft.recovery == LeaderRecovery::Recovering;
         if observed != wanted {
-            sink.item(Item::different(
+            sink.item(DiffItem::different(
                 entity(),
                 "recovery",
                 recovery(observed),
@@ -339,7 +351,7 @@ impl Pair<'_> {
         }
     }
 
-    fn leader(&self, entity: &dyn Fn() -> Entity, sink: &mut dyn Sink) {
+    fn leader(&self, entity: &dyn Fn() -> Entity, sink: &mut dyn DiffSink) {
         let observed = self.observed_leader();
         if observed == self.kraft.leader {
             return;
@@ -351,33 +363,33 @@ impl Pair<'_> {
         } else {
             None
         };
-        sink.offer(Kind::Partitions, rule, &|| {
-            Item::different(entity(), "leader", leader(observed), leader(self.kraft.leader))
+        sink.lazy_item(Kind::Partitions, rule, &|| {
+            DiffItem::different(entity(), "leader", leader(observed), leader(self.kraft.leader))
         });
     }
 
-    fn isr(&self, entity: &dyn Fn() -> Entity, sink: &mut dyn Sink) {
+    fn isr(&self, entity: &dyn Fn() -> Entity, sink: &mut dyn DiffSink) {
         let (isr, eligible) = (&*self.kraft.isr, self.kraft.eligible_leader_replicas());
-        // In dual write ZooKeeper has no place for replicas that may lead besides the ISR.
-        let are_told = self.copied && !eligible.is_empty();
-        if !are_told && !self.has_another_isr() {
+        // In dual write, ZooKeeper cannot store eligible leader replicas, so they are not compared.
+        let reports_elr = self.copied && !eligible.is_empty();
+        if !reports_elr && !self.isr_differs() {
             return;
         }
         let in_sync: NodeIds = self.zookeeper.in_sync().collect();
         let rule = if isr.is_empty() && !eligible.is_empty() && same_set(eligible, &in_sync) {
             Some(Rule::IsrAsElr)
         } else if self.translated && eligible.is_empty() && same_set(isr, &in_sync) {
-            Some(Rule::IsrMended)
+            Some(Rule::IsrRepaired)
         } else {
             None
         };
-        sink.offer(Kind::Partitions, rule, &|| {
+        sink.lazy_item(Kind::Partitions, rule, &|| {
             let wanted = if eligible.is_empty() {
                 list(isr)
             } else {
-                Value::shown(format_args!("{}, eligible {}", List(isr), List(eligible)))
+                DiffValue::plain(format_args!("{}, eligible {}", List(isr), List(eligible)))
             };
-            Item::different(entity(), "isr", list(self.isr_as_stored()), wanted)
+            DiffItem::different(entity(), "isr", list(self.isr_as_stored()), wanted)
         });
     }
 
@@ -388,7 +400,7 @@ impl Pair<'_> {
             .map_or(&self.zookeeper.replicas, |state| &state.isr)
     }
 
-    fn observed_leadership(&self) -> Value {
+    fn observed_leadership(&self) -> DiffValue {
         let (leader_epoch, partition_epoch) = self.observed_epochs();
         leadership(
             self.observed_leader(),
@@ -398,7 +410,7 @@ impl Pair<'_> {
         )
     }
 
-    fn wanted_leadership(&self) -> Value {
+    fn wanted_leadership(&self) -> DiffValue {
         let kraft = self.kraft;
         leadership(
             kraft.leader,
@@ -409,27 +421,32 @@ impl Pair<'_> {
     }
 }
 
-fn leadership(of: Option<NodeId>, leader_epoch: LeaderEpoch, epoch: PartitionEpoch, isr: &[NodeId]) -> Value {
+fn leadership(
+    leader_id: Option<NodeId>,
+    leader_epoch: LeaderEpoch,
+    epoch: PartitionEpoch,
+    isr: &[NodeId],
+) -> DiffValue {
     let isr = List(isr);
-    Value::shown(format_args!(
+    DiffValue::plain(format_args!(
         "leader {}, leader epoch {leader_epoch}, partition epoch {epoch}, isr {isr}",
-        leader(of)
+        leader(leader_id)
     ))
 }
 
-fn leader(id: Option<NodeId>) -> Value {
-    id.map_or_else(|| Value::shown("none"), Value::shown)
+fn leader(id: Option<NodeId>) -> DiffValue {
+    id.map_or_else(|| DiffValue::plain("none"), DiffValue::plain)
 }
 
-fn recovery(recovering: bool) -> Value {
-    Value::shown(if recovering { "recovering" } else { "recovered" })
+fn recovery(recovering: bool) -> DiffValue {
+    DiffValue::plain(if recovering { "recovering" } else { "recovered" })
 }
 
-fn list(ids: &[NodeId]) -> Value {
-    Value::shown(List(ids))
+fn list(ids: &[NodeId]) -> DiffValue {
+    DiffValue::plain(List(ids))
 }
 
-/// Ids as `1,2,3`.
+/// Formats ids as `1,2,3`.
 struct List<'a>(&'a [NodeId]);
 
 impl std::fmt::Display for List<'_> {
@@ -444,7 +461,7 @@ impl std::fmt::Display for List<'_> {
     }
 }
 
-/// Whether two short lists hold the same, in whatever order and however often.
+/// Returns whether two short lists have the same elements, ignoring order and duplicates.
 fn same_set(a: &[NodeId], b: &[NodeId]) -> bool {
     a == b || (a.iter().all(|id| b.contains(id)) && b.iter().all(|id| a.contains(id)))
 }

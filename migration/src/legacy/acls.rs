@@ -8,75 +8,73 @@ pub use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 pub use kraft_bridge_metadata::records::{AclOperation, AclPermission, PatternType, ResourceType};
 use serde_json::{Map, Value, json};
 
+use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
-use super::notes::Notes;
 
-/// The resource type that a path segment names; noted when there is none.
+/// Parses the resource type in a path segment, and reports a blocker if it is unknown.
 ///
-/// Kafka skips directories it does not know. A DENY may be in them, so we do not.
-/// The case must match: the authorizer reads `Topic` and never `topic`.
-pub(super) fn resource_type(segment: &str, notes: &mut Notes<'_>) -> Option<ResourceType> {
+/// Kafka skips unknown types, but they may contain DENY entries, so they must not be dropped silently.
+/// Matching is case-sensitive: the authorizer reads `Topic` and never `topic`.
+pub(super) fn resource_type(segment: &str, sink: &mut FindingSink<'_>) -> Option<ResourceType> {
     let found = ResourceType::ALL
         .iter()
         .copied()
         .find(|kind| kind.name() == segment);
     if found.is_none() {
-        notes.blocker(
+        sink.blocker(
             "unknown-acl-resource-type",
-            format!("{segment:?} is no resource type of Kafka's, so its ACLs can't be carried"),
-            "refused: remove the ACLs with the tool that made them",
+            format!("unknown ACL resource type {segment:?}; its ACLs cannot be migrated"),
+            "remove these ACLs with the tool that created them",
         );
     }
     found
 }
 
-/// The entries of one resource. One bad entry is noted and does not hide the others.
-pub(super) fn decode(data: &[u8], notes: &mut Notes<'_>) -> BTreeSet<Acl> {
-    let Some(object) = json::object(data, notes) else {
+/// Decodes the entries of one resource. An invalid entry is reported and the others are kept.
+pub(super) fn decode(data: &[u8], sink: &mut FindingSink<'_>) -> BTreeSet<Acl> {
+    let Some(object) = json::object(data, sink) else {
         return BTreeSet::new();
     };
     if object.is_empty() {
         return BTreeSet::new();
     }
-    if required(&object, "version", int, notes).is_some_and(|version| version != 1) {
-        notes.undecodable("version is not 1");
+    if required(&object, "version", int, sink).is_some_and(|version| version != 1) {
+        sink.undecodable("unsupported version (expected 1)");
     }
-    let Some(entries) = required(&object, "acls", Value::as_array, notes) else {
+    let Some(entries) = required(&object, "acls", Value::as_array, sink) else {
         return BTreeSet::new();
     };
     let mut acls = BTreeSet::new();
     for entry in entries {
-        let Some(acl) = entry.as_object().and_then(|entry| decode_entry(entry, notes)) else {
-            notes.undecodable(format_args!("ACL {entry}"));
+        let Some(acl) = entry.as_object().and_then(|entry| decode_entry(entry, sink)) else {
+            sink.undecodable(format_args!("invalid ACL {entry}"));
             continue;
         };
         if !acls.insert(acl) {
-            notes.info(
-                "duplicate-acl",
-                format!("the ACL {entry} is there twice"),
-                "carried once",
-            );
+            sink.info("duplicate-acl", format!("duplicate ACL {entry}"), "migrated once");
         }
     }
     acls
 }
 
-/// Notes the entries of a znode that lies below a resource's.
+/// Reports the entries of a znode that is nested under a resource's znode.
 ///
-/// They are of a resource whose name has a slash. Kafka 0.11 and 1.0 make them with all their parents, later releases if there
-/// are ACLs on the name before the slash. Brokers heed them when they are made, and do not find them when they start.
-pub(super) fn look_below(data: &[u8], notes: &mut Notes<'_>) {
-    if !decode(data, notes).is_empty() {
-        notes.blocker(
+/// They belong to a resource whose name contains a slash. Kafka 0.11 and 1.0 create such znodes with all
+/// their parents; later releases only if the name before the slash has ACLs. Running brokers enforce them,
+/// but do not load them at startup.
+pub(super) fn check_nested(data: &[u8], sink: &mut FindingSink<'_>) {
+    if !decode(data, sink).is_empty() {
+        sink.blocker(
             "acl-on-name-with-slash",
-            "ACLs on a name with a slash: brokers that run may heed them, and forget them when they are restarted",
-            "refused: delete the znode with zookeeper-shell.sh, and if the ACLs are wanted add them with kafka-acls.sh once the \
-             migration is over: KRaft can hold them",
+            "ACLs are set on a resource name that contains a slash; running brokers may enforce them, but \
+             lose them on restart",
+            "delete the znode with zookeeper-shell.sh. If the ACLs are needed, add them with kafka-acls.sh \
+             after the migration; KRaft supports such names",
         );
     }
 }
 
-/// The payload that holds these entries.
+/// Encodes the entries of one resource as a znode payload.
 pub(crate) fn encode(acls: &BTreeSet<Acl>) -> Vec<u8> {
     let kept = if mutant!(WritesFirstAclAlone) {
         1
@@ -96,24 +94,24 @@ fn encode_entry(acl: &Acl) -> Value {
     })
 }
 
-/// What tells brokers that the ACLs of a resource have changed, as 2.5 and newer read it.
+/// Encodes the ACL change notification for a resource, in the format of Kafka 2.5 and later.
 pub(crate) fn encode_change(pattern: &ResourcePattern) -> Vec<u8> {
-    let resource_type = constant(pattern.resource_type.name());
+    let resource_type = to_constant_case(pattern.resource_type.name());
     let text = match pattern.pattern_type {
         PatternType::Literal => format!("{resource_type}:{}", pattern.name),
         PatternType::Prefixed => json!({
             "version": 1,
             "resourceType": resource_type,
             "name": pattern.name,
-            "patternType": constant(pattern.pattern_type.name()),
+            "patternType": to_constant_case(pattern.pattern_type.name()),
         })
         .to_string(),
     };
     text.into_bytes()
 }
 
-/// `TransactionalId` as Java names a constant: `TRANSACTIONAL_ID`.
-fn constant(name: &str) -> String {
+/// Converts `TransactionalId` to the Java constant name `TRANSACTIONAL_ID`.
+fn to_constant_case(name: &str) -> String {
     let mut constant = String::new();
     for letter in name.chars() {
         if letter.is_uppercase() && !constant.is_empty() {
@@ -124,11 +122,11 @@ fn constant(name: &str) -> String {
     constant
 }
 
-fn decode_entry(entry: &Map<String, Value>, notes: &mut Notes<'_>) -> Option<Acl> {
+fn decode_entry(entry: &Map<String, Value>, sink: &mut FindingSink<'_>) -> Option<Acl> {
     let text = |key: &str| entry.get(key).and_then(Value::as_str);
     let principal = text("principal")?;
     if principal.split_once(':').is_none_or(|(kind, _)| kind.is_empty()) {
-        notes.undecodable(format_args!(
+        sink.undecodable(format_args!(
             "principal {principal:?} is not of the form Type:name"
         ));
     }
@@ -140,7 +138,7 @@ fn decode_entry(entry: &Map<String, Value>, notes: &mut Notes<'_>) -> Option<Acl
     })
 }
 
-/// The value of that name, whatever its case, as Kafka reads it.
+/// Looks up a value by name, ignoring case as Kafka does.
 fn by_name<T: Copy>(all: &[T], name: impl Fn(T) -> &'static str, text: &str) -> Option<T> {
     all.iter()
         .copied()

@@ -2,27 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_config::protocol_of_listener_name;
+use kraft_bridge_config::protocol_for_listener_name;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::BrokerEpoch;
 use serde_json::{Map, Value};
 
+use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
-use super::notes::Notes;
 use crate::znode::Stat;
 
 /// One advertised listener of a broker.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Endpoint {
-    /// Host, IPv6 without brackets.
+    /// Host name or address; IPv6 addresses have no brackets.
     pub host: String,
     /// Port.
     pub port: u16,
-    /// How the listener is secured.
+    /// Security protocol of the listener.
     pub security_protocol: SecurityProtocol,
 }
 
-/// A broker that was alive when the capture was made.
+/// A broker that was registered at the time of the capture.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Broker {
     /// Version of its payload, 1 to 5.
@@ -35,12 +35,12 @@ pub struct Broker {
     pub epoch: BrokerEpoch,
 }
 
-pub(super) fn decode(data: &[u8], stat: &Stat, notes: &mut Notes<'_>) -> Option<Broker> {
-    let object = json::object(data, notes)?;
-    let payload_version = required(&object, "version", int, notes)?;
+pub(super) fn decode(data: &[u8], stat: &Stat, sink: &mut FindingSink<'_>) -> Option<Broker> {
+    let object = json::object(data, sink)?;
+    let payload_version = required(&object, "version", int, sink)?;
     let endpoints = match object.get("endpoints") {
-        Some(endpoints) => decode_endpoints(endpoints, &object, notes),
-        None => decode_only_endpoint(&object, notes),
+        Some(endpoints) => decode_endpoints(endpoints, &object, sink),
+        None => decode_v1_endpoint(&object, sink),
     };
     Some(Broker {
         payload_version,
@@ -54,7 +54,7 @@ pub(super) fn decode(data: &[u8], stat: &Stat, notes: &mut Notes<'_>) -> Option<
 fn decode_endpoints(
     endpoints: &Value,
     object: &Map<String, Value>,
-    notes: &mut Notes<'_>,
+    sink: &mut FindingSink<'_>,
 ) -> BTreeMap<String, Endpoint> {
     let mut listeners = BTreeMap::new();
     for endpoint in endpoints.as_array().into_iter().flatten() {
@@ -62,10 +62,10 @@ fn decode_endpoints(
             Ok((name, endpoint)) => {
                 listeners.insert(name.to_owned(), endpoint);
             }
-            Err(problem) => notes.warning(
+            Err(problem) => sink.warning(
                 "odd-endpoint",
                 problem,
-                "not carried; brokers register their listeners anew",
+                "not migrated; brokers register their listeners again at startup",
             ),
         }
     }
@@ -83,16 +83,16 @@ fn decode_endpoint<'a>(
         Some((name, host, port.parse().ok()?))
     });
     let (name, host, port) =
-        parts.ok_or_else(|| format!("{endpoint} is no endpoint of the form LISTENER://host:port"))?;
+        parts.ok_or_else(|| format!("endpoint {endpoint} is not of the form LISTENER://host:port"))?;
     let protocol = object
         .get("listener_security_protocol_map")
         .and_then(|map| map.get(name)?.as_str())
         .unwrap_or(name);
     let security_protocol = security_protocol(protocol).ok_or_else(|| {
-        let hint = protocol_of_listener_name(protocol)
-            .map(|known| format!(": Apache Kafka calls {protocol} {known}"));
+        let hint = protocol_for_listener_name(protocol)
+            .map(|known| format!(": the Apache Kafka name for {protocol} is {known}"));
         format!(
-            "no security protocol is known for listener {name}{}",
+            "unknown security protocol for listener {name}{}",
             hint.unwrap_or_default()
         )
     })?;
@@ -104,10 +104,10 @@ fn decode_endpoint<'a>(
     Ok((name, endpoint))
 }
 
-/// Version 1: one plaintext listener.
-fn decode_only_endpoint(object: &Map<String, Value>, notes: &mut Notes<'_>) -> BTreeMap<String, Endpoint> {
-    let host = required(object, "host", Value::as_str, notes);
-    let port = required(object, "port", |port| int(port)?.try_into().ok(), notes);
+/// Decodes version 1, which has a single plaintext listener.
+fn decode_v1_endpoint(object: &Map<String, Value>, sink: &mut FindingSink<'_>) -> BTreeMap<String, Endpoint> {
+    let host = required(object, "host", Value::as_str, sink);
+    let port = required(object, "port", |port| int(port)?.try_into().ok(), sink);
     host.zip(port)
         .map(|(host, port)| {
             let security_protocol = SecurityProtocol::Plaintext;

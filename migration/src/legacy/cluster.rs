@@ -1,4 +1,4 @@
-//! The whole cluster, and the few znodes that belong to no other noun.
+//! The cluster model, and the cluster-wide znodes that have no module of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,15 +6,15 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, 
 use serde_json::Value;
 
 use super::configs::MIN_INSYNC_REPLICAS;
+use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
-use super::notes::Notes;
 use super::{
     Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, ProducerIdBlock, QuotaEntity, ResourcePattern,
     ScramCredential, ScramMechanism, Topic,
 };
 use crate::finding::Finding;
 
-/// A ZooKeeper-mode cluster, as its znodes describe it. What could not be decoded is not here but in a finding.
+/// A ZooKeeper-mode cluster. Znodes that cannot be decoded are omitted and reported as findings.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LegacyCluster {
     /// `/cluster/id`: opaque text, usually but not always a uuid.
@@ -23,39 +23,41 @@ pub struct LegacyCluster {
     pub controller: Option<ControllerZnode>,
     /// `/controller_epoch`
     pub controller_epoch: Option<i32>,
-    /// `/migration`, left by Kafka's own migration.
+    /// `/migration`, written by a KRaft controller during an online migration.
     pub migration: Option<MigrationZnode>,
-    /// `/brokers/ids`: brokers that were alive.
+    /// `/brokers/ids`: the registered brokers.
     pub brokers: BTreeMap<NodeId, Broker>,
-    /// Paths of the znodes that brokers create as ephemeral (`/controller`, `/brokers/ids/*`) but that are persistent.
+    /// Paths of the znodes that brokers create as ephemeral (`/controller`, `/brokers/ids/*`) but that are
+    /// persistent.
     pub persistent_znodes: BTreeSet<String>,
-    /// `/brokers/topics`, those pending deletion included.
+    /// `/brokers/topics`, including topics pending deletion.
     pub topics: BTreeMap<String, Topic>,
     /// `/admin/delete_topics`
     pub pending_deletions: BTreeSet<String>,
-    /// `/admin/reassign_partitions`: a legacy request that has not been carried out, or not to the end.
+    /// `/admin/reassign_partitions`: a legacy reassignment request that has not completed.
     pub pending_reassignments: Vec<PendingReassignment>,
-    /// `/admin/preferred_replica_election`: a legacy request not yet taken up.
+    /// `/admin/preferred_replica_election`: a legacy election request that has not been processed.
     pub pending_elections: Vec<(String, PartitionId)>,
-    /// `/config/changes` and its like: each notification that something has changed, with the time when it was made.
+    /// Change notifications, such as those in `/config/changes`: creation time by path.
     pub notifications: BTreeMap<String, Timestamp>,
-    /// `/config/topics`: overrides by topic name, also of topics that do not exist.
+    /// `/config/topics`: overrides by topic name, including topics that do not exist.
     pub topic_configs: BTreeMap<String, ConfigMap>,
-    /// `/config/brokers`: overrides by broker, `None` for the default of all. Password values as stored.
+    /// `/config/brokers`: overrides by broker, `None` for the cluster-wide default. Passwords as stored.
     pub broker_configs: BTreeMap<Option<NodeId>, ConfigMap>,
-    /// Broker configs that were taken away because their password could not be opened, as they are stored.
-    pub unopened_passwords: BTreeMap<(Option<NodeId>, String), Secret<String>>,
+    /// Stored values of the broker configs that were removed because they could not be decrypted.
+    pub undecrypted_passwords: BTreeMap<(Option<NodeId>, String), Secret<String>>,
     /// Client quotas: value by quota key.
     pub quotas: BTreeMap<QuotaEntity, BTreeMap<String, f64>>,
     /// SCRAM credentials by user and mechanism.
     pub scram: BTreeMap<(String, ScramMechanism), ScramCredential>,
-    /// Paths of znodes that decode to a user, client or IP address but are not spelled as brokers expect, by entity.
+    /// Paths of znodes that decode to a user, client or IP address but are not spelled as brokers expect, by
+    /// entity.
     pub aliases: BTreeMap<QuotaEntity, BTreeSet<String>>,
     /// ACLs by resource.
     pub acls: BTreeMap<ResourcePattern, BTreeSet<Acl>>,
     /// Delegation tokens by token id.
     pub tokens: BTreeMap<String, DelegationToken>,
-    /// `/latest_producer_id_block`, absent until a producer id was ever handed out.
+    /// `/latest_producer_id_block`; `None` if no producer id has ever been allocated.
     pub producer_ids: Option<ProducerIdBlock>,
     /// `/feature`: finalized levels by feature name.
     pub features: BTreeMap<String, i16>,
@@ -64,7 +66,7 @@ pub struct LegacyCluster {
 }
 
 impl LegacyCluster {
-    /// Topics that live on, by name: all but those pending deletion, and those that no broker has a replica of.
+    /// Iterates over the topics that have replicas and are not pending deletion, in name order.
     pub fn live_topics(&self) -> impl Iterator<Item = (&str, &Topic)> {
         self.topics
             .iter()
@@ -72,7 +74,7 @@ impl LegacyCluster {
             .map(|(name, topic)| (name.as_str(), topic))
     }
 
-    /// The topic of that name, if it lives on.
+    /// Returns the topic if it has replicas and is not pending deletion.
     pub fn live_topic(&self, name: &str) -> Option<&Topic> {
         self.topics.get(name).filter(|topic| self.is_live(name, topic))
     }
@@ -86,22 +88,23 @@ impl LegacyCluster {
 
     /// Returns the live topics that have had leaders but have no id, if any topic of `whole` has one.
     ///
-    /// With an inter-broker protocol of 2.8 or newer every topic gets an id before it has leaders, and with an older one
+    /// With an inter-broker protocol of 2.8 or newer every topic gets an id before it has leaders, and with
+    /// an older one
     /// none does. `whole` is this cluster, or the one that this is a part of.
     pub fn topics_with_lost_id(&self, whole: &LegacyCluster) -> impl Iterator<Item = &str> + use<'_> {
         let has_ids = whole.topics.values().any(|topic| topic.id.is_some());
-        let is_led = |topic: &Topic| {
+        let has_had_leader = |topic: &Topic| {
             topic
                 .partitions
                 .values()
                 .any(|partition| partition.state.is_some())
         };
         self.live_topics()
-            .filter(move |(_, topic)| has_ids && topic.id.is_none() && is_led(topic))
+            .filter(move |(_, topic)| has_ids && topic.id.is_none() && has_had_leader(topic))
             .map(|(name, _)| name)
     }
 
-    /// The highest `min.insync.replicas` that is set for a broker, or for all of them.
+    /// Returns the highest dynamic `min.insync.replicas`, whether per-broker or cluster-wide.
     pub(crate) fn highest_min_insync_replicas(&self) -> Option<u32> {
         let configs = self.broker_configs.values();
         let values = configs.filter_map(|configs| configs.get(MIN_INSYNC_REPLICAS));
@@ -109,39 +112,39 @@ impl LegacyCluster {
     }
 
     fn is_live(&self, name: &str, topic: &Topic) -> bool {
-        topic.has_replicas() && !self.is_doomed(name)
+        topic.has_replicas() && !self.is_pending_deletion(name)
     }
 
-    fn is_doomed(&self, name: &str) -> bool {
+    fn is_pending_deletion(&self, name: &str) -> bool {
         self.pending_deletions.contains(name) && !mutant!(CopiesDoomedTopics)
     }
 }
 
-/// `/controller`: who is the active controller.
+/// `/controller`: the active controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct ControllerZnode {
-    /// Broker, or KRaft node, that holds the office.
+    /// Id of the broker or KRaft node that is the controller.
     pub node: NodeId,
-    /// KRaft leader epoch when a KRaft controller holds it.
+    /// KRaft leader epoch; `None` if the controller is a ZooKeeper-mode broker.
     pub kraft_epoch: Option<i32>,
 }
 
-/// `/migration`: progress of Kafka's own migration.
+/// `/migration`: progress of an online migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationZnode {
-    /// KRaft controller that wrote it last, `None` for −1.
+    /// KRaft controller that last wrote the znode; `None` for −1.
     pub kraft_controller: Option<NodeId>,
-    /// Its epoch, −1 initially.
+    /// Epoch of that controller; initially −1.
     pub kraft_controller_epoch: i32,
-    /// Metadata offset known to be in ZooKeeper, −1 until the copy is complete.
+    /// Last metadata offset written to ZooKeeper (inclusive); −1 until the initial copy is complete.
     pub kraft_metadata_offset: i64,
     /// Epoch of that offset.
     pub kraft_metadata_epoch: i32,
 }
 
 impl ControllerZnode {
-    /// The payload, as Kafka has written it since 3.4. Nobody interprets when it was written.
+    /// Encodes the payload in the format of Kafka 3.4 and later. The timestamp is informational.
     pub fn encode(&self, now: Timestamp) -> Vec<u8> {
         format!(
             r#"{{"version":2,"brokerid":{},"timestamp":"{now}","kraftControllerEpoch":{}}}"#,
@@ -151,18 +154,18 @@ impl ControllerZnode {
         .into_bytes()
     }
 
-    /// Reads a payload.
+    /// Decodes a payload.
     ///
     /// # Errors
     ///
-    /// The finding that the payload is.
+    /// A finding that describes why the payload is invalid.
     pub fn decode(data: &[u8]) -> Result<ControllerZnode, Finding> {
-        strictly("/controller", |notes| decode_controller(data, notes))
+        decode_strict("/controller", |sink| decode_controller(data, sink))
     }
 }
 
 impl MigrationZnode {
-    /// What Kafka's controllers begin with: nobody has written yet.
+    /// The initial value that Kafka's controllers write, before any metadata is written.
     pub const INITIAL: MigrationZnode = MigrationZnode {
         kraft_controller: None,
         kraft_controller_epoch: -1,
@@ -170,30 +173,30 @@ impl MigrationZnode {
         kraft_metadata_epoch: -1,
     };
 
-    /// What the leader of that epoch leaves when ZooKeeper has the cluster again, until the log says so as well. Without it nobody
-    /// could tell that from a ZooKeeper that has lost its data.
-    pub fn given_back(epoch: Epoch) -> MigrationZnode {
+    /// Returns the marker that the leader of `epoch` writes during a rollback, until the log records the
+    /// rollback too. It distinguishes a rollback from a ZooKeeper that has lost its data.
+    pub fn rolled_back(epoch: Epoch) -> MigrationZnode {
         MigrationZnode {
             kraft_controller_epoch: epoch.0,
             ..MigrationZnode::INITIAL
         }
     }
 
-    /// Whether it is [`MigrationZnode::given_back`].
-    pub fn is_given_back(&self) -> bool {
+    /// Returns whether this is the [`MigrationZnode::rolled_back`] marker.
+    pub fn is_rolled_back(&self) -> bool {
         self.kraft_controller.is_none() && self.kraft_controller_epoch >= 0
     }
 
-    /// Where the part of the metadata log ends that ZooKeeper holds; `None` until the copy is complete.
+    /// Returns the exclusive end of the log that ZooKeeper reflects; `None` until the copy is complete.
     pub fn log_end(&self) -> Option<OffsetAndEpoch> {
-        // A log begins with records of its own, so that a copy can't end at offset 0.
+        // A log starts with its own control records, so a copy cannot end at offset 0.
         (self.kraft_metadata_offset > 0).then_some(OffsetAndEpoch {
             epoch: Epoch(self.kraft_metadata_epoch),
             offset: Offset(self.kraft_metadata_offset + 1),
         })
     }
 
-    /// The same, when ZooKeeper holds the log up to there.
+    /// Returns a copy that records that ZooKeeper reflects the log up to `end` (exclusive).
     #[must_use]
     pub fn with_log_end(self, end: OffsetAndEpoch) -> MigrationZnode {
         MigrationZnode {
@@ -203,7 +206,7 @@ impl MigrationZnode {
         }
     }
 
-    /// The payload.
+    /// Encodes the payload.
     pub fn encode(&self) -> Vec<u8> {
         format!(
             r#"{{"version":0,"kraft_controller_id":{},"kraft_controller_epoch":{},"kraft_metadata_offset":{},"kraft_metadata_epoch":{}}}"#,
@@ -215,21 +218,24 @@ impl MigrationZnode {
         .into_bytes()
     }
 
-    /// Reads a payload.
+    /// Decodes a payload.
     ///
     /// # Errors
     ///
-    /// The finding that the payload is.
+    /// A finding that describes why the payload is invalid.
     pub fn decode(data: &[u8]) -> Result<MigrationZnode, Finding> {
-        strictly("/migration", |notes| decode_migration(data, notes))
+        decode_strict("/migration", |sink| decode_migration(data, sink))
     }
 }
 
-/// What the payload holds, or the finding that says why it can't be read.
-fn strictly<T>(path: &str, decode: impl FnOnce(&mut Notes<'_>) -> Option<T>) -> Result<T, Finding> {
+/// Runs `decode` and returns its last finding as the error if it fails.
+fn decode_strict<T>(
+    path: &str,
+    decode: impl FnOnce(&mut FindingSink<'_>) -> Option<T>,
+) -> Result<T, Finding> {
     let mut findings = Vec::new();
-    let decoded = decode(&mut Notes::new(path, &mut findings));
-    decoded.ok_or_else(|| findings.pop().expect("what can't be decoded is noted"))
+    let decoded = decode(&mut FindingSink::new(path, &mut findings));
+    decoded.ok_or_else(|| findings.pop().expect("a failed decode reports a finding"))
 }
 
 /// One partition of a legacy reassignment request.
@@ -239,11 +245,11 @@ pub struct PendingReassignment {
     pub topic: String,
     /// Partition.
     pub partition: PartitionId,
-    /// Replicas it shall have.
+    /// Target replicas.
     pub replicas: Vec<NodeId>,
 }
 
-/// Whether brokers are notified by a znode of that path that a config, an ACL or a token has changed.
+/// Returns whether the path is a change notification for a config, an ACL or a token.
 pub(super) fn is_notification(segments: &[&str]) -> bool {
     matches!(
         segments,
@@ -254,27 +260,27 @@ pub(super) fn is_notification(segments: &[&str]) -> bool {
 }
 
 /// `{"version":"1","id":"…"}`
-pub(super) fn decode_cluster_id(data: &[u8], notes: &mut Notes<'_>) -> Option<String> {
-    let object = json::object(data, notes)?;
-    let id = required(&object, "id", Value::as_str, notes)?;
+pub(super) fn decode_cluster_id(data: &[u8], sink: &mut FindingSink<'_>) -> Option<String> {
+    let object = json::object(data, sink)?;
+    let id = required(&object, "id", Value::as_str, sink)?;
     if id.trim().is_empty() {
-        notes.undecodable("the cluster id is empty");
+        sink.undecodable("the cluster id is empty");
         return None;
     }
     Some(id.to_owned())
 }
 
-/// An object, or the bare broker id of the oldest releases.
-pub(super) fn decode_controller(data: &[u8], notes: &mut Notes<'_>) -> Option<ControllerZnode> {
+/// Decodes a JSON object, or the bare broker id that the oldest releases write.
+pub(super) fn decode_controller(data: &[u8], sink: &mut FindingSink<'_>) -> Option<ControllerZnode> {
     if let Some(id) = json::number_text(data) {
         return Some(ControllerZnode {
             node: NodeId(id),
             kraft_epoch: None,
         });
     }
-    let object = json::object(data, notes)?;
+    let object = json::object(data, sink)?;
     Some(ControllerZnode {
-        node: NodeId(required(&object, "brokerid", int, notes)?),
+        node: NodeId(required(&object, "brokerid", int, sink)?),
         kraft_epoch: object
             .get("kraftControllerEpoch")
             .and_then(int)
@@ -282,32 +288,32 @@ pub(super) fn decode_controller(data: &[u8], notes: &mut Notes<'_>) -> Option<Co
     })
 }
 
-pub(super) fn decode_controller_epoch(data: &[u8], notes: &mut Notes<'_>) -> Option<i32> {
+pub(super) fn decode_controller_epoch(data: &[u8], sink: &mut FindingSink<'_>) -> Option<i32> {
     let epoch = json::number_text(data);
     if epoch.is_none() {
-        notes.undecodable("it is no number");
+        sink.undecodable("not a number");
     }
     epoch
 }
 
-pub(super) fn decode_migration(data: &[u8], notes: &mut Notes<'_>) -> Option<MigrationZnode> {
-    let object = json::object(data, notes)?;
-    if required(&object, "version", int, notes)? != 0 {
-        notes.undecodable("version is not 0");
+pub(super) fn decode_migration(data: &[u8], sink: &mut FindingSink<'_>) -> Option<MigrationZnode> {
+    let object = json::object(data, sink)?;
+    if required(&object, "version", int, sink)? != 0 {
+        sink.undecodable("unsupported version (expected 0)");
         return None;
     }
-    let controller = required(&object, "kraft_controller_id", int, notes)?;
+    let controller = required(&object, "kraft_controller_id", int, sink)?;
     Some(MigrationZnode {
         kraft_controller: (controller >= 0).then_some(NodeId(controller)),
-        kraft_controller_epoch: required(&object, "kraft_controller_epoch", int, notes)?,
-        kraft_metadata_offset: required(&object, "kraft_metadata_offset", Value::as_i64, notes)?,
-        kraft_metadata_epoch: required(&object, "kraft_metadata_epoch", int, notes)?,
+        kraft_controller_epoch: required(&object, "kraft_controller_epoch", int, sink)?,
+        kraft_metadata_offset: required(&object, "kraft_metadata_offset", Value::as_i64, sink)?,
+        kraft_metadata_epoch: required(&object, "kraft_metadata_epoch", int, sink)?,
     })
 }
 
 /// `{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[4,2,3]}]}`
-pub(super) fn decode_reassignments(data: &[u8], notes: &mut Notes<'_>) -> Vec<PendingReassignment> {
-    decode_request(data, notes, |entry| {
+pub(super) fn decode_reassignments(data: &[u8], sink: &mut FindingSink<'_>) -> Vec<PendingReassignment> {
+    decode_request(data, sink, |entry| {
         let (topic, partition) = topic_partition(entry)?;
         let replicas = entry.get("replicas")?.as_array()?.iter();
         let replicas = replicas.map(|id| int(id).map(NodeId)).collect::<Option<_>>()?;
@@ -320,13 +326,17 @@ pub(super) fn decode_reassignments(data: &[u8], notes: &mut Notes<'_>) -> Vec<Pe
 }
 
 /// `{"version":1,"partitions":[{"topic":"orders","partition":0}]}`
-pub(super) fn decode_elections(data: &[u8], notes: &mut Notes<'_>) -> Vec<(String, PartitionId)> {
-    decode_request(data, notes, topic_partition)
+pub(super) fn decode_elections(data: &[u8], sink: &mut FindingSink<'_>) -> Vec<(String, PartitionId)> {
+    decode_request(data, sink, topic_partition)
 }
 
-/// A request that Kafka ignores with a warning when it is odd; so do we.
-fn decode_request<T>(data: &[u8], notes: &mut Notes<'_>, decode: impl Fn(&Value) -> Option<T>) -> Vec<T> {
-    if json::is_nothing(data) {
+/// Decodes an admin request. Like Kafka, ignores a malformed request with a warning.
+fn decode_request<T>(
+    data: &[u8],
+    sink: &mut FindingSink<'_>,
+    decode: impl Fn(&Value) -> Option<T>,
+) -> Vec<T> {
+    if json::is_empty(data) {
         return Vec::new();
     }
     let request: Option<Value> = serde_json::from_slice(data).ok();
@@ -335,10 +345,10 @@ fn decode_request<T>(data: &[u8], notes: &mut Notes<'_>, decode: impl Fn(&Value)
         .and_then(|request| request.get("partitions")?.as_array());
     let decoded = entries.and_then(|entries| entries.iter().map(decode).collect());
     decoded.unwrap_or_else(|| {
-        notes.warning(
+        sink.warning(
             "odd-request",
-            "the request can't be read".to_owned(),
-            "not carried; Kafka ignores it too",
+            "the admin request is malformed".to_owned(),
+            "not migrated; Kafka ignores it too",
         );
         Vec::new()
     })
@@ -351,10 +361,10 @@ fn topic_partition(entry: &Value) -> Option<(String, PartitionId)> {
     ))
 }
 
-/// `{"version":2,"status":1,"features":{"name":{"max_version_level":2}}}`; status 0 means that none counts.
-pub(super) fn decode_features(data: &[u8], notes: &mut Notes<'_>) -> BTreeMap<String, i16> {
+/// `{"version":2,"status":1,"features":{"name":{"max_version_level":2}}}`; status 0 disables all features.
+pub(super) fn decode_features(data: &[u8], sink: &mut FindingSink<'_>) -> BTreeMap<String, i16> {
     let mut levels = BTreeMap::new();
-    let Some(object) = json::object(data, notes) else {
+    let Some(object) = json::object(data, sink) else {
         return levels;
     };
     if object.get("status").and_then(int) != Some(1) {
@@ -374,7 +384,7 @@ pub(super) fn decode_features(data: &[u8], notes: &mut Notes<'_>) -> BTreeMap<St
             Some(level) => {
                 levels.insert(name.clone(), level);
             }
-            None => notes.undecodable(format_args!("feature {name} has no max_version_level")),
+            None => sink.undecodable(format_args!("feature {name} has no max_version_level")),
         }
     }
     levels
@@ -385,7 +395,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_controls_is_written_as_kafka_reads_it() {
+    fn controller_znode_matches_kafka_format() {
         let controller = ControllerZnode {
             node: NodeId(3001),
             kraft_epoch: Some(17),
@@ -400,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn progress_is_written_as_kafka_reads_it_which_names_the_last_offset_that_is_in() {
+    fn migration_znode_matches_kafka_format_with_inclusive_offset() {
         assert_eq!(
             String::from_utf8_lossy(&MigrationZnode::INITIAL.encode()),
             r#"{"version":0,"kraft_controller_id":-1,"kraft_controller_epoch":-1,"kraft_metadata_offset":-1,"kraft_metadata_epoch":-1}"#

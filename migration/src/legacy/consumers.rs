@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_protocol::{Offset, PartitionId};
 
-use super::notes::Notes;
+use super::finding_sink::FindingSink;
 use super::{json, topics};
 
-/// A position that only ZooKeeper holds; KRaft has no place for it.
+/// A consumer offset stored in ZooKeeper. KRaft has no equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub struct ConsumerOffset {
     /// Consumer group.
@@ -20,15 +20,15 @@ pub struct ConsumerOffset {
     pub offset: Offset,
 }
 
-/// Keeps an offset in its place, instead of the one that was there: a consumer that runs changes it all the time.
+/// Inserts an offset, replacing the previous one for the same group and partition.
 pub(super) fn put(offsets: &mut BTreeSet<ConsumerOffset>, offset: ConsumerOffset) {
     let partition = offset.partition.to_string();
-    forget(offsets, &offset.group, &["offsets", &offset.topic, &partition]);
+    remove(offsets, &offset.group, &["offsets", &offset.topic, &partition]);
     offsets.insert(offset);
 }
 
-/// Forgets what a path below a group's has said; `rest` are its segments.
-pub(super) fn forget(offsets: &mut BTreeSet<ConsumerOffset>, group: &str, rest: &[&str]) {
+/// Removes the offsets under a path. `rest` holds the segments after the group.
+pub(super) fn remove(offsets: &mut BTreeSet<ConsumerOffset>, group: &str, rest: &[&str]) {
     let partition = rest.get(2).and_then(|partition| partition.parse().ok());
     let first = ConsumerOffset {
         group: group.to_owned(),
@@ -36,12 +36,16 @@ pub(super) fn forget(offsets: &mut BTreeSet<ConsumerOffset>, group: &str, rest: 
         partition: PartitionId(partition.unwrap_or(i32::MIN)),
         offset: Offset(i64::MIN),
     };
-    let is_gone = |offset: &&ConsumerOffset| {
+    let is_under_path = |offset: &&ConsumerOffset| {
         let partition = offset.partition.to_string();
         offset.group == group && ["offsets", &offset.topic, &partition].starts_with(rest)
     };
-    let gone: Vec<_> = offsets.range(first..).take_while(is_gone).cloned().collect();
-    for offset in &gone {
+    let removed: Vec<_> = offsets
+        .range(first..)
+        .take_while(is_under_path)
+        .cloned()
+        .collect();
+    for offset in &removed {
         offsets.remove(offset);
     }
 }
@@ -51,14 +55,14 @@ pub(super) fn decode(
     topic: &str,
     partition: &str,
     data: &[u8],
-    notes: &mut Notes<'_>,
+    sink: &mut FindingSink<'_>,
 ) -> Option<ConsumerOffset> {
     let decoded = topics::partition_id(partition).zip(json::number_text(data));
     let Some((partition, offset)) = decoded else {
-        notes.warning(
+        sink.warning(
             "odd-consumer-offset",
-            "the partition or the offset is no number".to_owned(),
-            "left out of the list that the offsets command makes",
+            "the partition or the offset is not a number".to_owned(),
+            "omitted from the output of the offsets command",
         );
         return None;
     };

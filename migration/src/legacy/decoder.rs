@@ -1,16 +1,16 @@
-//! Turns znodes into the legacy model, as they come.
+//! Incrementally decodes znodes into the legacy model.
 //!
-//! One znode is decoded at a time, by the file of its noun; what is odd about it becomes findings under its path.
-//! A znode that is delivered again replaces what it said before, findings included.
+//! Each znode is decoded by the module for its kind of metadata, and its problems become findings under its
+//! path. A znode that is delivered again replaces its previous content and findings.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::entity_znodes::EntityZnodes;
-use super::foreign::Foreign;
-use super::notes::Notes;
-use super::password_encoder::{PasswordEncoder, open_passwords};
+use super::finding_sink::FindingSink;
+use super::foreign::ForeignZnodes;
+use super::password_encoder::{PasswordEncoder, decrypt_passwords};
 use super::{
     ConfigMap, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic, acls, brokers,
     cluster, configs, consumers, producer_ids, quotas, tokens, topics,
@@ -23,64 +23,64 @@ use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 pub struct Decoder {
     cluster: LegacyCluster,
     findings: BTreeMap<String, Vec<Finding>>,
-    foreign: Foreign,
+    foreign: ForeignZnodes,
     entities: EntityZnodes,
-    /// Whether findings came or went since [`Decoder::changed_findings`] was asked.
+    /// True if the findings may have changed since the last call of [`Decoder::changed_findings`].
     findings_changed: bool,
     last_modified: i64,
     passwords: Passwords,
 }
 
-/// What becomes of the encoded passwords of broker configs.
+/// How encrypted passwords in broker configs are handled.
 #[derive(Debug, Default)]
 enum Passwords {
-    /// They stay as they are stored.
+    /// Keep them as stored.
     #[default]
     AsStored,
-    /// They are opened, if the secret is known.
-    Opened(Option<PasswordEncoder>),
+    /// Decrypt them; `None` if the encoder secret is unknown.
+    Decrypt(Option<PasswordEncoder>),
 }
 
-/// The segments of a path: none of Kafka's has more than seven.
+/// The segments of a path. Kafka's paths have at most seven.
 type Segments<'a> = [&'a str];
 
 impl Decoder {
-    /// A decoder that has seen nothing.
+    /// Creates an empty decoder.
     pub fn new() -> Decoder {
         Decoder::default()
     }
 
-    /// Opens the passwords of broker configs; without an encoder each of them becomes a blocker.
+    /// Enables decryption of broker config passwords. Without an encoder, each password is a blocker.
     #[must_use]
-    pub fn opening_passwords(self, encoder: Option<PasswordEncoder>) -> Decoder {
+    pub fn with_password_encoder(self, encoder: Option<PasswordEncoder>) -> Decoder {
         Decoder {
-            passwords: Passwords::Opened(encoder),
+            passwords: Passwords::Decrypt(encoder),
             ..self
         }
     }
 
-    /// The cluster as far as znodes have come.
+    /// Returns the cluster as decoded so far.
     pub fn cluster(&self) -> &LegacyCluster {
         &self.cluster
     }
 
-    /// Whether a znode has come that Kafka never made.
+    /// Returns whether `path` was delivered and is not one of Kafka's znodes.
     pub(crate) fn is_foreign(&self, path: &str) -> bool {
         self.foreign.contains(path)
     }
 
-    /// When the youngest of Kafka's znodes was written, in milliseconds since 1970; 0 if there was none.
+    /// Returns the latest mtime of Kafka's znodes, in milliseconds since the Unix epoch; 0 if none.
     pub fn last_modified(&self) -> i64 {
         self.last_modified
     }
 
-    /// The cluster, and everything that is odd about its znodes, sorted by path.
+    /// Returns the cluster and its findings, sorted by path.
     pub fn finish(self) -> (LegacyCluster, Vec<Finding>) {
         let findings = self.findings();
         (self.cluster, findings)
     }
 
-    /// Everything that is odd about the znodes so far, sorted by path.
+    /// Returns the findings so far, sorted by path.
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings: Vec<Finding> = self.findings.values().flatten().cloned().collect();
         findings.extend(self.foreign.findings());
@@ -89,7 +89,7 @@ impl Decoder {
         findings
     }
 
-    /// [`Decoder::findings`], unless they are as they were when this was asked last.
+    /// Returns [`Decoder::findings`], or `None` if they have not changed since the last call.
     pub fn changed_findings(&mut self) -> Option<Vec<Finding>> {
         std::mem::take(&mut self.findings_changed).then(|| self.findings())
     }
@@ -97,34 +97,34 @@ impl Decoder {
     fn decode(&mut self, znode: &Znode<'_>, findings: &mut Vec<Finding>) {
         let mut segments = [""; 8];
         let segments = split(znode.path, &mut segments);
-        let notes = &mut Notes::new(znode.path, findings);
+        let sink = &mut FindingSink::new(znode.path, findings);
         if cluster::is_notification(segments) {
-            let (path, made) = (znode.path.to_owned(), Timestamp(znode.stat.ctime));
-            self.cluster.notifications.insert(path, made);
+            let (path, created) = (znode.path.to_owned(), Timestamp(znode.stat.ctime));
+            self.cluster.notifications.insert(path, created);
         }
         let known = match segments {
-            ["brokers", rest @ ..] => self.decode_brokers(rest, znode.data, &znode.stat, notes),
-            ["config", rest @ ..] => self.decode_config(rest, znode.data, notes),
+            ["brokers", rest @ ..] => self.decode_brokers(rest, znode.data, &znode.stat, sink),
+            ["config", rest @ ..] => self.decode_config(rest, znode.data, sink),
             ["kafka-acl", rest @ ..] => {
-                self.decode_acls(PatternType::Literal, rest, znode.data, notes);
+                self.decode_acls(PatternType::Literal, rest, znode.data, sink);
                 true
             }
             ["kafka-acl-extended", "prefixed", rest @ ..] => {
-                self.decode_acls(PatternType::Prefixed, rest, znode.data, notes);
+                self.decode_acls(PatternType::Prefixed, rest, znode.data, sink);
                 true
             }
             ["kafka-acl-extended", pattern, ..] => {
-                notes.blocker(
+                sink.blocker(
                     "unknown-acl-pattern-type",
-                    format!("{pattern:?} is no pattern type of Kafka's, so its ACLs can't be carried"),
-                    "refused: remove the ACLs with the tool that made them",
+                    format!("unknown ACL pattern type {pattern:?}; its ACLs cannot be migrated"),
+                    "remove these ACLs with the tool that created them",
                 );
                 true
             }
-            ["delegation_token", rest @ ..] => self.decode_tokens(rest, znode.data, notes),
-            ["admin", rest @ ..] => self.decode_admin(rest, znode.data, notes),
-            ["consumers", rest @ ..] => self.decode_consumers(rest, znode.data, notes),
-            _ => self.decode_single(segments, znode.data, notes),
+            ["delegation_token", rest @ ..] => self.decode_tokens(rest, znode.data, sink),
+            ["admin", rest @ ..] => self.decode_admin(rest, znode.data, sink),
+            ["consumers", rest @ ..] => self.decode_consumers(rest, znode.data, sink),
+            _ => self.decode_other(segments, znode.data, sink),
         };
         if matches!(segments, ["controller"] | ["brokers", "ids", _]) {
             let persistent = &mut self.cluster.persistent_znodes;
@@ -144,7 +144,7 @@ impl Decoder {
         segments: &Segments<'_>,
         data: &[u8],
         stat: &Stat,
-        notes: &mut Notes<'_>,
+        sink: &mut FindingSink<'_>,
     ) -> bool {
         match segments {
             []
@@ -153,27 +153,27 @@ impl Decoder {
             | ["topics", _, "partitions", _] => {}
             ["topics", name, "partitions", partition, "state"] => {
                 let Some(id) = topics::partition_id(partition) else {
-                    notes.undecodable(format_args!("partition {partition:?}"));
+                    sink.undecodable(format_args!("invalid partition id {partition:?}"));
                     return true;
                 };
-                let state = topics::decode_state(data, stat, notes);
+                let state = topics::decode_state(data, stat, sink);
                 topic(&mut self.cluster, name)
                     .partitions
                     .entry(id)
                     .or_default()
                     .state = state;
             }
-            ["topics", name] => topics::decode_topic(topic(&mut self.cluster, name), data, stat, notes),
+            ["topics", name] => topics::decode_topic(topic(&mut self.cluster, name), data, stat, sink),
             ["ids", id] => {
                 let Some(id) = id
                     .parse()
                     .ok()
                     .filter(|parsed: &NodeId| parsed.to_string() == *id)
                 else {
-                    notes.undecodable("the znode's name is no broker id");
+                    sink.undecodable("the znode name is not a broker id");
                     return true;
                 };
-                let broker = brokers::decode(data, stat, notes);
+                let broker = brokers::decode(data, stat, sink);
                 put(&mut self.cluster.brokers, id, broker);
             }
             _ => return false,
@@ -181,44 +181,54 @@ impl Decoder {
         true
     }
 
-    fn decode_config(&mut self, segments: &Segments<'_>, data: &[u8], notes: &mut Notes<'_>) -> bool {
+    fn decode_config(&mut self, segments: &Segments<'_>, data: &[u8], sink: &mut FindingSink<'_>) -> bool {
         let entity = match segments {
             [] | ["topics" | "brokers" | "users" | "clients" | "ips" | "changes"] => return true,
             ["changes", _] | ["users", _, "clients"] => return true,
             ["topics", topic] => {
-                let configs = configs::decode(data, notes);
+                let configs = configs::decode(data, sink);
                 self.cluster.topic_configs.insert((*topic).to_owned(), configs);
                 return true;
             }
             ["brokers", broker] => {
-                let configs = configs::decode(data, notes);
-                if let Some(broker) = configs::broker(broker, notes) {
-                    self.take_broker_configs(broker, configs, notes);
+                let configs = configs::decode(data, sink);
+                if let Some(broker) = configs::parse_broker(broker, sink) {
+                    self.set_broker_configs(broker, configs, sink);
                 }
                 return true;
             }
-            ["users", user] => quotas::name(user, notes).map(QuotaEntity::User),
-            ["clients", client] => quotas::name(client, notes).map(QuotaEntity::Client),
-            ["ips", ip] => quotas::name(ip, notes).map(QuotaEntity::Ip),
-            ["users", user, "clients", client] => quotas::name(user, notes)
-                .zip(quotas::name(client, notes))
+            ["users", user] => quotas::name(user, sink).map(QuotaEntity::User),
+            ["clients", client] => quotas::name(client, sink).map(QuotaEntity::Client),
+            ["ips", ip] => quotas::name(ip, sink).map(QuotaEntity::Ip),
+            ["users", user, "clients", client] => quotas::name(user, sink)
+                .zip(quotas::name(client, sink))
                 .map(|(user, client)| QuotaEntity::UserClient(user, client)),
             _ => return false,
         };
         if let Some(entity) = entity {
             // Conflicts between an entity's znodes are not stored with the findings of one path.
             self.entities
-                .decode(&mut self.cluster, entity.clone(), data, notes);
+                .decode(&mut self.cluster, entity.clone(), data, sink);
             self.findings_changed |= self.cluster.aliases.contains_key(&entity);
         }
         true
     }
 
-    fn take_broker_configs(&mut self, broker: Option<NodeId>, mut configs: ConfigMap, notes: &mut Notes<'_>) {
-        let unopened = &mut self.cluster.unopened_passwords;
-        unopened.retain(|(of, _), _| *of != broker);
-        if let Passwords::Opened(encoder) = &self.passwords {
-            notes.extend(open_passwords(broker, &mut configs, encoder.as_ref(), unopened));
+    fn set_broker_configs(
+        &mut self,
+        broker: Option<NodeId>,
+        mut configs: ConfigMap,
+        sink: &mut FindingSink<'_>,
+    ) {
+        let undecrypted = &mut self.cluster.undecrypted_passwords;
+        undecrypted.retain(|(owner, _), _| *owner != broker);
+        if let Passwords::Decrypt(encoder) = &self.passwords {
+            sink.extend(decrypt_passwords(
+                broker,
+                &mut configs,
+                encoder.as_ref(),
+                undecrypted,
+            ));
         }
         self.cluster.broker_configs.insert(broker, configs);
     }
@@ -228,13 +238,13 @@ impl Decoder {
         pattern_type: PatternType,
         segments: &Segments<'_>,
         data: &[u8],
-        notes: &mut Notes<'_>,
+        sink: &mut FindingSink<'_>,
     ) {
         match segments {
             [] => {}
-            [kind] => drop(acls::resource_type(kind, notes)),
+            [kind] => drop(acls::resource_type(kind, sink)),
             [kind, name] => {
-                let Some(resource_type) = acls::resource_type(kind, notes) else {
+                let Some(resource_type) = acls::resource_type(kind, sink) else {
                     return;
                 };
                 let pattern = ResourcePattern {
@@ -242,22 +252,22 @@ impl Decoder {
                     pattern_type,
                     name: (*name).to_owned(),
                 };
-                let acls = acls::decode(data, notes);
+                let acls = acls::decode(data, sink);
                 if acls.is_empty() {
                     self.cluster.acls.remove(&pattern);
                 } else {
                     self.cluster.acls.insert(pattern, acls);
                 }
             }
-            _ => acls::look_below(data, notes),
+            _ => acls::check_nested(data, sink),
         }
     }
 
-    fn decode_tokens(&mut self, segments: &Segments<'_>, data: &[u8], notes: &mut Notes<'_>) -> bool {
+    fn decode_tokens(&mut self, segments: &Segments<'_>, data: &[u8], sink: &mut FindingSink<'_>) -> bool {
         match segments {
             [] | ["tokens" | "token_changes"] | ["token_changes", _] => {}
             ["tokens", id] => {
-                let token = tokens::decode(data, id, notes);
+                let token = tokens::decode(data, id, sink);
                 put(&mut self.cluster.tokens, (*id).to_owned(), token);
             }
             _ => return false,
@@ -265,31 +275,31 @@ impl Decoder {
         true
     }
 
-    fn decode_admin(&mut self, segments: &Segments<'_>, data: &[u8], notes: &mut Notes<'_>) -> bool {
+    fn decode_admin(&mut self, segments: &Segments<'_>, data: &[u8], sink: &mut FindingSink<'_>) -> bool {
         match segments {
             [] | ["delete_topics"] => {}
             ["delete_topics", topic] => {
                 self.cluster.pending_deletions.insert((*topic).to_owned());
             }
             ["reassign_partitions"] => {
-                self.cluster.pending_reassignments = cluster::decode_reassignments(data, notes);
+                self.cluster.pending_reassignments = cluster::decode_reassignments(data, sink);
             }
             ["preferred_replica_election"] => {
-                self.cluster.pending_elections = cluster::decode_elections(data, notes);
+                self.cluster.pending_elections = cluster::decode_elections(data, sink);
             }
             _ => return false,
         }
         true
     }
 
-    fn decode_consumers(&mut self, segments: &Segments<'_>, data: &[u8], notes: &mut Notes<'_>) -> bool {
+    fn decode_consumers(&mut self, segments: &Segments<'_>, data: &[u8], sink: &mut FindingSink<'_>) -> bool {
         match segments {
             [] | [_] | [_, "ids" | "owners" | "offsets", ..] if segments.len() < 5 => {
                 if let [group, "offsets", topic, partition] = segments {
                     let offsets = &mut self.cluster.consumer_offsets;
-                    match consumers::decode(group, topic, partition, data, notes) {
+                    match consumers::decode(group, topic, partition, data, sink) {
                         Some(offset) => consumers::put(offsets, offset),
-                        None => consumers::forget(offsets, group, &segments[1..]),
+                        None => consumers::remove(offsets, group, &segments[1..]),
                     }
                 }
                 true
@@ -298,7 +308,7 @@ impl Decoder {
         }
     }
 
-    fn decode_single(&mut self, segments: &Segments<'_>, data: &[u8], notes: &mut Notes<'_>) -> bool {
+    fn decode_other(&mut self, segments: &Segments<'_>, data: &[u8], sink: &mut FindingSink<'_>) -> bool {
         let cluster = &mut self.cluster;
         match segments {
             [] | ["cluster"] | ["zookeeper", ..] => {}
@@ -306,22 +316,23 @@ impl Decoder {
             | ["isr_change_notification" | "log_dir_event_notification", _] => {}
             ["kafka-acl-changes" | "kafka-acl-extended" | "kafka-acl-extended-changes"]
             | ["kafka-acl-changes" | "kafka-acl-extended-changes", _] => {}
-            ["cluster", "id"] => cluster.cluster_id = cluster::decode_cluster_id(data, notes),
-            // zookeeper-security-migration creates the znodes that it protects, without data, if they are missing.
+            ["cluster", "id"] => cluster.cluster_id = cluster::decode_cluster_id(data, sink),
+            // zookeeper-security-migration creates the znodes that it protects, without data, if they are
+            // missing.
             ["controller"] if data.is_empty() => cluster.controller = None,
             ["controller_epoch"] if data.is_empty() => cluster.controller_epoch = None,
             ["migration"] if data.is_empty() => cluster.migration = None,
-            ["controller"] => cluster.controller = cluster::decode_controller(data, notes),
-            ["controller_epoch"] => cluster.controller_epoch = cluster::decode_controller_epoch(data, notes),
-            ["migration"] => cluster.migration = cluster::decode_migration(data, notes),
-            ["feature"] => cluster.features = cluster::decode_features(data, notes),
-            ["latest_producer_id_block"] => cluster.producer_ids = producer_ids::decode(data, notes),
+            ["controller"] => cluster.controller = cluster::decode_controller(data, sink),
+            ["controller_epoch"] => cluster.controller_epoch = cluster::decode_controller_epoch(data, sink),
+            ["migration"] => cluster.migration = cluster::decode_migration(data, sink),
+            ["feature"] => cluster.features = cluster::decode_features(data, sink),
+            ["latest_producer_id_block"] => cluster.producer_ids = producer_ids::decode(data, sink),
             _ => return false,
         }
         true
     }
 
-    /// Without an allocation where there are none, as almost everywhere.
+    /// Replaces the findings for `path`. Does not allocate in the common case that there are none.
     fn replace_findings(&mut self, path: &str, findings: Vec<Finding>) {
         let before = if self.findings.is_empty() {
             None
@@ -334,17 +345,17 @@ impl Decoder {
         }
     }
 
-    /// Forgets what a path, or anything below it, has said.
-    fn forget(&mut self, path: &str) {
-        let below = |other: &str| {
+    /// Removes the content and the findings of `path` and its descendants.
+    fn remove(&mut self, path: &str) {
+        let is_in_subtree = |other: &str| {
             other
                 .strip_prefix(path)
                 .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        let known = self.findings.len();
-        self.findings.retain(|other, _| !below(other));
+        let count_before = self.findings.len();
+        self.findings.retain(|other, _| !is_in_subtree(other));
         let was_foreign = self.foreign.remove(path);
-        self.findings_changed |= was_foreign || self.findings.len() != known;
+        self.findings_changed |= was_foreign || self.findings.len() != count_before;
         let mut segments = [""; 8];
         let segments = split(path, &mut segments);
         let cluster = &mut self.cluster;
@@ -354,24 +365,24 @@ impl Decoder {
             ["brokers", "ids", id] => cluster.brokers.retain(|broker, _| broker.to_string() != *id),
             ["brokers", "topics", topic] => drop(cluster.topics.remove(*topic)),
             ["brokers", "topics", topic, "partitions", rest @ ..] => {
-                forget_states(cluster, topic, rest.first())
+                remove_states(cluster, topic, rest.first())
             }
             ["config", "topics", topic] => drop(cluster.topic_configs.remove(*topic)),
-            ["config", "brokers", broker] => forget_broker_configs(cluster, broker),
+            ["config", "brokers", broker] => remove_broker_configs(cluster, broker),
             ["config", "users" | "clients" | "ips", ..] => {
                 self.findings_changed |= !cluster.aliases.is_empty();
                 self.entities.remove(cluster, path);
             }
-            ["kafka-acl", kind, name] => forget_acls(cluster, PatternType::Literal, kind, name),
+            ["kafka-acl", kind, name] => remove_acls(cluster, PatternType::Literal, kind, name),
             ["kafka-acl-extended", "prefixed", kind, name] => {
-                forget_acls(cluster, PatternType::Prefixed, kind, name)
+                remove_acls(cluster, PatternType::Prefixed, kind, name)
             }
             ["delegation_token", "tokens", id] => drop(cluster.tokens.remove(*id)),
             ["admin", "delete_topics", topic] => drop(cluster.pending_deletions.remove(*topic)),
             ["admin", "reassign_partitions"] => cluster.pending_reassignments.clear(),
             ["admin", "preferred_replica_election"] => cluster.pending_elections.clear(),
             ["consumers", group, rest @ ..] => {
-                consumers::forget(&mut cluster.consumer_offsets, group, rest);
+                consumers::remove(&mut cluster.consumer_offsets, group, rest);
             }
             ["cluster", ..] => cluster.cluster_id = None,
             ["controller"] => cluster.controller = None,
@@ -384,21 +395,21 @@ impl Decoder {
     }
 }
 
-fn forget_broker_configs(cluster: &mut LegacyCluster, segment: &str) {
-    let broker = configs::broker(segment, &mut Notes::new("", &mut Vec::new()));
-    cluster.broker_configs.retain(|of, _| broker != Some(*of));
+fn remove_broker_configs(cluster: &mut LegacyCluster, segment: &str) {
+    let broker = configs::parse_broker(segment, &mut FindingSink::new("", &mut Vec::new()));
+    cluster.broker_configs.retain(|owner, _| broker != Some(*owner));
     cluster
-        .unopened_passwords
-        .retain(|(of, _), _| broker != Some(*of));
+        .undecrypted_passwords
+        .retain(|(owner, _), _| broker != Some(*owner));
 }
 
-/// Forgets the state of one partition, or of all, and what is left empty by it.
-fn forget_states(cluster: &mut LegacyCluster, name: &str, wanted: Option<&&str>) {
+/// Removes the state of one partition, or of all, and any partition or topic that becomes empty.
+fn remove_states(cluster: &mut LegacyCluster, name: &str, selected: Option<&&str>) {
     let Some(topic) = cluster.topics.get_mut(name) else {
         return;
     };
     for (id, partition) in &mut topic.partitions {
-        if wanted.is_none_or(|wanted| id.to_string() == **wanted) {
+        if selected.is_none_or(|selected| id.to_string() == **selected) {
             partition.state = None;
         }
     }
@@ -410,9 +421,9 @@ fn forget_states(cluster: &mut LegacyCluster, name: &str, wanted: Option<&&str>)
     }
 }
 
-fn forget_acls(cluster: &mut LegacyCluster, pattern_type: PatternType, kind: &str, name: &str) {
+fn remove_acls(cluster: &mut LegacyCluster, pattern_type: PatternType, kind: &str, name: &str) {
     let mut ignored = Vec::new();
-    if let Some(resource_type) = acls::resource_type(kind, &mut Notes::new("", &mut ignored)) {
+    if let Some(resource_type) = acls::resource_type(kind, &mut FindingSink::new("", &mut ignored)) {
         cluster.acls.remove(&ResourcePattern {
             resource_type,
             pattern_type,
@@ -432,20 +443,20 @@ impl ZnodeSink for Decoder {
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.forget(path);
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.remove(path);
         Ok(())
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
         let mut findings = Vec::new();
-        if is_elsewhere(path) {
+        if is_in_foreign_subtree(path) {
             self.findings_changed |= self.foreign.insert(path);
         } else {
-            Notes::new(path, &mut findings).blocker(
+            FindingSink::new(path, &mut findings).blocker(
                 "unreadable",
                 reason,
-                "refused: what the znode holds would be missing; give the tool the right to read it",
+                "grant kraft-bridge read access to the znode; otherwise its content would not be migrated",
             );
         }
         self.replace_findings(path, findings);
@@ -453,7 +464,7 @@ impl ZnodeSink for Decoder {
     }
 }
 
-/// Keeps what was decoded in the place of what was there, and nothing if nothing was.
+/// Inserts the decoded value, or removes the previous one if decoding failed.
 fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
     match decoded {
         Some(value) => drop(map.insert(key, value)),
@@ -461,15 +472,15 @@ fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
     }
 }
 
-/// The topic of that name; its name is copied only the first time.
+/// Returns the topic, inserting it if needed. Allocates the name only on insertion.
 fn topic<'a>(cluster: &'a mut LegacyCluster, name: &str) -> &'a mut Topic {
     if !cluster.topics.contains_key(name) {
         cluster.topics.insert(name.to_owned(), Topic::default());
     }
-    cluster.topics.get_mut(name).expect("it was just put there")
+    cluster.topics.get_mut(name).expect("the topic was just inserted")
 }
 
-/// Whether Kafka makes no znode of this path, so that it is somebody else's.
+/// Returns whether `path` is not one of the znodes that Kafka creates.
 pub(crate) fn is_foreign(path: &str) -> bool {
     let znode = Znode {
         path,
@@ -481,13 +492,13 @@ pub(crate) fn is_foreign(path: &str) -> bool {
     decoder.is_foreign(path)
 }
 
-/// Whether a path begins with a name that Kafka has none of at the top, so that all below it is somebody else's.
-fn is_elsewhere(path: &str) -> bool {
+/// Returns whether the first segment of `path` is not Kafka's, so that the whole subtree is foreign.
+fn is_in_foreign_subtree(path: &str) -> bool {
     let end = path.match_indices('/').nth(1).map_or(path.len(), |(end, _)| end);
     is_foreign(&path[..end])
 }
 
-/// Splits a path without allocating; segments past the eighth are left out, no path of Kafka's has them.
+/// Splits a path without allocating. Drops segments after the eighth; Kafka's paths have fewer.
 fn split<'s, 'a>(path: &'a str, segments: &'s mut [&'a str; 8]) -> &'s Segments<'a> {
     let mut count = 0;
     for segment in path

@@ -1,6 +1,7 @@
 //! The znodes of users, clients and IP addresses. Several of them can decode to one entity.
 //!
-//! The *canonical* path of an entity is the one that brokers expect. Any other spelling (`CN=a` for `CN%3Da`, lower-case
+//! The *canonical* path of an entity is the one that brokers expect. Any other spelling (`CN=a` for `CN%3Da`,
+//! lower-case
 //! escapes, `+` for `%20`) is an *alias*. ZooKeeper-mode brokers treat an alias as follows:
 //!
 //! | alias in | holds | effect |
@@ -9,13 +10,14 @@
 //! | user name | SCRAM credentials | effective: brokers unescape the name |
 //! | client id | quotas | effective: brokers unescape the name |
 //!
-//! If two effective znodes differ, each broker uses the one that it read last, so no value is the correct one.
+//! If two effective znodes differ, each broker uses the one that it read last, so no value is the correct
+//! one.
 //!
 //! Source: `UserConfigHandler`, `QuotaConfigHandler` and `ClientQuotaManager` of Kafka 3.9.
 
 use std::collections::BTreeMap;
 
-use super::notes::Notes;
+use super::finding_sink::FindingSink;
 use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
 use crate::finding::{Finding, Severity};
@@ -42,19 +44,19 @@ impl EntityZnodes {
         cluster: &mut LegacyCluster,
         entity: QuotaEntity,
         data: &[u8],
-        notes: &mut Notes<'_>,
+        sink: &mut FindingSink<'_>,
     ) {
-        let path = notes.path().to_owned();
+        let path = sink.path().to_owned();
         let canonical = quota_path(&entity);
-        let mut znode = EntityZnode::decode(entity.clone(), data, notes);
+        let mut znode = EntityZnode::decode(entity.clone(), data, sink);
         let has_user_alias = has_user_alias(&entity, &path);
         if has_user_alias && !std::mem::take(&mut znode.quotas).is_empty() {
-            notes.warning(
+            sink.warning(
                 IGNORED_QUOTA,
                 format!(
                     "brokers ignore the quotas of {entity} here because they look them up at {canonical}"
                 ),
-                "not migrated: to enforce these quotas, set them with kafka-configs",
+                "not migrated; to enforce these quotas, set them with kafka-configs.sh",
             );
         }
         if has_user_alias && matches!(entity, QuotaEntity::UserClient(..)) {
@@ -62,7 +64,7 @@ impl EntityZnodes {
         }
         if path != canonical {
             if znode.has_content() && !matches!(entity, QuotaEntity::Ip(_)) {
-                notes.warning(
+                sink.warning(
                     "noncanonical-name",
                     format!("brokers apply this znode to {entity}, but Kafka's tools use {canonical}"),
                     "treated as a znode of that entity",
@@ -145,13 +147,18 @@ impl EntityZnodes {
         entity: &QuotaEntity,
         kind: fn(&EntityZnode) -> &BTreeMap<K, V>,
     ) -> Vec<(&str, &BTreeMap<K, V>)> {
-        let at = |path: &String| {
+        let lookup = |path: &String| {
             self.0
                 .get_key_value(path)
                 .map(|(path, znode)| (path.as_str(), kind(znode)))
         };
-        let aliases = cluster.aliases.get(entity).into_iter().flatten().filter_map(at);
-        let canonical = at(&quota_path(entity)).into_iter();
+        let aliases = cluster
+            .aliases
+            .get(entity)
+            .into_iter()
+            .flatten()
+            .filter_map(lookup);
+        let canonical = lookup(&quota_path(entity)).into_iter();
         canonical
             .chain(aliases.filter(|(_, values)| !values.is_empty()))
             .collect()
@@ -160,21 +167,22 @@ impl EntityZnodes {
 
 impl EntityZnode {
     /// Decodes a payload. A user's znode holds both quotas and SCRAM credentials.
-    fn decode(entity: QuotaEntity, data: &[u8], notes: &mut Notes<'_>) -> EntityZnode {
-        let configs = configs::decode(data, notes);
+    fn decode(entity: QuotaEntity, data: &[u8], sink: &mut FindingSink<'_>) -> EntityZnode {
+        let configs = configs::decode(data, sink);
         let mut credentials = match entity {
-            QuotaEntity::User(_) => scram::decode(&configs, notes),
+            QuotaEntity::User(_) => scram::decode(&configs, sink),
             _ => BTreeMap::new(),
         };
         if entity == QuotaEntity::User(QuotaName::Default) && !std::mem::take(&mut credentials).is_empty() {
-            notes.warning(
+            sink.warning(
                 "scram-of-default-user",
-                "a SCRAM credential of the default user, with which nobody can log in".to_owned(),
-                "not carried",
+                "a SCRAM credential is set for the default user, and no client can authenticate with it"
+                    .to_owned(),
+                "not migrated",
             );
         }
         EntityZnode {
-            quotas: quotas::decode(&entity, &configs, notes),
+            quotas: quotas::decode(&entity, &configs, sink),
             entity,
             credentials,
         }
@@ -203,10 +211,10 @@ fn conflicts<T: PartialEq>(entity: &QuotaEntity, noun: &str, values: &[(&str, T)
         severity: Severity::Blocker,
         path: path.to_owned(),
         code: "conflicting-znodes",
-        problem: format!("this znode and {first_path} both decode to {entity}, but hold different {noun}"),
+        problem: format!("this znode and {first_path} both decode to {entity}, but contain different {noun}"),
         action: format!(
-            "set the correct values at {}, then delete the other spelling with zookeeper-shell.sh; with --accept, the \
-             {noun} of {first_path} are migrated",
+            "set the correct values at {}, then delete the other spelling with zookeeper-shell.sh; with \
+             --accept, the {noun} of {first_path} are migrated",
             quota_path(entity)
         ),
     };
@@ -354,11 +362,11 @@ mod tests {
     #[test]
     fn deleting_one_spelling_leaves_the_other() {
         let znodes = [("clients/a%20b", RATE_1), ("clients/a+b", RATE_2)];
-        for (gone, left) in [(znodes[0], znodes[1]), (znodes[1], znodes[0])] {
+        for (deleted, remaining) in [(znodes[0], znodes[1]), (znodes[1], znodes[0])] {
             let mut both = decoder(znodes.iter());
             both.changed_findings();
-            both.gone(&format!("/config/{}", gone.0)).unwrap();
-            let expected = decoder([left].iter()).finish();
+            both.deleted(&format!("/config/{}", deleted.0)).unwrap();
+            let expected = decoder([remaining].iter()).finish();
             assert_eq!(both.changed_findings().as_ref(), Some(&expected.1));
             assert_eq!(both.finish(), expected);
         }
@@ -421,7 +429,7 @@ mod tests {
                 .unwrap();
             assert_eq!(decoder.cluster(), &expected, "{alias}");
             assert_eq!(decoder.findings()[0].code, code);
-            decoder.gone(alias).unwrap();
+            decoder.deleted(alias).unwrap();
             assert_eq!(decoder.cluster(), &expected, "{alias}");
         }
     }

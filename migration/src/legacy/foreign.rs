@@ -1,42 +1,42 @@
-//! Znodes that Kafka never made: other programs share the ensemble. They are counted by the subtree they stand in.
+//! Tracks non-Kafka znodes, from other programs that share the ensemble, and reports them by subtree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::{Finding, Severity};
 
-/// The foreign znodes that are there.
+/// The set of known non-Kafka znodes.
 #[derive(Debug, Default)]
-pub(super) struct Foreign {
+pub(super) struct ForeignZnodes {
     paths: BTreeSet<String>,
 }
 
-impl Foreign {
-    /// Counts a znode; `false` if it was counted already.
+impl ForeignZnodes {
+    /// Adds a znode. Returns `false` if it was already present.
     pub(super) fn insert(&mut self, path: &str) -> bool {
         self.paths.insert(path.to_owned())
     }
 
-    /// Whether a znode was counted.
+    /// Returns whether the znode is in the set.
     pub(super) fn contains(&self, path: &str) -> bool {
         self.paths.contains(path)
     }
 
-    /// Forgets a znode and all below it; `false` if none of them was counted.
+    /// Removes a znode and its descendants. Returns `false` if none of them was present.
     pub(super) fn remove(&mut self, path: &str) -> bool {
-        let below = format!("{path}/");
-        let above_all = self.paths.range(below.clone()..);
-        let children: Vec<String> = above_all
-            .take_while(|other| other.starts_with(&below))
+        let prefix = format!("{path}/");
+        let following = self.paths.range(prefix.clone()..);
+        let children: Vec<String> = following
+            .take_while(|other| other.starts_with(&prefix))
             .cloned()
             .collect();
-        let mut any = self.paths.remove(path);
+        let mut removed = self.paths.remove(path);
         for child in children {
-            any |= self.paths.remove(&child);
+            removed |= self.paths.remove(&child);
         }
-        any
+        removed
     }
 
-    /// One finding for each subtree.
+    /// Returns one finding per subtree.
     pub(super) fn findings(&self) -> impl Iterator<Item = Finding> {
         let mut counts: BTreeMap<String, u64> = BTreeMap::new();
         for path in &self.paths {
@@ -45,12 +45,12 @@ impl Foreign {
         counts.into_iter().map(|(path, count)| {
             // Kafka and its distributions create empty parents for features that are not in use.
             let children = count - u64::from(self.paths.contains(&path));
-            if children > 0 && is_of_vendor(&path) {
+            if children > 0 && is_vendor_subtree(&path) {
                 return vendor_finding(path, children);
             }
             Finding {
                 severity: Severity::Info,
-                problem: format!("{count} znodes here are not Kafka's"),
+                problem: format!("{count} non-Kafka znodes in this subtree"),
                 path,
                 code: "foreign-znodes",
                 action: "not migrated".to_owned(),
@@ -62,7 +62,7 @@ impl Foreign {
 /// Subtrees in which other distributions of Kafka store their features, by prefix.
 const VENDOR_SUBTREES: [&str; 4] = ["/config/", "/cluster_link", "/cluster-link", "/confluent"];
 
-fn is_of_vendor(subtree: &str) -> bool {
+fn is_vendor_subtree(subtree: &str) -> bool {
     VENDOR_SUBTREES.iter().any(|prefix| subtree.starts_with(prefix))
 }
 
@@ -75,16 +75,16 @@ fn vendor_finding(path: String, children: u64) -> Finding {
     Finding {
         severity: Severity::Warning,
         code: "vendor-znodes",
-        problem: format!("Apache Kafka does not read the znodes below this one ({children}): {effect}"),
+        problem: format!("Apache Kafka does not read the znodes under this path ({children}): {effect}"),
         path,
-        action: "not migrated: replace the feature before the migration, if it is in use".to_owned(),
+        action: "not migrated; if the feature is in use, replace it before the migration".to_owned(),
     }
 }
 
-/// Where a foreign znode is counted: its first two segments where Kafka has the first one, else the first alone.
+/// Returns the subtree to report under: two segments if the first is Kafka's, otherwise one.
 fn subtree(path: &str) -> String {
     let mut segments = path.split('/').filter(|segment| !segment.is_empty());
-    let shown = match (segments.next(), segments.next()) {
+    let root = match (segments.next(), segments.next()) {
         (
             Some(
                 first @ ("config" | "brokers" | "admin" | "kafka-acl-extended" | "delegation_token"
@@ -94,14 +94,14 @@ fn subtree(path: &str) -> String {
         ) => format!("{first}/{second}"),
         (first, _) => first.unwrap_or_default().to_owned(),
     };
-    format!("/{shown}")
+    format!("/{root}")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn problems(foreign: &Foreign) -> Vec<String> {
+    fn problems(foreign: &ForeignZnodes) -> Vec<String> {
         foreign
             .findings()
             .map(|finding| format!("{} {}", finding.path, finding.problem))
@@ -109,16 +109,16 @@ mod tests {
     }
 
     #[test]
-    fn a_znode_that_is_read_again_counts_once() {
-        let mut foreign = Foreign::default();
+    fn redelivered_znode_is_counted_once() {
+        let mut foreign = ForeignZnodes::default();
         assert!(foreign.insert("/storm/a"));
         assert!(!foreign.insert("/storm/a"));
-        assert_eq!(problems(&foreign), ["/storm 1 znodes here are not Kafka's"]);
+        assert_eq!(problems(&foreign), ["/storm 1 non-Kafka znodes in this subtree"]);
     }
 
     #[test]
-    fn what_goes_takes_all_below_it_along_and_nothing_beside_it() {
-        let mut foreign = Foreign::default();
+    fn remove_deletes_descendants_but_not_siblings() {
+        let mut foreign = ForeignZnodes::default();
         for path in ["/storm", "/storm/a", "/storm/a/b", "/storm-2", "/admin/mine/x"] {
             foreign.insert(path);
         }
@@ -127,8 +127,8 @@ mod tests {
         assert_eq!(
             problems(&foreign),
             [
-                "/admin/mine 1 znodes here are not Kafka's",
-                "/storm-2 1 znodes here are not Kafka's"
+                "/admin/mine 1 non-Kafka znodes in this subtree",
+                "/storm-2 1 non-Kafka znodes in this subtree"
             ]
         );
     }

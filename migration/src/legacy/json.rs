@@ -1,70 +1,70 @@
-//! Payloads as JSON: what counts as nothing, and objects read key by key.
+//! Helpers for decoding JSON payloads.
 
 use serde_json::{Map, Value};
 
-use super::notes::Notes;
+use super::finding_sink::FindingSink;
 
-/// Whether the payload holds nothing: null and zero-length data are the same here, and so is blank text.
-pub(super) fn is_nothing(data: &[u8]) -> bool {
+/// Returns whether the payload is empty or only whitespace.
+pub(super) fn is_empty(data: &[u8]) -> bool {
     data.iter().all(u8::is_ascii_whitespace)
 }
 
-/// The payload as a struct with these keys; anything but a JSON object of that form is noted.
-pub(super) fn typed<'a, T: serde::Deserialize<'a>>(data: &'a [u8], notes: &mut Notes<'_>) -> Option<T> {
-    // A struct would also be taken from an array, field by field.
+/// Deserializes a JSON object into `T`. Anything else is reported as a finding.
+pub(super) fn typed<'a, T: serde::Deserialize<'a>>(data: &'a [u8], sink: &mut FindingSink<'_>) -> Option<T> {
+    // Serde would also deserialize a struct from an array.
     if data.trim_ascii_start().first() != Some(&b'{') {
-        notes.undecodable("it is no JSON object");
+        sink.undecodable("not a JSON object");
         return None;
     }
     serde_json::from_slice(data)
-        .map_err(|error| notes.undecodable(error))
+        .map_err(|error| sink.undecodable(error))
         .ok()
 }
 
-/// The payload as a JSON object; anything else is noted and gives `None`, nothing gives an empty object.
-pub(super) fn object(data: &[u8], notes: &mut Notes<'_>) -> Option<Map<String, Value>> {
-    if is_nothing(data) {
+/// Parses a JSON object; an empty payload gives an empty object. Anything else is reported.
+pub(super) fn object(data: &[u8], sink: &mut FindingSink<'_>) -> Option<Map<String, Value>> {
+    if is_empty(data) {
         return Some(Map::new());
     }
     match serde_json::from_slice(data) {
         Ok(Value::Object(object)) => Some(object),
         Ok(Value::Null) => Some(Map::new()),
         Ok(_) => {
-            notes.undecodable("it is JSON, but no object");
+            sink.undecodable("valid JSON, but not an object");
             None
         }
         Err(error) => {
-            notes.undecodable(error);
+            sink.undecodable(error);
             None
         }
     }
 }
 
-/// A value that must be there; its absence or another type is noted.
+/// Reads a required field, and reports a finding if it is missing or has the wrong type.
 pub(super) fn required<'a, T>(
     object: &'a Map<String, Value>,
     key: &str,
     read: impl FnOnce(&'a Value) -> Option<T>,
-    notes: &mut Notes<'_>,
+    sink: &mut FindingSink<'_>,
 ) -> Option<T> {
     let value = object.get(key).and_then(read);
     if value.is_none() {
-        notes.undecodable(format_args!("{key} is missing or of another type"));
+        sink.undecodable(format_args!("{key} is missing or has the wrong type"));
     }
     value
 }
 
-/// A JSON integer of 32 bits.
+/// Reads a 32-bit JSON integer.
 pub(super) fn int(value: &Value) -> Option<i32> {
     value.as_i64()?.try_into().ok()
 }
 
-/// A JSON integer, or the decimal text of one, as Kafka has it in some places.
+/// Reads a JSON integer or a decimal string, which Kafka writes in some fields.
 pub(super) fn long_or_text(value: &Value) -> Option<i64> {
     value.as_i64().or_else(|| value.as_str()?.trim().parse().ok())
 }
 
-/// Decimal text, as some znodes hold it alone.
+/// Parses a payload that is a bare decimal number.
 pub(super) fn number_text<T: std::str::FromStr>(data: &[u8]) -> Option<T> {
     std::str::from_utf8(data).ok()?.trim().parse().ok()
 }

@@ -1,6 +1,7 @@
-//! The legacy model: a ZooKeeper-mode cluster as its znodes describe it, decoded and checked.
+//! The legacy model: a ZooKeeper-mode cluster, decoded from its znodes and validated.
 //!
-//! Same noun, same file: whoever looks for ACLs finds their payloads, with decoding and encoding, in `acls.rs`.
+//! Each kind of metadata has one file with its types, decoder and encoder; for example, ACLs are in
+//! `acls.rs`.
 
 pub(crate) mod acls;
 mod brokers;
@@ -9,9 +10,9 @@ pub(crate) mod configs;
 mod consumers;
 mod decoder;
 mod entity_znodes;
+mod finding_sink;
 mod foreign;
 mod json;
-mod notes;
 pub(crate) mod producer_ids;
 pub(crate) mod quotas;
 pub(crate) mod scram;
@@ -35,4 +36,4 @@ pub use producer_ids::ProducerIdBlock;
 pub use quotas::{QuotaEntity, QuotaName};
 pub use scram::{ScramCredential, ScramMechanism};
 pub use tokens::DelegationToken;
-pub use topics::{Partition, PartitionState, Reassigned, Topic};
+pub use topics::{Partition, PartitionState, ReplicaReassignment, Topic};

@@ -8,38 +8,38 @@ use super::configs::DEFAULT_ENTITY;
 use super::{QuotaEntity, QuotaName};
 use crate::znode::sanitizer;
 
-/// The znode of a topic.
+/// Returns the path of a topic's znode.
 pub(crate) fn topic_path(topic: &str) -> String {
     format!("/brokers/topics/{topic}")
 }
 
-/// The znode of a partition's state.
+/// Returns the path of a partition's state znode.
 pub(crate) fn state_path(topic: &str, partition: PartitionId) -> String {
     format!("/brokers/topics/{topic}/partitions/{partition}/state")
 }
 
-/// The znode of a topic's configs.
+/// Returns the path of a topic's config znode.
 pub(crate) fn topic_config_path(topic: &str) -> String {
     format!("/config/topics/{topic}")
 }
 
-/// The znode of a broker's configs, `None` for the default of all.
+/// Returns the path of a broker's config znode; `None` selects the cluster-wide default.
 pub(crate) fn broker_config_path(broker: Option<NodeId>) -> String {
     let name = broker.map_or_else(|| DEFAULT_ENTITY.to_owned(), |id| id.to_string());
     format!("/config/brokers/{name}")
 }
 
-/// The znode of a delegation token.
+/// Returns the path of a delegation token's znode.
 pub(crate) fn token_path(id: &str) -> String {
     format!("/delegation_token/tokens/{id}")
 }
 
-/// The znode of a user's quotas and SCRAM credentials.
+/// Returns the path of the znode with a user's quotas and SCRAM credentials.
 pub(crate) fn user_path(user: &QuotaName) -> String {
     format!("/config/users/{}", segment(user))
 }
 
-/// A name as the znode of an entity has it.
+/// Returns the path segment for an entity name.
 fn segment(name: &QuotaName) -> String {
     match name {
         QuotaName::Default => DEFAULT_ENTITY.to_owned(),
@@ -47,7 +47,7 @@ fn segment(name: &QuotaName) -> String {
     }
 }
 
-/// The znode of an entity's quotas.
+/// Returns the path of the znode with an entity's quotas.
 pub(crate) fn quota_path(entity: &QuotaEntity) -> String {
     match entity {
         QuotaEntity::User(user) => user_path(user),
@@ -55,12 +55,12 @@ pub(crate) fn quota_path(entity: &QuotaEntity) -> String {
         QuotaEntity::UserClient(user, client) => {
             format!("{}/clients/{}", user_path(user), segment(client))
         }
-        // Brokers take the name as it stands for the address, and do not start if it is none.
+        // Brokers do not unescape this segment, and fail to start if it is not a valid address.
         QuotaEntity::Ip(ip) => format!("/config/ips/{}", segment(ip).replace("%3A", ":")),
     }
 }
 
-/// The znode of a resource's ACLs.
+/// Returns the path of the znode with a resource's ACLs.
 pub(crate) fn acl_path(pattern: &ResourcePattern) -> String {
     let root = match pattern.pattern_type {
         PatternType::Literal => "/kafka-acl",

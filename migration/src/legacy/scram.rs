@@ -10,26 +10,26 @@ pub use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_protocol::Secret;
 
 use super::ConfigMap;
-use super::notes::Notes;
-use crate::znode::redacted::LEFT_OUT;
+use super::finding_sink::FindingSink;
+use crate::znode::redacted::REDACTED_SECRET;
 
-/// Fewest rounds that Kafka lets a credential be made with.
+/// Minimum iteration count that Kafka accepts for a new credential.
 const ITERATIONS_MIN: i32 = 4096;
 
-/// What the server keeps to check a user's password (RFC 5802).
+/// The server-side data for verifying a user's password (RFC 5802).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScramCredential {
     /// Salt of the password hash.
     pub salt: Vec<u8>,
-    /// Verifies the client.
+    /// Key that verifies the client's proof.
     pub stored_key: Secret<Vec<u8>>,
-    /// Proves the server to the client.
+    /// Key that authenticates the server to the client.
     pub server_key: Secret<Vec<u8>>,
-    /// Rounds of the password hash.
+    /// Iteration count of the password hash.
     pub iterations: i32,
 }
 
-/// The key under which a credential stands among a user's configs.
+/// Returns the user config key for a mechanism's credential.
 pub(crate) const fn key(mechanism: ScramMechanism) -> &'static str {
     match mechanism {
         ScramMechanism::Sha256 => "SCRAM-SHA-256",
@@ -37,49 +37,49 @@ pub(crate) const fn key(mechanism: ScramMechanism) -> &'static str {
     }
 }
 
-/// The mechanism of a credential that stands among a user's configs under this key.
+/// Returns the mechanism for a user config key; `None` if it is not a credential key.
 pub(super) fn mechanism(text: &str) -> Option<ScramMechanism> {
     let mut all = ScramMechanism::ALL.iter().copied();
     all.find(|mechanism| key(*mechanism) == text)
 }
 
-/// The credentials among the configs of a user.
+/// Decodes the credentials in a user's configs.
 pub(super) fn decode(
     configs: &ConfigMap,
-    notes: &mut Notes<'_>,
+    sink: &mut FindingSink<'_>,
 ) -> BTreeMap<ScramMechanism, ScramCredential> {
     let mut credentials = BTreeMap::new();
     for (key, text) in configs {
         let Some(mechanism) = mechanism(key) else {
             continue;
         };
-        if text.contains(LEFT_OUT) {
-            notes.blocker(
+        if text.contains(REDACTED_SECRET) {
+            sink.blocker(
                 "secret-left-out",
-                format!("{key} was left out when the capture was made"),
-                "refused: make the capture with secrets, or read the source itself",
+                format!("{key} was redacted from the capture"),
+                "create a capture that includes secrets, or read from ZooKeeper directly",
             );
         } else if let Some(credential) = decode_credential(text) {
             if credential.iterations < ITERATIONS_MIN {
-                notes.warning(
+                sink.warning(
                     "few-scram-iterations",
                     format!(
-                        "{key} has {} iterations, fewer than {ITERATIONS_MIN}",
+                        "{key} has {} iterations, below the minimum of {ITERATIONS_MIN}",
                         credential.iterations
                     ),
-                    "carried as it is; set the password anew",
+                    "migrated unchanged; set the password again",
                 );
             }
             credentials.insert(mechanism, credential);
         } else {
-            // The text itself is a secret.
-            notes.undecodable(format_args!("{key} is no SCRAM credential"));
+            // The value is a secret, so it must not appear in the finding.
+            sink.undecodable(format_args!("{key} is not a valid SCRAM credential"));
         }
     }
     credentials
 }
 
-/// A credential as the value of its key.
+/// Encodes a credential as a config value.
 pub(crate) fn encode(credential: &ScramCredential) -> String {
     format!(
         "salt={},stored_key={},server_key={},iterations={}",

@@ -1,4 +1,4 @@
-//! Encoding and decoding undo each other.
+//! Round-trip tests for the znode encoders and decoders.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::paths::{
 use super::*;
 use crate::testing::{Znodes, any_legacy_cluster};
 
-/// Every znode of the cluster that is written while a migration runs.
+/// Encodes every znode that dual write can write.
 fn encode(cluster: &LegacyCluster) -> Znodes {
     let mut znodes = BTreeMap::new();
     for (name, topic) in &cluster.topics {
@@ -67,12 +67,12 @@ fn encode(cluster: &LegacyCluster) -> Znodes {
 
 proptest! {
     #[test]
-    fn decoding_undoes_encoding(znodes in any_legacy_cluster()) {
+    fn encoding_round_trips(znodes in any_legacy_cluster()) {
         let (mut cluster, _) = znodes.decode();
         let (decoded, findings) = encode(&cluster).decode();
         let written = ["odd", "undecodable", "config-value-not-text", "duplicate-acl", "unknown-quota"];
         prop_assert!(findings.iter().all(|finding| !written.contains(&finding.code)), "{findings:?}");
-        // These are nobody's to write.
+        // Dual write never writes these.
         cluster.cluster_id = None;
         cluster.controller_epoch = None;
         cluster.brokers.clear();
@@ -83,10 +83,10 @@ proptest! {
     }
 
     #[test]
-    fn t83_quotas_are_written_as_java_reads_them(whole in 0..=1_u64 << 53, fractional in 0.0..1e9, small in 0.0..1e-5) {
+    fn encoded_quotas_are_parsable_by_java(integer in 0..=1_u64 << 53, fractional in 0.0..1e9, small in 0.0..1e-5) {
         let written = |key, value: f64| quotas::encode_value(key, value);
-        let whole = whole.to_string();
-        prop_assert_eq!(written("producer_byte_rate", whole.parse().unwrap()), whole);
+        let integer = integer.to_string();
+        prop_assert_eq!(written("producer_byte_rate", integer.parse().unwrap()), integer);
         for value in [fractional, small] {
             let text = written("request_percentage", value);
             prop_assert!(text.contains('.') && !text.contains('e'), "{text}");
@@ -95,9 +95,9 @@ proptest! {
     }
 }
 
-/// Stock controllers would fail at every partition that changes (KAFKA-20532).
+/// Apache Kafka controllers would otherwise fail on every partition change (KAFKA-20532).
 #[test]
-fn what_controllers_go_by_is_read_without_blanks() {
+fn configs_parsed_by_controllers_are_trimmed() {
     let mut znodes = Znodes::default();
     let configs = r#"{"version":1,"config":{"min.insync.replicas":" 2","x":" 2"}}"#;
     znodes.set("/config/topics/t", configs, 0);
@@ -109,7 +109,7 @@ fn what_controllers_go_by_is_read_without_blanks() {
 }
 
 #[test]
-fn t156_a_fraction_that_brokers_could_not_read_is_rounded() {
+fn integer_quota_with_fraction_is_rounded() {
     assert_eq!(quotas::encode_value("producer_byte_rate", 1024.6), "1025");
     assert_eq!(
         quotas::encode_value("consumer_byte_rate", 1e300),

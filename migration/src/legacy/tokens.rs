@@ -3,43 +3,43 @@
 use kraft_bridge_protocol::Timestamp;
 use serde_json::{Value, json};
 
+use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
-use super::notes::Notes;
 use crate::znode::sanitizer;
 
 /// A delegation token, without its HMAC, which every broker derives from the cluster's secret key.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct DelegationToken {
-    /// Principal it acts for, `User:alice`.
+    /// Principal that owns the token, such as `User:alice`.
     pub owner: String,
-    /// Principal that asked for it.
+    /// Principal that requested the token.
     pub requester: String,
     /// Principals that may renew it, in stored order.
     pub renewers: Vec<String>,
-    /// When it was issued.
+    /// Time at which the token was issued.
     pub issue_timestamp: Timestamp,
-    /// When it ends for good.
+    /// Time beyond which the token cannot be renewed.
     pub max_timestamp: Timestamp,
-    /// When it ends unless renewed.
+    /// Time at which the token expires unless it is renewed.
     pub expiry_timestamp: Timestamp,
 }
 
 impl DelegationToken {
-    /// Whether it had ended at this moment: then nobody can renew it any more.
+    /// Returns whether the token had expired before `at`. An expired token cannot be renewed.
     pub fn has_expired(&self, at: Timestamp) -> bool {
         self.expiry_timestamp.min(self.max_timestamp) < at
     }
 }
 
-pub(super) fn decode(data: &[u8], token_id: &str, notes: &mut Notes<'_>) -> Option<DelegationToken> {
-    let object = json::object(data, notes)?;
-    let version = required(&object, "version", int, notes)?;
+pub(super) fn decode(data: &[u8], token_id: &str, sink: &mut FindingSink<'_>) -> Option<DelegationToken> {
+    let object = json::object(data, sink)?;
+    let version = required(&object, "version", int, sink)?;
     if !(1..=3).contains(&version) {
-        notes.undecodable(format_args!("version {version}"));
+        sink.undecodable(format_args!("unsupported version {version}"));
     }
-    let owner = required(&object, "owner", principal, notes)?;
+    let owner = required(&object, "owner", principal, sink)?;
     let requester = match object.get("tokenRequester") {
-        Some(_) => required(&object, "tokenRequester", principal, notes)?,
+        Some(_) => required(&object, "tokenRequester", principal, sink)?,
         None => owner.clone(),
     };
     let renewers = |value: &Value| value.as_array()?.iter().map(principal).collect();
@@ -48,20 +48,20 @@ pub(super) fn decode(data: &[u8], token_id: &str, notes: &mut Notes<'_>) -> Opti
         .and_then(Value::as_str)
         .is_some_and(|id| id != token_id)
     {
-        notes.undecodable("tokenId is not the name of the znode");
+        sink.undecodable("tokenId does not match the znode name");
     }
-    let mut timestamp = |key| required(&object, key, Value::as_i64, notes).map(Timestamp);
+    let mut timestamp = |key| required(&object, key, Value::as_i64, sink).map(Timestamp);
     Some(DelegationToken {
         issue_timestamp: timestamp("issueTimestamp")?,
         max_timestamp: timestamp("maxTimestamp")?,
         expiry_timestamp: timestamp("expiryTimestamp")?,
         owner,
         requester,
-        renewers: required(&object, "renewers", renewers, notes)?,
+        renewers: required(&object, "renewers", renewers, sink)?,
     })
 }
 
-/// The payload of a token's znode, as 3.3 and newer write it.
+/// Encodes a token in the format of Kafka 3.3 and later.
 pub(crate) fn encode(token_id: &str, token: &DelegationToken) -> Vec<u8> {
     let renewers = token.renewers.iter().map(|renewer| sanitizer::encode(renewer));
     json!({
@@ -78,7 +78,7 @@ pub(crate) fn encode(token_id: &str, token: &DelegationToken) -> Vec<u8> {
     .into_bytes()
 }
 
-/// A principal as tokens store it: escaped as a whole.
+/// Unescapes a principal. Tokens store the whole `Type:name` string escaped.
 fn principal(value: &Value) -> Option<String> {
     sanitizer::decode(value.as_str()?).filter(|principal| principal.contains(':'))
 }

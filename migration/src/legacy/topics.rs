@@ -5,59 +5,59 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 
+use super::finding_sink::FindingSink;
 use super::json;
-use super::notes::Notes;
 use crate::znode::{Stat, Zxid};
 
-/// A topic: its id, if the cluster ever gave it one, and its partitions.
+/// A topic with its id and partitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Topic {
-    /// Absent when the cluster never ran with an inter-broker protocol of 2.8 or newer.
+    /// Topic id; `None` if the cluster never ran with inter-broker protocol 2.8 or later.
     pub id: Option<Uuid>,
     /// Transaction that created the topic's znode.
     pub czxid: Zxid,
-    /// Partitions that the topic's assignment lists; also, without replicas, those that have only a state.
+    /// Partitions in the assignment, plus those that have only a state znode and thus no replicas.
     pub partitions: BTreeMap<PartitionId, Partition>,
 }
 
-/// One partition. Small on purpose: a cluster may have a million of them.
+/// One partition. Kept small because a cluster may have a million of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Partition {
-    /// Replicas, the preferred leader first; during a reassignment both old and new ones.
+    /// Replicas, preferred leader first. Includes both old and new replicas during a reassignment.
     pub replicas: NodeIds,
-    /// Who comes and goes, while a reassignment runs.
-    pub reassigned: Option<Box<Reassigned>>,
-    /// Leadership, absent until a controller first elected a leader.
+    /// The reassignment in progress, if any.
+    pub reassignment: Option<Box<ReplicaReassignment>>,
+    /// Leader and ISR; `None` until a controller first elects a leader.
     pub state: Option<PartitionState>,
 }
 
-/// The two lists of a running reassignment (payload version 2 on).
+/// The replica changes of a reassignment in progress (payload version 2 and later).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Reassigned {
+pub struct ReplicaReassignment {
     /// Replicas that are being added, a subset of the partition's replicas.
     pub adding: NodeIds,
     /// Replicas that are being removed, a subset of the partition's replicas.
     pub removing: NodeIds,
 }
 
-/// Who leads a partition and who is in sync.
+/// The leader and ISR of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionState {
     /// Leader, `None` for −1.
     pub leader: Option<NodeId>,
-    /// Epoch of that leadership.
+    /// Leader epoch.
     pub leader_epoch: LeaderEpoch,
     /// In-sync replicas.
     pub isr: NodeIds,
     /// Data version of the state znode.
     pub partition_epoch: PartitionEpoch,
-    /// Whether an unclean election has not been recovered from yet.
+    /// True while the leader is recovering from an unclean election.
     pub recovering: bool,
 }
 
 impl Topic {
-    /// Whether any broker has a part of it. In KRaft a topic without would take up its name for good: Kafka's tools neither
-    /// list nor delete it, and make none of that name.
+    /// Returns whether any partition has a replica. In KRaft, a topic without replicas would block its name
+    /// permanently: Kafka's tools could not list, delete or recreate it.
     pub fn has_replicas(&self) -> bool {
         let mut partitions = self.partitions.values();
         partitions.any(|partition| !partition.replicas.is_empty())
@@ -65,37 +65,37 @@ impl Topic {
 }
 
 impl Partition {
-    /// Replicas that have every committed message: those of the ISR. A partition that never had a state has never had
-    /// a leader either, so each of its replicas is in sync.
+    /// Iterates over the in-sync replicas. A partition without a state has never had a leader, so all of its
+    /// replicas are in sync.
     pub fn in_sync(&self) -> impl Iterator<Item = NodeId> + '_ {
         let ids = match &self.state {
-            Some(state) if !self.has_lost_its_only_replica() => &state.isr,
+            Some(state) if !self.has_single_replica_and_empty_isr() => &state.isr,
             _ => &self.replicas,
         };
         ids.iter().copied().filter(|id| self.replicas.contains(id))
     }
 
-    /// Epoch of the last leader, 0 if there never was one.
+    /// Returns the latest leader epoch, or 0 if there has never been a leader.
     pub fn leader_epoch(&self) -> LeaderEpoch {
         let state = self.state.as_ref();
         state.map_or(LeaderEpoch(0), |state| state.leader_epoch)
     }
 
-    /// Whether the ISR is empty although there is one replica only, which therefore has all there is. Brokers of 0.11
-    /// leave this behind when they stop, for topics that allow unclean elections.
-    pub fn has_lost_its_only_replica(&self) -> bool {
+    /// Returns whether a single-replica partition has an empty ISR. Kafka 0.11 brokers leave this state on
+    /// shutdown for topics that allow unclean leader election; the replica still has all data.
+    pub fn has_single_replica_and_empty_isr(&self) -> bool {
         self.replicas.len() == 1 && self.state.as_ref().is_some_and(|state| state.isr.is_empty())
     }
 
-    /// The broker without which the partition has no leader, unless one is elected uncleanly.
-    pub fn only_in_sync(&self) -> Option<NodeId> {
+    /// Returns the sole in-sync replica, without which only an unclean election can produce a leader.
+    pub fn sole_in_sync(&self) -> Option<NodeId> {
         let mut in_sync = self.in_sync();
         let only = in_sync.next()?;
         (in_sync.next().is_none() && self.state.is_some()).then_some(only)
     }
 }
 
-/// A topic's payload, versions 1 to 3; the version itself says nothing that the keys do not.
+/// Topic payload, versions 1 to 3. The version is ignored, since the keys determine the content.
 #[derive(Default, serde::Deserialize, serde::Serialize)]
 struct TopicPayload<'a> {
     #[serde(skip_deserializing)]
@@ -128,57 +128,59 @@ struct StatePayload {
     leader_recovery_state: i8,
 }
 
-/// Kafka leaves out that a partition has recovered.
+/// Kafka omits `leader_recovery_state` for a recovered partition.
 fn is_zero(state: &i8) -> bool {
     *state == 0
 }
 
-/// Takes over a topic's id and assignment; partition states that are there already stay.
-pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, notes: &mut Notes<'_>) {
+/// Sets the topic's id and assignment from its payload, keeping existing partition states.
+pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, sink: &mut FindingSink<'_>) {
     topic.czxid = stat.czxid;
     topic.id = None;
     topic.partitions.retain(|_, partition| {
         partition.replicas = NodeIds::default();
-        partition.reassigned = None;
+        partition.reassignment = None;
         partition.state.is_some()
     });
-    if json::is_nothing(data) {
+    if json::is_empty(data) {
         return;
     }
-    let Some(payload) = json::typed::<TopicPayload<'_>>(data, notes) else {
+    let Some(payload) = json::typed::<TopicPayload<'_>>(data, sink) else {
         return;
     };
-    topic.id = payload.topic_id.and_then(|text| topic_id(&text, notes));
+    topic.id = payload.topic_id.and_then(|text| topic_id(&text, sink));
     if payload
         .observers
         .iter()
         .flatten()
         .any(|(_, brokers)| !brokers.is_empty())
     {
-        notes.warning(
+        sink.warning(
             "vendor-observers",
-            "the topic has observers, which Apache Kafka does not support: they will join the ISR, and acks=all will wait for them",
-            "migrated as ordinary replicas: reassign the partitions to remove observers that must not be in the ISR",
+            "the topic has observers, which Apache Kafka does not support: they will join the ISR, and \
+             acks=all will wait for them",
+            "migrated as ordinary replicas; reassign the partitions to remove observers that must not be in \
+             the ISR",
         );
     }
     for (partition, replicas) in payload.partitions {
-        if let Some(entry) = partition_of(topic, &partition, notes) {
+        if let Some(entry) = partition_entry(topic, &partition, sink) {
             entry.replicas = nodes(replicas);
         }
     }
     for (partition, adding) in payload.adding_replicas {
-        if let Some(entry) = partition_of(topic, &partition, notes) {
-            entry.reassigned.get_or_insert_default().adding = nodes(adding);
+        if let Some(entry) = partition_entry(topic, &partition, sink) {
+            entry.reassignment.get_or_insert_default().adding = nodes(adding);
         }
     }
     for (partition, removing) in payload.removing_replicas {
-        if let Some(entry) = partition_of(topic, &partition, notes) {
-            entry.reassigned.get_or_insert_default().removing = nodes(removing);
+        if let Some(entry) = partition_entry(topic, &partition, sink) {
+            entry.reassignment.get_or_insert_default().removing = nodes(removing);
         }
     }
 }
 
-/// A topic's payload as 3.9 writes it: all but the states of its partitions, which have znodes of their own.
+/// Encodes a topic payload in the format of Kafka 3.9. Partition states have their own znodes.
 pub(crate) fn encode_topic(topic: &Topic) -> Vec<u8> {
     let mut payload = TopicPayload {
         version: 3,
@@ -186,61 +188,65 @@ pub(crate) fn encode_topic(topic: &Topic) -> Vec<u8> {
         ..TopicPayload::default()
     };
     for (id, partition) in &topic.partitions {
-        // What has only a state, no assignment lists.
+        // A partition that has only a state is not part of the assignment.
         if partition.replicas.is_empty() && partition.state.is_some() {
             continue;
         }
         let key = || Cow::Owned(id.to_string());
         payload.partitions.insert(key(), numbers(&partition.replicas));
-        let Some(reassigned) = &partition.reassigned else {
+        let Some(reassignment) = &partition.reassignment else {
             continue;
         };
         for (list, ids) in [
-            (&mut payload.adding_replicas, &reassigned.adding),
-            (&mut payload.removing_replicas, &reassigned.removing),
+            (&mut payload.adding_replicas, &reassignment.adding),
+            (&mut payload.removing_replicas, &reassignment.removing),
         ] {
             if !ids.is_empty() {
                 list.insert(key(), numbers(ids));
             }
         }
     }
-    serde_json::to_vec(&payload).expect("keys are text")
+    serde_json::to_vec(&payload).expect("all map keys are strings")
 }
 
-fn topic_id(text: &str, notes: &mut Notes<'_>) -> Option<Uuid> {
+fn topic_id(text: &str, sink: &mut FindingSink<'_>) -> Option<Uuid> {
     let id = text
         .parse()
         .ok()
         .filter(|id| ![Uuid::ZERO, Uuid::ONE].contains(id));
     if id.is_none() {
-        notes.undecodable(format_args!("topic_id {text:?}"));
+        sink.undecodable(format_args!("invalid topic_id {text:?}"));
     }
     id
 }
 
-fn partition_of<'a>(topic: &'a mut Topic, text: &str, notes: &mut Notes<'_>) -> Option<&'a mut Partition> {
+fn partition_entry<'a>(
+    topic: &'a mut Topic,
+    text: &str,
+    sink: &mut FindingSink<'_>,
+) -> Option<&'a mut Partition> {
     let Some(partition) = partition_id(text) else {
-        notes.undecodable(format_args!("partition {text:?}"));
+        sink.undecodable(format_args!("invalid partition id {text:?}"));
         return None;
     };
     Some(topic.partitions.entry(partition).or_default())
 }
 
-/// A partition number as Kafka writes it.
+/// Parses a partition id in the canonical form that Kafka writes.
 pub(super) fn partition_id(text: &str) -> Option<PartitionId> {
     let canonical = text == "0" || text.starts_with(|first: char| ('1'..='9').contains(&first));
     text.parse().ok().filter(|_| canonical)
 }
 
-pub(super) fn decode_state(data: &[u8], stat: &Stat, notes: &mut Notes<'_>) -> Option<PartitionState> {
-    if json::is_nothing(data) {
-        notes.undecodable("it is empty");
+pub(super) fn decode_state(data: &[u8], stat: &Stat, sink: &mut FindingSink<'_>) -> Option<PartitionState> {
+    if json::is_empty(data) {
+        sink.undecodable("the partition state is empty");
         return None;
     }
     let payload: StatePayload = match serde_json::from_slice(data) {
         Ok(payload) => payload,
         Err(error) => {
-            notes.undecodable(error);
+            sink.undecodable(error);
             return None;
         }
     };
@@ -252,8 +258,9 @@ pub(super) fn decode_state(data: &[u8], stat: &Stat, notes: &mut Notes<'_>) -> O
         ..
     } = payload;
     if leader < -1 || leader_epoch < 0 || !(0..=1).contains(&leader_recovery_state) {
-        notes.undecodable(format_args!(
-            "leader {leader}, leader epoch {leader_epoch}, recovery state {leader_recovery_state}"
+        sink.undecodable(format_args!(
+            "invalid partition state (leader {leader}, leader epoch {leader_epoch}, recovery state \
+             {leader_recovery_state})"
         ));
         return None;
     }
@@ -266,7 +273,7 @@ pub(super) fn decode_state(data: &[u8], stat: &Stat, notes: &mut Notes<'_>) -> O
     })
 }
 
-/// The payload of a partition's state. `controller_epoch`: of the controller in ZooKeeper's own count.
+/// Encodes a partition state. `controller_epoch` is the ZooKeeper controller epoch.
 pub(crate) fn encode_state(state: &PartitionState, controller_epoch: i32) -> Vec<u8> {
     let payload = StatePayload {
         version: 1,
@@ -276,7 +283,7 @@ pub(crate) fn encode_state(state: &PartitionState, controller_epoch: i32) -> Vec
         isr: numbers(&state.isr),
         leader_recovery_state: state.recovering.into(),
     };
-    serde_json::to_vec(&payload).expect("keys are text")
+    serde_json::to_vec(&payload).expect("all map keys are strings")
 }
 
 fn numbers(ids: &[NodeId]) -> Vec<i32> {

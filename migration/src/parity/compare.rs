@@ -1,91 +1,91 @@
-//! From two sides that were read to a report.
+//! Builds a parity report from the ZooKeeper and KRaft states.
 //!
 //! ```text
-//! Observed ─┐          ┌─▶ Tally ───────┐
-//!           ├─ Diff ───┤                ├─▶ Report
-//! Wanted ───┘          └─ conditions ───┘
+//! ZookeeperInput ─┐          ┌─▶ Tally ───────┐
+//!                 ├─ Diff ───┤                ├─▶ ParityReport
+//! KraftInput ─────┘          └─ conditions ───┘
 //! ```
 
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{OffsetAndEpoch, Timestamp};
 
-use super::settle::Belief;
+use super::settle::ConfirmedDifferences;
 use super::tally::Tally;
 use super::{
-    Ignore, KraftProgress, KraftSide, Notice, Report, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict,
-    ZookeeperSide, conditions, digest,
+    IgnoreList, KraftProgress, KraftSide, Notice, ParityReport, RuleUse, SCHEMA_VERSION, Settling, Totals,
+    Verdict, ZookeeperSide, conditions, digest,
 };
-use crate::capture::Summary;
+use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{Diff, Difference, Item, Kind, Relation, Rule, Scope, relation};
+use crate::diff::{Diff, DiffItem, Difference, Kind, Relation, Rule, Scope, relation};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
 use crate::translate::project::Projection;
 use crate::znode::rfc3339;
 
-/// The ZooKeeper side, read to its end.
+/// The fully read ZooKeeper side of a comparison.
 #[derive(Clone, Copy, Debug)]
-pub struct Observed<'a> {
-    /// The cluster, passwords opened.
+pub struct ZookeeperInput<'a> {
+    /// The cluster, with passwords decrypted.
     pub cluster: &'a LegacyCluster,
-    /// What is odd about its znodes.
+    /// Findings from decoding its znodes.
     pub findings: &'a [Finding],
-    /// How it was read.
-    pub summary: &'a Summary,
-    /// When the youngest of Kafka's znodes was written.
-    pub youngest: Timestamp,
+    /// Summary of the capture.
+    pub summary: &'a CaptureSummary,
+    /// Time of the latest write to one of Kafka's znodes.
+    pub last_modified: Timestamp,
 }
 
-/// The KRaft side, read to its end.
+/// The fully read KRaft side of a comparison.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted<'a> {
-    /// Its records.
+pub struct KraftInput<'a> {
+    /// The replayed metadata log.
     pub replay: &'a Replay,
-    /// What was read, as a person would name it.
+    /// Human-readable description of the log's source.
     pub target: &'a str,
-    /// Cluster id, if the target tells it.
+    /// Cluster id, if the target provides one.
     pub cluster_id: Option<&'a str>,
-    /// Where the reading ended.
+    /// Exclusive end of the records that were read.
     pub end: OffsetAndEpoch,
-    /// Whether it is of a quorum that runs, and not of files.
+    /// True if the log was read from a live quorum rather than from files.
     pub is_live: bool,
 }
 
-/// How the two sides stand.
+/// The outcome of a comparison, without the list of differences.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Standing {
-    /// What is established.
+pub struct ParitySummary {
+    /// Overall result.
     pub verdict: Verdict,
     /// What could not be compared, and why.
     pub not_compared: Vec<Notice>,
 }
 
-/// What is compared, and with what in mind.
+/// Options for a comparison.
 #[derive(Clone, Debug)]
-pub struct Terms {
+pub struct CompareOptions {
     /// Kinds to compare.
     pub kinds: BTreeSet<Kind>,
     /// Differences to ignore.
-    pub ignore: Ignore,
-    /// Which requests the ACLs are asked.
+    pub ignore: IgnoreList,
+    /// Options for comparing authorization decisions.
     pub decisions: DecisionOptions,
-    /// `min.insync.replicas` in the brokers' files, if it is known.
+    /// The brokers' static `min.insync.replicas`, if known.
     pub min_insync_replicas: Option<u32>,
-    /// The present.
+    /// Current time.
     pub now: Timestamp,
-    /// Random bytes of this run, for the digests of secrets.
+    /// Random per-run salt for the digests of secrets.
     pub salt: [u8; 32],
 }
 
-impl Terms {
-    /// Everything is compared and nothing ignored, with what brokers do unless they are told otherwise.
-    pub fn whole(now: Timestamp, salt: [u8; 32]) -> Terms {
-        Terms {
+impl CompareOptions {
+    /// Creates options that compare all kinds, ignore nothing and assume default broker settings.
+    pub fn new(now: Timestamp, salt: [u8; 32]) -> CompareOptions {
+        CompareOptions {
             kinds: Kind::ALL.iter().copied().collect(),
-            ignore: Ignore::default(),
+            ignore: IgnoreList::default(),
             decisions: DecisionOptions::default(),
             min_insync_replicas: None,
             now,
@@ -94,96 +94,107 @@ impl Terms {
     }
 }
 
-/// Compares everything, and reports it. If a `belief` is given, nothing else is a difference yet.
-pub fn compare(observed: Observed<'_>, wanted: Wanted<'_>, terms: &Terms, belief: Option<&Belief>) -> Report {
+/// Compares both sides and builds a report. If `confirmed` is given, only those differences count.
+pub fn compare(
+    observed: ZookeeperInput<'_>,
+    wanted: KraftInput<'_>,
+    options: &CompareOptions,
+    confirmed: Option<&ConfirmedDifferences>,
+) -> ParityReport {
     let projection = Projection::new(wanted.replay.image());
-    let diff = diff(&observed, &wanted, &projection, terms);
+    let diff = diff(&observed, &wanted, &projection, options);
     let relation = diff.relation;
-    let open = belief.map_or(&[][..], |belief| &belief.open);
+    let pending = confirmed.map_or(&[][..], |confirmed| &confirmed.pending);
     let conditions = Conditions {
-        not_compared: conditions::not_compared(&observed, &wanted, &terms.kinds, open),
+        not_compared: conditions::not_compared(&observed, &wanted, &options.kinds, pending),
         notices: conditions::notices(&observed, &wanted, &projection, relation),
     };
     let mut tally = Tally::new(
-        &terms.kinds,
-        &terms.ignore,
+        &options.kinds,
+        &options.ignore,
         conditions::unknown(&observed),
-        belief.map(|belief| &belief.places),
+        confirmed.map(|confirmed| &confirmed.keys),
     )
-    .suspending(suspended(projection.image));
-    diff.all(&terms.kinds, &mut tally);
-    let mut settling = belief.map_or_else(Settling::default, |belief| belief.settling);
-    settling.settled += tally.passing;
+    .with_suspended_rule(suspended_rule(projection.image));
+    diff.for_kinds(&options.kinds, &mut tally);
+    let mut settling = confirmed.map_or_else(Settling::default, |confirmed| confirmed.settling);
+    settling.settled += tally.transient;
     let sides = (zookeeper_side(&observed), kraft_side(&wanted, &projection));
-    Report {
+    ParityReport {
         settling,
-        ..report(tally, conditions, relation, sides, terms)
+        ..report(tally, conditions, relation, sides, options)
     }
 }
 
-/// How both sides stand by what is believed, without a look at what was not touched.
-pub fn standing(observed: Observed<'_>, wanted: Wanted<'_>, terms: &Terms, belief: &Belief) -> Standing {
-    let not_compared = conditions::not_compared(&observed, &wanted, &terms.kinds, &belief.open);
-    Standing {
-        verdict: Verdict::of(belief.places.len() as u64, &not_compared),
+/// Summarizes parity from the confirmed differences, without running a diff.
+pub fn summarize(
+    observed: ZookeeperInput<'_>,
+    wanted: KraftInput<'_>,
+    options: &CompareOptions,
+    confirmed: &ConfirmedDifferences,
+) -> ParitySummary {
+    let not_compared = conditions::not_compared(&observed, &wanted, &options.kinds, &confirmed.pending);
+    ParitySummary {
+        verdict: Verdict::new(confirmed.keys.len() as u64, &not_compared),
         not_compared,
     }
 }
 
-/// The differences within these scopes that need an operator, if they stay.
+/// Returns the differences within `scopes` that are neither explained nor ignored.
 pub fn unexplained(
-    observed: Observed<'_>,
-    wanted: Wanted<'_>,
-    terms: &Terms,
+    observed: ZookeeperInput<'_>,
+    wanted: KraftInput<'_>,
+    options: &CompareOptions,
     scopes: &BTreeSet<Scope>,
-) -> Vec<Item> {
+) -> Vec<DiffItem> {
     let projection = Projection::new(wanted.replay.image());
     let unknown = conditions::unknown(&observed);
-    let mut tally = Tally::new(&terms.kinds, &terms.ignore, unknown, None)
-        .suspending(suspended(projection.image))
-        .listing_all();
-    let diff = diff(&observed, &wanted, &projection, terms);
+    let mut tally = Tally::new(&options.kinds, &options.ignore, unknown, None)
+        .with_suspended_rule(suspended_rule(projection.image))
+        .without_limit();
+    let diff = diff(&observed, &wanted, &projection, options);
     if scopes.contains(&Scope::All) {
-        diff.all(&terms.kinds, &mut tally);
+        diff.for_kinds(&options.kinds, &mut tally);
     } else {
         scopes
             .iter()
-            .for_each(|scope| diff.within(scope, &terms.kinds, &mut tally));
+            .for_each(|scope| diff.for_scope(scope, &options.kinds, &mut tally));
     }
     tally.differences
 }
 
-/// Under what conditions a report stands.
+/// Caveats that qualify a report.
 struct Conditions {
     /// What could not be compared, and why.
     not_compared: Vec<Notice>,
-    /// What is odd without being a difference.
+    /// Anomalies that are not differences.
     notices: Vec<Notice>,
 }
 
-/// Brokers in ZooKeeper mode do not heed what ZooKeeper has no place for, an ACL that denies something, say.
-fn suspended(image: &MetadataImage) -> Option<Rule> {
+/// Returns the rule to suspend while ZooKeeper-mode brokers exist: they do not enforce what ZooKeeper cannot
+/// store, such as a DENY ACL.
+fn suspended_rule(image: &MetadataImage) -> Option<Rule> {
     let mut brokers = image.brokers.values();
-    let heeds_zookeeper = brokers.any(|broker| broker.is_migrating_zk_broker);
-    heeds_zookeeper.then_some(Rule::NotRepresentable)
+    let has_zk_brokers = brokers.any(|broker| broker.is_migrating_zk_broker);
+    has_zk_brokers.then_some(Rule::NotRepresentable)
 }
 
 fn diff<'a>(
-    observed: &Observed<'a>,
-    wanted: &Wanted<'a>,
+    observed: &ZookeeperInput<'a>,
+    wanted: &KraftInput<'a>,
     projection: &'a Projection<'a>,
-    terms: &'a Terms,
+    options: &'a CompareOptions,
 ) -> Diff<'a> {
     Diff {
         observed: observed.cluster,
         wanted: projection,
         kraft_cluster_id: wanted.cluster_id,
         relation: relation(observed.cluster, projection.image),
-        // Whatever the clock here says, it is later than that.
-        now: terms.now.max(observed.youngest),
-        decisions: &terms.decisions,
-        min_insync_replicas: terms.min_insync_replicas,
-        salt: terms.salt,
+        // The current time cannot precede the last write, even if the local clock is behind.
+        now: options.now.max(observed.last_modified),
+        decisions: &options.decisions,
+        min_insync_replicas: options.min_insync_replicas,
+        salt: options.salt,
     }
 }
 
@@ -192,15 +203,15 @@ fn report(
     conditions: Conditions,
     relation: Relation,
     (zookeeper, kraft): (ZookeeperSide, KraftSide),
-    terms: &Terms,
-) -> Report {
+    options: &CompareOptions,
+) -> ParityReport {
     let Conditions {
         not_compared,
         notices,
     } = conditions;
     let unexplained = tally.totals.values().map(Totals::unexplained).sum();
     let mut differences: Vec<Difference> = tally.differences.iter().map(Difference::from).collect();
-    differences.sort_by(|a, b| order(a).cmp(&order(b)));
+    differences.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
     let used = tally.explained.iter();
     let rules = used.map(|(rule, explained)| {
         let text = rule.text().to_owned();
@@ -215,24 +226,24 @@ fn report(
     let rules = rules.collect();
     let listed = tally.explained.values().flat_map(|explained| &explained.listed);
     let mut explained: Vec<Difference> = listed.map(Difference::from).collect();
-    explained.sort_by(|a, b| (&a.rule, order(a)).cmp(&(&b.rule, order(b))));
+    explained.sort_by(|a, b| (&a.rule, sort_key(a)).cmp(&(&b.rule, sort_key(b))));
     let ignored = tally.ignored.iter();
     let ignored = ignored.map(|(item, line)| Difference {
         rule: Some(line.clone()),
         ..Difference::from(item)
     });
-    Report {
+    ParityReport {
         schema_version: SCHEMA_VERSION,
         tool_version: env!("CARGO_PKG_VERSION").to_owned(),
-        time: rfc3339(terms.now),
-        verdict: Verdict::of(unexplained, &not_compared),
+        time: rfc3339(options.now),
+        verdict: Verdict::new(unexplained, &not_compared),
         relation,
         zookeeper,
         kraft,
         left_out: Kind::ALL
             .iter()
             .copied()
-            .filter(|kind| !terms.kinds.contains(kind))
+            .filter(|kind| !options.kinds.contains(kind))
             .collect(),
         differences,
         explained,
@@ -246,8 +257,8 @@ fn report(
     }
 }
 
-/// The worst first, then as a reader looks for it.
-fn order(difference: &Difference) -> impl Ord + '_ {
+/// Returns a sort key: most severe first, then by kind, entity and field.
+fn sort_key(difference: &Difference) -> impl Ord + '_ {
     let Difference {
         kind,
         entity,
@@ -255,16 +266,16 @@ fn order(difference: &Difference) -> impl Ord + '_ {
         field,
         ..
     } = difference;
-    // Nothing else means anything between two clusters.
+    // A cluster id mismatch comes first, because it makes all other differences meaningless.
     let same_cluster = *kind != Kind::ClusterId;
     (same_cluster, *what, *kind, entity.as_str(), field.as_deref())
 }
 
-fn zookeeper_side(observed: &Observed<'_>) -> ZookeeperSide {
-    let Observed {
+fn zookeeper_side(observed: &ZookeeperInput<'_>) -> ZookeeperSide {
+    let ZookeeperInput {
         cluster,
         summary,
-        youngest,
+        last_modified,
         ..
     } = observed;
     ZookeeperSide {
@@ -273,13 +284,13 @@ fn zookeeper_side(observed: &Observed<'_>) -> ZookeeperSide {
         first_zxid: summary.first_zxid,
         last_zxid: summary.last_zxid,
         znodes: summary.znodes,
-        youngest: (youngest.0 > 0).then(|| rfc3339(*youngest)),
+        youngest: (last_modified.0 > 0).then(|| rfc3339(*last_modified)),
         migration: cluster.migration,
-        digest: digest::of_observed(cluster),
+        digest: digest::for_zookeeper(cluster),
     }
 }
 
-fn kraft_side(wanted: &Wanted<'_>, projection: &Projection<'_>) -> KraftSide {
+fn kraft_side(wanted: &KraftInput<'_>, projection: &Projection<'_>) -> KraftSide {
     let features = &projection.image.features;
     KraftSide {
         target: wanted.target.to_owned(),
@@ -290,9 +301,9 @@ fn kraft_side(wanted: &Wanted<'_>, projection: &Projection<'_>) -> KraftSide {
         metadata_version: features.metadata_version().map(|level| level.name().to_owned()),
         migration_state: features
             .migration_state
-            .map(|state| MigrationState::name(state).to_owned()),
+            .map(|state| ZkMigrationState::name(state).to_owned()),
         progress: progress(projection.image, wanted.is_live),
-        digest: digest::of_wanted(projection, wanted.cluster_id),
+        digest: digest::for_kraft(projection, wanted.cluster_id),
     }
 }
 

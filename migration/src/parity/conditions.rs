@@ -1,29 +1,29 @@
-//! Under what conditions the comparison stands: what could not be compared, and what is odd without being a difference.
+//! Caveats of a comparison: what could not be compared, and anomalies that are not differences.
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::records::{ConfigResource, MigrationState};
+use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 
 use super::Notice;
-use super::compare::{Observed, Wanted};
-use super::tally::Unknown;
-use crate::diff::{Difference, Entity, Item, Kind, Relation, is_shadow};
+use super::compare::{KraftInput, ZookeeperInput};
+use super::tally::UnreadableData;
+use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow};
 use crate::finding::{Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::translate::project::Projection;
 
-/// What could not be read, so that differences there mean nothing.
-pub(super) fn unknown(observed: &Observed<'_>) -> Unknown {
-    let unopened = observed.cluster.unopened_passwords.keys();
-    let mut unknown = Unknown {
-        entities: unopened
+/// Returns the znodes and entities that could not be read, whose differences are meaningless.
+pub(super) fn unknown(observed: &ZookeeperInput<'_>) -> UnreadableData {
+    let undecrypted = observed.cluster.undecrypted_passwords.keys();
+    let mut unknown = UnreadableData {
+        entities: undecrypted
             .map(|(broker, key)| Entity::BrokerConfig(*broker, key.clone()))
             .collect(),
-        ..Unknown::default()
+        ..UnreadableData::default()
     };
     for finding in blockers(observed) {
         if finding.code != "secret-left-out" {
-            // The keys whose passwords could not be opened are known one by one.
+            // Passwords that could not be decrypted are excluded individually, not by znode.
             if !finding.code.starts_with("password-") {
                 unknown.paths.insert(finding.path.clone());
             }
@@ -34,29 +34,29 @@ pub(super) fn unknown(observed: &Observed<'_>) -> Unknown {
     unknown
 }
 
-/// What could not be compared, and why: nothing is established while there is any. `open` are differences that neither
-/// stayed nor went away.
+/// Returns what could not be compared; any entry prevents a verdict of equal. `pending` holds the differences
+/// that were neither confirmed nor resolved.
 pub(super) fn not_compared(
-    observed: &Observed<'_>,
-    wanted: &Wanted<'_>,
+    observed: &ZookeeperInput<'_>,
+    wanted: &KraftInput<'_>,
     kinds: &BTreeSet<Kind>,
-    open: &[Item],
+    pending: &[DiffItem],
 ) -> Vec<Notice> {
-    // What could not be decoded could not be compared either.
+    // A znode that could not be decoded could not be compared either.
     let undecoded = blockers(observed).map(|finding| Notice::from(finding.clone()));
     let mut notices: Vec<Notice> = undecoded
         .chain(unfinished_log(wanted))
-        .chain(open.iter().map(not_settled))
+        .chain(pending.iter().map(not_settled))
         .chain(nothing_compared(observed, wanted, kinds))
         .collect();
     notices.sort();
     notices
 }
 
-/// What is odd without being a difference.
+/// Returns the anomalies that are not differences.
 pub(super) fn notices(
-    observed: &Observed<'_>,
-    wanted: &Wanted<'_>,
+    observed: &ZookeeperInput<'_>,
+    wanted: &KraftInput<'_>,
     projection: &Projection<'_>,
     relation: Relation,
 ) -> Vec<Notice> {
@@ -66,7 +66,7 @@ pub(super) fn notices(
         .filter(|finding| finding.severity < Severity::Blocker);
     let mut notices: Vec<Notice> = harmless
         .map(|finding| Notice::from(finding.clone()))
-        .chain(not_in_force(wanted, relation))
+        .chain(kraft_not_authoritative(wanted, relation))
         .chain(rolled_back(wanted, relation))
         .chain(lag(observed, wanted, relation))
         .chain(cluster_id_unknown(observed, wanted))
@@ -76,66 +76,71 @@ pub(super) fn notices(
     notices
 }
 
-fn blockers<'a>(observed: &Observed<'a>) -> impl Iterator<Item = &'a Finding> {
+fn blockers<'a>(observed: &ZookeeperInput<'a>) -> impl Iterator<Item = &'a Finding> {
     let findings = observed.findings.iter();
     findings.filter(|finding| finding.severity >= Severity::Blocker)
 }
 
-/// A log that ends in the middle of something says nothing about what it will hold.
-fn unfinished_log(wanted: &Wanted<'_>) -> impl Iterator<Item = Notice> {
+/// Reports a log that ends in an open transaction or before the migration, so its state is not final.
+fn unfinished_log(wanted: &KraftInput<'_>) -> impl Iterator<Item = Notice> {
     let open = wanted.replay.open_transaction().map(|open| {
         notice(
             Severity::Blocker,
             wanted.target,
             "open-transaction",
             format!(
-                "the log ends inside the metadata transaction {:?}, begun at offset {}: nothing of it is in force",
-                open.name, open.begun_at
+                "the log ends inside metadata transaction {:?}, which began at offset {}; none of its \
+                 records have taken effect",
+                open.name, open.begin_offset
             ),
-            "not compared: a controller ends or aborts it when it takes over; compare again then",
+            "not compared; compare again after a controller has become active and ended or aborted the \
+             transaction",
         )
     });
     let image = wanted.replay.image();
-    let awaits_copy = image.features.migration_state == Some(MigrationState::PreMigration);
-    let is_kept_in_step = wanted.is_live && is_shadow(image) && !image.features.goes_back();
-    let not_begun = (awaits_copy && !is_kept_in_step).then(|| {
+    let awaits_copy = image.features.migration_state == Some(ZkMigrationState::PreMigration);
+    let is_kept_in_sync = wanted.is_live && is_shadow(image) && !image.features.is_rolling_back();
+    let not_started = (awaits_copy && !is_kept_in_sync).then(|| {
         notice(
             Severity::Blocker,
             wanted.target,
             "migration-not-begun",
-            "the log awaits what ZooKeeper holds, and whatever has been copied into it does not count yet"
+            "the log is in the pre-migration state: ZooKeeper is still the source of truth, and any copy in \
+             the log may be stale"
                 .to_owned(),
-            "not compared: Kafka 4 would start from it all the same, as if it were the cluster's metadata",
+            "not compared; do not start Kafka 4 on this log, because it would treat the log as the \
+             cluster's metadata",
         )
     });
-    open.into_iter().chain(not_begun)
+    open.into_iter().chain(not_started)
 }
 
-fn not_in_force(wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {
+fn kraft_not_authoritative(wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
     (relation == Relation::Shadow).then(|| {
         notice(
             Severity::Warning,
             wanted.target,
             "copy-not-in-force",
-            "the log holds a copy that does not count yet: the cluster is still ZooKeeper's".to_owned(),
-            "start no broker in KRaft mode, and none of Kafka's controllers on this log",
+            "the log contains a copy of the metadata; ZooKeeper is still the source of truth".to_owned(),
+            "do not start brokers in KRaft mode, and do not start Apache Kafka controllers on this log",
         )
     })
 }
 
-fn rolled_back(wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {
+fn rolled_back(wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
     let features = &wanted.replay.image().features;
-    let (problem, action) = if features.goes_back() {
+    let (problem, action) = if features.is_rolling_back() {
         (
-            "the log says that its cluster was given back to ZooKeeper",
-            "the log is out of date, and no controller of Kafka's starts from it: remove it",
+            "the log records that the cluster was rolled back to ZooKeeper",
+            "the log is stale, and Apache Kafka controllers do not start from it; remove it",
         )
-    } else if (features.migration_state, relation) == (Some(MigrationState::Migration), Relation::Copied) {
+    } else if (features.migration_state, relation) == (Some(ZkMigrationState::Migration), Relation::Copied) {
         (
-            "the log says that Kafka's own migration still runs, and ZooKeeper has no word of it: it was rolled back",
-            "if ZooKeeper has lost its data, or the source is older than the migration, the log is the only current copy: keep \
-             it. If one of the brokers is the controller again, the log is out of date, and Kafka 4 would start from it \
-             without a word: remove it",
+            "the log records a migration in progress, but ZooKeeper has no record of it, so it appears to \
+             have been rolled back",
+            "if ZooKeeper has lost its data, or the source predates the migration, the log is the only \
+             current copy: keep it. If a broker is the controller again, the log is stale and Kafka 4 would \
+             start from it without warning: remove it",
         )
     } else {
         return None;
@@ -144,8 +149,8 @@ fn rolled_back(wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {
     Some(notice(Severity::Warning, wanted.target, code, problem, action))
 }
 
-/// A copy of the log, made earlier than ZooKeeper was read.
-fn lag(observed: &Observed<'_>, wanted: &Wanted<'_>, relation: Relation) -> Option<Notice> {
+/// Reports a copy of the log that is older than the ZooKeeper state.
+fn lag(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
     let migration = observed.cluster.migration?;
     let written = migration.kraft_metadata_offset;
     let is_behind = relation == Relation::DualWrite && written >= wanted.end.offset.0;
@@ -155,21 +160,23 @@ fn lag(observed: &Observed<'_>, wanted: &Wanted<'_>, relation: Relation) -> Opti
             wanted.target,
             "log-behind",
             format!(
-                "ZooKeeper has what was committed up to offset {written}, and what was read of the log ends before {}",
+                "ZooKeeper reflects the log up to offset {written}, but the log that was read ends before \
+                 offset {}",
                 wanted.end.offset
             ),
-            "what has changed between the two differs: compare with the quorum itself, or with a newer copy",
+            "changes between these offsets are reported as differences; compare with the live quorum or a \
+             newer copy of the log",
         )
     })
 }
 
-fn cluster_id_unknown(observed: &Observed<'_>, wanted: &Wanted<'_>) -> Option<Notice> {
+fn cluster_id_unknown(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) -> Option<Notice> {
     let (path, problem) = match (observed.cluster.cluster_id.as_deref(), wanted.cluster_id) {
         (Some(_), Some(_)) => return None,
-        (None, _) => ("/cluster/id", "ZooKeeper tells no cluster id"),
+        (None, _) => ("/cluster/id", "ZooKeeper has no cluster id"),
         (_, None) => (
             wanted.target,
-            "the log tells no cluster id: meta.properties is not part of what was read",
+            "the cluster id of the log is unknown because meta.properties was not read",
         ),
     };
     Some(notice(
@@ -177,14 +184,14 @@ fn cluster_id_unknown(observed: &Observed<'_>, wanted: &Wanted<'_>) -> Option<No
         path,
         "cluster-id-unknown",
         problem.to_owned(),
-        "whether both are of one cluster is not established by its id",
+        "the cluster id cannot confirm that ZooKeeper and the log belong to the same cluster",
     ))
 }
 
-/// Kafka leaves them behind when a topic is deleted and created anew, and gives them to the new one.
+/// Reports configs of nonexistent topics, which Kafka applies to the next topic with that name.
 fn configs_without_topic(projection: &Projection<'_>) -> impl Iterator<Item = Notice> {
     let image = projection.image;
-    let configs = image.configs.of(ConfigResource::Topic);
+    let configs = image.configs.by_type(ConfigResource::Topic);
     configs
         .filter(|(topic, _)| image.topics.get(topic).is_none())
         .map(|(topic, configs)| {
@@ -193,46 +200,51 @@ fn configs_without_topic(projection: &Projection<'_>) -> impl Iterator<Item = No
                 &format!("topic {topic}"),
                 "config-without-topic",
                 format!(
-                    "KRaft holds {} configs of a topic that does not exist",
+                    "KRaft has {} configs for a topic that does not exist",
                     configs.len()
                 ),
-                "Kafka gives them to the next topic of that name: delete them with kafka-configs first",
+                "a new topic with this name would inherit them; delete them with kafka-configs.sh first",
             )
         })
 }
 
-/// A difference that never stayed the same long enough to be believed.
-fn not_settled(item: &Item) -> Notice {
+/// Reports a difference that kept changing and so was never confirmed.
+fn not_settled(item: &DiffItem) -> Notice {
     notice(
         Severity::Blocker,
         &item.entity.path(),
         "not-settled",
         format!(
-            "differed each time it was read, and never in the same way: {}",
+            "the difference changed on every read and could not be confirmed: {}",
             Difference::from(item)
         ),
-        "not compared: look whether the migrating controller keeps up, and compare again",
+        "not compared; check that the active controller's writes to ZooKeeper are keeping up, then compare \
+         again",
     )
 }
 
-/// A pass that compared nothing is no success, and what only KRaft has is no comparison.
-fn nothing_compared(observed: &Observed<'_>, wanted: &Wanted<'_>, kinds: &BTreeSet<Kind>) -> Option<Notice> {
+/// Reports a pass that had nothing in ZooKeeper to compare, so that it does not count as a success.
+fn nothing_compared(
+    observed: &ZookeeperInput<'_>,
+    wanted: &KraftInput<'_>,
+    kinds: &BTreeSet<Kind>,
+) -> Option<Notice> {
     let compared = kinds.iter().any(|kind| {
-        holds(observed.cluster, *kind) && (*kind != Kind::ClusterId || wanted.cluster_id.is_some())
+        has_kind(observed.cluster, *kind) && (*kind != Kind::ClusterId || wanted.cluster_id.is_some())
     });
     (!compared).then(|| {
         notice(
             Severity::Blocker,
             "/",
             "nothing-compared",
-            "ZooKeeper holds nothing of what was to be compared".to_owned(),
-            "not compared: look at the source, its chroot, and --only",
+            "ZooKeeper contains no metadata of the kinds to compare".to_owned(),
+            "not compared; check the source, its chroot and --only",
         )
     })
 }
 
-/// Whether ZooKeeper holds anything of that kind.
-fn holds(cluster: &LegacyCluster, kind: Kind) -> bool {
+/// Returns whether ZooKeeper contains any entity of this kind.
+fn has_kind(cluster: &LegacyCluster, kind: Kind) -> bool {
     match kind {
         Kind::ClusterId => cluster.cluster_id.is_some(),
         Kind::Topics | Kind::Partitions => !cluster.topics.is_empty(),

@@ -5,12 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::Notice;
 
-/// Result of the data check. Its gaps are in [`Report::not_compared`](super::Report::not_compared), and its stated
+/// Result of the data check. Its gaps are in [`Report::not_compared`](super::Report::not_compared), and its
+/// stated
 /// reasons in [`Report::notices`](super::Report::notices).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DataCheck {
-    /// Brokers that were contacted first, as `host:port,…`.
+    /// Bootstrap servers, as `host:port,…`.
     pub bootstrap_servers: String,
     /// Files with the offsets at shutdown, by broker id.
     pub recordings: Vec<Recording>,
@@ -26,7 +27,7 @@ pub struct DataCheck {
     pub groups: u64,
     /// Committed offsets of those groups.
     pub group_offsets: u64,
-    /// Problems that need an operator, worst first.
+    /// Problems that require operator action, most severe first.
     pub problems: Vec<Notice>,
     /// Problems and gaps that a line of `--ignore` matches.
     pub ignored: Vec<Notice>,

@@ -1,12 +1,11 @@
-//! A digest of each side: what was compared, in one canonical form.
+//! Digests of the compared ZooKeeper and KRaft metadata, in a common canonical form.
 //!
 //! ```text
-//! kind ▸ entities in order ▸ each: what it is, its name and fields, every part preceded by its length
+//! kind ▸ entities in order ▸ each: tag, name and fields, every part length-prefixed
 //! ```
 //!
-//! Both sides are digested in the same form, so they have the same digest if nothing differs, not even for a known
-//! reason. Of secrets only their names are part of it: a digest that a report shows must not let anybody try out
-//! passwords.
+//! The two digests are equal if there are no differences, not even explained ones. Only the names of secrets
+//! are included, so that a published digest cannot be used to guess passwords.
 
 use std::collections::BTreeMap;
 
@@ -16,23 +15,23 @@ use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 use sha2::{Digest, Sha256};
 
-use crate::capture::redact::{is_secret_config, is_secret_of_broker};
+use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::acls::Acls;
 use crate::legacy::paths::quota_path;
 use crate::legacy::{ConfigMap, LegacyCluster, Partition, QuotaEntity};
 use crate::translate::project::Projection;
 
-/// Bytes that are gathered before they are digested.
+/// Number of bytes buffered before they are hashed.
 const BUFFER_BYTES: usize = 16 * 1024;
 
-/// Digest of the ZooKeeper side, in hexadecimal. Topics that do not live on are not part of it.
-pub fn of_observed(cluster: &LegacyCluster) -> String {
-    let mut canonical = Canonical::default();
+/// Returns the hexadecimal digest of the ZooKeeper side. Topics that are not migrated are excluded.
+pub fn for_zookeeper(cluster: &LegacyCluster) -> String {
+    let mut canonical = CanonicalHasher::default();
     canonical.part(cluster.cluster_id.as_deref().unwrap_or_default().as_bytes());
     for (name, topic) in cluster.live_topics() {
         canonical.topic(name, topic.id);
         for (id, partition) in &topic.partitions {
-            canonical.partition(&Row::of_observed(*id, partition));
+            canonical.partition(&Row::from_zookeeper(*id, partition));
         }
         canonical.configs(cluster.topic_configs.get(name), is_secret_config);
     }
@@ -58,15 +57,15 @@ pub fn of_observed(cluster: &LegacyCluster) -> String {
     canonical.finish()
 }
 
-/// Digest of the KRaft side, in hexadecimal. What ZooKeeper mode does not have is not part of it.
-pub fn of_wanted(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
+/// Returns the hexadecimal digest of the KRaft side. KRaft-only metadata is excluded.
+pub fn for_kraft(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
     let image = wanted.image;
-    let mut canonical = Canonical::default();
+    let mut canonical = CanonicalHasher::default();
     canonical.part(cluster_id.unwrap_or_default().as_bytes());
     for (name, topic) in image.topics.iter() {
         canonical.topic(name, Some(topic.id));
         for (id, partition) in &topic.partitions {
-            canonical.partition(&Row::of_wanted(*id, partition));
+            canonical.partition(&Row::from_kraft(*id, partition));
         }
         canonical.configs(wanted.topic_configs(name), is_secret_config);
     }
@@ -95,14 +94,14 @@ pub fn of_wanted(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
     canonical.finish()
 }
 
-/// A partition in the form that both sides share.
+/// A partition in the canonical form.
 struct Row<'a> {
     id: PartitionId,
     replicas: &'a [NodeId],
     adding: &'a [NodeId],
     removing: &'a [NodeId],
     isr: &'a [NodeId],
-    /// ZooKeeper mode knows of none.
+    /// Eligible leader replicas; always empty for ZooKeeper.
     eligible: &'a [NodeId],
     leader: Option<NodeId>,
     leader_epoch: LeaderEpoch,
@@ -111,9 +110,9 @@ struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
-    fn of_observed(id: PartitionId, partition: &'a Partition) -> Row<'a> {
+    fn from_zookeeper(id: PartitionId, partition: &'a Partition) -> Row<'a> {
         let state = partition.state.as_ref();
-        let reassigned = partition.reassigned.as_deref();
+        let reassigned = partition.reassignment.as_deref();
         Row {
             id,
             replicas: &partition.replicas,
@@ -128,7 +127,7 @@ impl<'a> Row<'a> {
         }
     }
 
-    fn of_wanted(id: PartitionId, partition: &'a image::Partition) -> Row<'a> {
+    fn from_kraft(id: PartitionId, partition: &'a image::Partition) -> Row<'a> {
         let reassignment = partition.reassignment.as_deref();
         Row {
             id,
@@ -145,10 +144,10 @@ impl<'a> Row<'a> {
     }
 }
 
-/// What the next bytes are about, so that no list can be taken for the beginning of what follows it.
+/// Tag that precedes each entity, so that the end of a list is unambiguous.
 #[derive(Clone, Copy)]
 #[repr(u8)]
-enum Mark {
+enum Tag {
     Topic,
     Partition,
     Config,
@@ -162,16 +161,16 @@ enum Mark {
 }
 
 #[derive(Default)]
-struct Canonical {
+struct CanonicalHasher {
     digest: Sha256,
     buffer: Vec<u8>,
-    /// Kept from set to set, as there may be millions.
+    /// Scratch buffer, reused because there may be millions of sets.
     sorted: Vec<NodeId>,
 }
 
-impl Canonical {
-    fn mark(&mut self, mark: Mark) {
-        self.buffer.push(mark as u8);
+impl CanonicalHasher {
+    fn tag(&mut self, tag: Tag) {
+        self.buffer.push(tag as u8);
     }
 
     fn part(&mut self, bytes: &[u8]) {
@@ -195,13 +194,13 @@ impl Canonical {
     }
 
     fn topic(&mut self, name: &str, id: Option<Uuid>) {
-        self.mark(Mark::Topic);
+        self.tag(Tag::Topic);
         self.part(name.as_bytes());
         self.part(&id.unwrap_or(Uuid::ZERO).0);
     }
 
     fn partition(&mut self, row: &Row<'_>) {
-        self.mark(Mark::Partition);
+        self.tag(Tag::Partition);
         self.ids(
             [
                 row.id.0,
@@ -224,7 +223,7 @@ impl Canonical {
         ids.for_each(|id| self.buffer.extend_from_slice(&id.to_be_bytes()));
     }
 
-    /// Ids whose order means nothing.
+    /// Hashes ids regardless of their order.
     fn set(&mut self, ids: &[NodeId]) {
         if ids.is_sorted() {
             return self.ids(ids.iter().map(|id| id.0));
@@ -239,9 +238,9 @@ impl Canonical {
 
     fn configs(&mut self, configs: Option<&ConfigMap>, is_secret: fn(&str, &str) -> bool) {
         for (key, value) in configs.into_iter().flatten() {
-            self.mark(Mark::Config);
+            self.tag(Tag::Config);
             self.part(key.as_bytes());
-            // Of a secret it is told that there is one.
+            // Only the presence of a secret is hashed, not its value.
             self.part(if is_secret(key, value) {
                 b""
             } else {
@@ -252,25 +251,25 @@ impl Canonical {
 
     fn broker(&mut self, broker: Option<NodeId>, configs: &ConfigMap) {
         if !configs.is_empty() {
-            self.mark(Mark::Broker);
+            self.tag(Tag::Broker);
             self.numbers(&[broker.map_or(-1, |id| id.0.into())]);
-            self.configs(Some(configs), is_secret_of_broker);
+            self.configs(Some(configs), is_redacted_broker_config);
         }
     }
 
     fn quotas(&mut self, entity: &QuotaEntity, quotas: &BTreeMap<String, f64>) {
-        self.mark(Mark::QuotaEntity);
-        // A user may be called `<default>`; paths tell that one from the default of all.
+        self.tag(Tag::QuotaEntity);
+        // Hash the path, which distinguishes a user named `<default>` from the default entity.
         self.part(quota_path(entity).as_bytes());
         for (key, value) in quotas {
-            self.mark(Mark::Quota);
+            self.tag(Tag::Quota);
             self.part(key.as_bytes());
             self.part(&value.to_be_bytes());
         }
     }
 
     fn credential(&mut self, user: &str, mechanism: &str, iterations: i32) {
-        self.mark(Mark::Credential);
+        self.tag(Tag::Credential);
         self.part(user.as_bytes());
         self.part(mechanism.as_bytes());
         self.numbers(&[iterations.into()]);
@@ -278,7 +277,7 @@ impl Canonical {
 
     fn acls(&mut self, acls: &Acls) {
         for (pattern, acls) in acls {
-            self.mark(Mark::Resource);
+            self.tag(Tag::Resource);
             for part in [
                 pattern.resource_type.name(),
                 pattern.pattern_type.name(),
@@ -291,7 +290,7 @@ impl Canonical {
     }
 
     fn acl(&mut self, acl: &Acl) {
-        self.mark(Mark::Acl);
+        self.tag(Tag::Acl);
         for part in [
             &acl.principal,
             &acl.host,
@@ -303,7 +302,7 @@ impl Canonical {
     }
 
     fn token(&mut self, id: &str, owner: &str, requester: &str, renewers: &[String]) {
-        self.mark(Mark::Token);
+        self.tag(Tag::Token);
         for part in [id, owner, requester] {
             self.part(part.as_bytes());
         }

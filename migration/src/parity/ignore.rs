@@ -1,31 +1,32 @@
-//! `--ignore FILE`: differences that the operator knows and does not want to be told of again.
+//! `--ignore FILE`: known differences that the operator wants to suppress.
 //!
 //! ```text
-//! # why these are left alone
+//! # reason for ignoring these
 //! topics test-*
 //! partitions orders-3, isr
 //! messages scratch-*
 //! groups console-consumer-*
 //! ```
 //!
-//! A line is a kind and a pattern of the entity, or of entity and field as reports print them; `*` stands for
-//! anything. What is ignored is still counted and listed, apart. `messages` and `groups` apply to the data check.
+//! Each line has a kind and a pattern, which is matched against the entity, or the entity and field, as
+//! printed in reports. `*` matches anything. Ignored differences are still counted and are listed separately.
+//! `messages` and `groups` apply to the data check.
 
 use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
-use crate::diff::{Item, Kind, ParseKindError};
+use crate::diff::{DiffItem, Kind, ParseKindError};
 
-/// The lines of such a file.
+/// A parsed ignore file.
 #[derive(Clone, Debug, Default)]
-pub struct Ignore {
+pub struct IgnoreList {
     lines: Vec<Line>,
 }
 
-/// First word of a line.
+/// The first word of a line: the kind of difference it applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub enum IgnoreSubject {
     /// Metadata of this kind.
     Metadata(Kind),
     /// `messages`: the data check of partitions, matched as `topic-partition`.
@@ -34,63 +35,63 @@ pub enum Subject {
     Groups,
 }
 
-impl std::str::FromStr for Subject {
+impl std::str::FromStr for IgnoreSubject {
     type Err = ParseKindError;
 
-    fn from_str(text: &str) -> Result<Subject, ParseKindError> {
+    fn from_str(text: &str) -> Result<IgnoreSubject, ParseKindError> {
         match text {
-            "messages" => Ok(Subject::Messages),
-            "groups" => Ok(Subject::Groups),
-            kind => kind.parse().map(Subject::Metadata),
+            "messages" => Ok(IgnoreSubject::Messages),
+            "groups" => Ok(IgnoreSubject::Groups),
+            kind => kind.parse().map(IgnoreSubject::Metadata),
         }
     }
 }
 
 #[derive(Clone, Debug)]
 struct Line {
-    subject: Subject,
+    subject: IgnoreSubject,
     pattern: WildMatch,
     text: String,
 }
 
-/// Why a file of differences to ignore can't be used.
+/// Error while reading an ignore file.
 #[derive(Debug, thiserror::Error)]
 pub enum IgnoreError {
-    /// It can't be read.
+    /// The file cannot be read.
     #[error("{}: {source}", path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// A line begins with no kind.
+    /// A line does not start with a valid kind.
     #[error("{}, line {line}: {error}; for the data check: messages, groups", path.display())]
     Kind {
         /// The file.
         path: PathBuf,
-        /// Line number, from 1.
+        /// Line number, starting at 1.
         line: usize,
-        /// What is wrong.
+        /// The parse error.
         error: ParseKindError,
     },
     /// A line has no pattern.
-    #[error("{}, line {line}: a pattern must follow the kind; * stands for every entity", path.display())]
+    #[error("{}, line {line}: missing pattern after the kind; use * to match every entity", path.display())]
     Pattern {
         /// The file.
         path: PathBuf,
-        /// Line number, from 1.
+        /// Line number, starting at 1.
         line: usize,
     },
 }
 
-impl Ignore {
-    /// Reads the lines of a file's text; `path` is for errors.
+impl IgnoreList {
+    /// Parses the text of an ignore file. `path` is used only in error messages.
     ///
     /// # Errors
     ///
-    /// [`IgnoreError`] naming the line.
-    pub fn decode(path: &Path, text: &str) -> Result<Ignore, IgnoreError> {
+    /// [`IgnoreError`] with the line number.
+    pub fn decode(path: &Path, text: &str) -> Result<IgnoreList, IgnoreError> {
         let mut lines = Vec::new();
         for (number, text) in (1..).zip(text.lines()) {
             let text = text.trim();
@@ -117,29 +118,29 @@ impl Ignore {
                 text: text.to_owned(),
             });
         }
-        Ok(Ignore { lines })
+        Ok(IgnoreList { lines })
     }
 
-    /// Whether nothing is to be ignored.
+    /// Returns whether the list has no entries.
     pub fn is_empty(&self) -> bool {
         self.lines.is_empty()
     }
 
     /// Returns whether a line with this subject matches `name`.
-    pub fn matches(&self, subject: Subject, name: &str) -> bool {
+    pub fn matches(&self, subject: IgnoreSubject, name: &str) -> bool {
         let mut lines = self.lines.iter();
         lines.any(|line| line.subject == subject && line.pattern.matches(name))
     }
 
-    /// The line by which the difference is to be ignored, if there is one.
-    pub fn line(&self, item: &Item) -> Option<&str> {
-        let subject = Subject::Metadata(item.entity.kind());
-        let mut of_kind = self
+    /// Returns the first line that matches the difference, if any.
+    pub fn matching_line(&self, item: &DiffItem) -> Option<&str> {
+        let subject = IgnoreSubject::Metadata(item.entity.kind());
+        let mut candidates = self
             .lines
             .iter()
             .filter(|line| line.subject == subject)
             .peekable();
-        of_kind.peek()?;
+        candidates.peek()?;
         let entity = item.entity.to_string();
         let with_field = item.field.map(|field| format!("{entity}, {field}"));
         let matches = |line: &&Line| {
@@ -148,6 +149,6 @@ impl Ignore {
                     .as_deref()
                     .is_some_and(|text| line.pattern.matches(text))
         };
-        of_kind.find(matches).map(|line| line.text.as_str())
+        candidates.find(matches).map(|line| line.text.as_str())
     }
 }

@@ -1,4 +1,4 @@
-//! Parity: whether ZooKeeper and KRaft hold the same cluster, and where exactly they do not.
+//! Parity: checks whether ZooKeeper and KRaft contain the same metadata, and reports the differences.
 
 pub mod compare;
 mod conditions;
@@ -17,18 +17,20 @@ mod verification;
 #[cfg(feature = "live")]
 mod zk_side;
 
-pub use compare::{Observed, Standing, Terms, Wanted, compare, standing, unexplained};
+pub use compare::{
+    CompareOptions, KraftInput, ParitySummary, ZookeeperInput, compare, summarize, unexplained,
+};
 pub use data::{DataCheck, Recording};
-pub use ignore::{Ignore, IgnoreError, Subject};
+pub use ignore::{IgnoreError, IgnoreList, IgnoreSubject};
 pub use report::{
-    KraftProgress, KraftSide, Notice, Report, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict,
+    KraftProgress, KraftSide, Notice, ParityReport, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict,
     ZookeeperSide,
 };
-pub use settle::{Belief, Place, Settle};
-pub use summary::in_one_line;
+pub use settle::{ConfirmedDifferences, DifferenceKey, DifferenceTracker};
+pub use summary::one_line_summary;
 #[cfg(feature = "live")]
 pub use verification::Verification;
 #[cfg(feature = "live")]
 pub use verification::{KraftSource, PassError};
 #[cfg(feature = "live")]
-pub use zk_side::Zookeeper;
+pub use zk_side::ZkMetadata;

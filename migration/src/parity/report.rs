@@ -1,18 +1,18 @@
-//! The parity report: what was compared, what differs, and what that means.
+//! The parity report: the compared metadata, the differences and the verdict.
 //!
 //! ```text
-//! Report
+//! ParityReport
 //! ├─ verdict, time, tool
-//! ├─ zookeeper, kraft      what each side was, and at which zxid or offset it was seen
-//! ├─ totals                per kind: how many entities, how many of them equal
-//! ├─ differences           what an operator has to look at, worst first
-//! ├─ explained, ignored    what differs for a known reason, or by the operator's own word
-//! ├─ data                  the data check, if one was made
-//! ├─ not_compared          what could not be read, so that nothing is said about it
-//! └─ notices               what is odd without being a difference
+//! ├─ zookeeper, kraft      each source, and the zxid or offset at which it was read
+//! ├─ totals                entity and difference counts per kind
+//! ├─ differences           differences that require action, most severe first
+//! ├─ explained, ignored    differences that a rule explains or the operator ignores
+//! ├─ data                  the data check, if it was run
+//! ├─ not_compared          data that could not be read or compared
+//! └─ notices               anomalies that are not differences
 //! ```
 //!
-//! The same inputs and the same time give the same bytes: lists are sorted, maps are ordered.
+//! The output is deterministic for the same inputs and time: lists are sorted and maps are ordered.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,24 +26,24 @@ use crate::finding::{Finding, Severity};
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
 
-/// Version of the report's JSON schema; grows when a reader of the former one would misread it.
+/// Version of the report's JSON schema. Incremented for incompatible changes.
 pub const SCHEMA_VERSION: u32 = 1;
 
-/// What the comparison established. Ordered: the worst is the greatest.
+/// Result of a comparison, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// Both sides hold the same, apart from what is explained or ignored.
+    /// ZooKeeper and KRaft are equal, apart from explained and ignored differences.
     Equal,
-    /// Something could not be compared; what could is equal.
+    /// Some data could not be compared; the rest is equal.
     NotEstablished,
-    /// At least one difference needs an operator.
+    /// At least one difference requires operator action.
     Different,
 }
 
 impl Verdict {
-    /// What so many differences that need an operator, and what could not be compared, come to.
-    pub(super) fn of(differences: u64, not_compared: &[Notice]) -> Verdict {
+    /// Derives the verdict from the number of unexplained differences and the uncompared data.
+    pub(super) fn new(differences: u64, not_compared: &[Notice]) -> Verdict {
         if differences > 0 {
             Verdict::Different
         } else if not_compared.is_empty() {
@@ -58,31 +58,31 @@ impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Verdict::Equal => "equal",
-            Verdict::NotEstablished => "not established",
+            Verdict::NotEstablished => "inconclusive",
             Verdict::Different => "different",
         })
     }
 }
 
-/// What the ZooKeeper side was.
+/// Description of the ZooKeeper side of a report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ZookeeperSide {
-    /// What was read, as a person would name it. Never holds a password.
+    /// Human-readable description of the source. Never contains a password.
     pub source: String,
     /// `/cluster/id`
     pub cluster_id: Option<String>,
-    /// Transactions at or before this one were seen.
+    /// All transactions up to and including this one were read.
     pub first_zxid: Zxid,
-    /// No transaction after this one was seen.
+    /// No transaction after this one was read.
     pub last_zxid: Zxid,
-    /// Znodes that were read.
+    /// Number of znodes read.
     pub znodes: u64,
-    /// When the youngest znode was written, RFC 3339; absent when there is none.
+    /// Time of the latest znode write, RFC 3339; `None` if there are no znodes.
     pub youngest: Option<String>,
-    /// `/migration`, if Kafka's own migration, or ours, has been at work.
+    /// `/migration`, if an online migration was started by Apache Kafka or kraft-bridge.
     pub migration: Option<MigrationZnode>,
-    /// SHA-256 over everything that was compared but secrets, hexadecimal. See [`super::digest`].
+    /// Hexadecimal SHA-256 of all compared metadata except secrets. See [`super::digest`].
     pub digest: String,
 }
 
@@ -99,80 +99,80 @@ pub enum KraftProgress {
     BrokersStarted,
 }
 
-/// What the KRaft side was.
+/// Description of the KRaft side of a report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct KraftSide {
-    /// What was read, as a person would name it. Never holds a password.
+    /// Human-readable description of the log's source. Never contains a password.
     pub target: String,
-    /// Cluster id, if the target tells it.
+    /// Cluster id, if the target provides one.
     pub cluster_id: Option<String>,
-    /// Exclusive end offset of what was read: the high watermark of a live quorum.
+    /// Exclusive end offset of the records read; the high watermark for a live quorum.
     pub end_offset: Offset,
     /// Epoch of the last record.
     pub epoch: Epoch,
-    /// Records that were read, those of a checkpoint included.
+    /// Number of records read, including those in a snapshot.
     pub records: u64,
     /// Level of `metadata.version`, by name.
     pub metadata_version: Option<String>,
-    /// State of Kafka's own migration as the log tells it, absent where no record does.
+    /// ZooKeeper migration state recorded in the log; `None` if there is no such record.
     pub migration_state: Option<String>,
     /// Nodes that have run on this log.
     #[serde(default)]
     pub progress: KraftProgress,
-    /// SHA-256 over everything that was compared but secrets, hexadecimal. See [`super::digest`].
+    /// Hexadecimal SHA-256 of all compared metadata except secrets. See [`super::digest`].
     pub digest: String,
 }
 
-/// What was compared of one kind.
+/// Entity and difference counts for one kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Totals {
-    /// Entities that ZooKeeper has; for decisions, requests that were asked.
+    /// Number of entities in ZooKeeper; for decisions, the number of requests evaluated.
     pub zookeeper: u64,
-    /// Entities that KRaft has; for decisions, requests that were asked.
+    /// Number of entities in KRaft; for decisions, the number of requests evaluated.
     pub kraft: u64,
-    /// Differences that need an operator: in ZooKeeper only.
+    /// Unexplained entities that exist only in ZooKeeper.
     pub missing_in_kraft: u64,
-    /// Differences that need an operator: in KRaft only.
+    /// Unexplained entities that exist only in KRaft.
     pub only_in_kraft: u64,
-    /// Differences that need an operator: field by field.
+    /// Unexplained fields whose values differ.
     pub different: u64,
-    /// Differences with a known reason.
+    /// Differences that a rule explains.
     pub explained: u64,
-    /// Differences that the operator said to ignore.
+    /// Differences that match the ignore file.
     pub ignored: u64,
 }
 
 impl Totals {
-    /// Differences that need an operator.
+    /// Returns the number of differences that require operator action.
     pub fn unexplained(&self) -> u64 {
         self.missing_in_kraft + self.only_in_kraft + self.different
     }
 }
 
-/// What a rule says, and how much it explains here.
+/// A rule's text and the number of differences it explains.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RuleUse {
-    /// What it says.
+    /// Explanation of the rule.
     pub text: String,
-    /// Differences that it explains; `explained` lists the first of them only, if there are very many.
+    /// Number of differences explained. If there are very many, `explained` lists only the first ones.
     pub differences: u64,
 }
 
-/// Something worth knowing that is no difference, or the reason why something was not compared.
+/// An anomaly that is not a difference, or the reason why something was not compared.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Notice {
-    /// How much it matters.
+    /// Severity of the notice.
     pub severity: Severity,
-    /// Znode, file or record it is about.
+    /// The affected znode, file or record.
     pub path: String,
-    /// Stable name of its kind, kebab-case.
+    /// Stable kebab-case identifier of the kind of notice.
     pub code: String,
-    /// What is odd. Never a secret.
+    /// Description of the problem. Never contains a secret.
     pub problem: String,
-    /// What it means for the comparison, or what the operator has to do.
+    /// The effect on the comparison, or the action that the operator must take.
     pub action: String,
 }
 
@@ -195,61 +195,61 @@ impl From<Finding> for Notice {
     }
 }
 
-/// How often differences were read again before they were believed.
+/// Statistics on re-reading differences to confirm them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Settling {
-    /// Times that differing entities were read again; 0 when both sides stand still.
+    /// Number of re-read rounds; 0 if both sides are static.
     pub rounds: u32,
-    /// Differences that went away meanwhile: the cluster was moving.
+    /// Number of transient differences that disappeared on a re-read.
     pub settled: u64,
 }
 
-/// The whole report.
+/// A complete parity report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Report {
+pub struct ParityReport {
     /// [`SCHEMA_VERSION`] of the tool that wrote it.
     pub schema_version: u32,
     /// Version of the tool that wrote it.
     pub tool_version: String,
-    /// When the comparison ended, RFC 3339.
+    /// Time at which the comparison ended, RFC 3339.
     pub time: String,
-    /// What it established.
+    /// Overall result.
     pub verdict: Verdict,
-    /// How the sides stand to each other.
+    /// How the KRaft state relates to the ZooKeeper state.
     pub relation: Relation,
     /// The ZooKeeper side.
     pub zookeeper: ZookeeperSide,
     /// The KRaft side.
     pub kraft: KraftSide,
-    /// Per kind that was compared.
+    /// Counts for each compared kind.
     pub totals: BTreeMap<Kind, Totals>,
-    /// Kinds that were left out at the operator's word (`--only`).
+    /// Kinds that were excluded with `--only`.
     pub left_out: Vec<Kind>,
-    /// What needs an operator, worst first.
+    /// Differences that require operator action, most severe first.
     pub differences: Vec<Difference>,
-    /// What differs for a known reason.
+    /// Differences that a rule explains.
     pub explained: Vec<Difference>,
-    /// What differs and was to be ignored.
+    /// Differences that match the ignore file.
     pub ignored: Vec<Difference>,
-    /// The rules that explain something, by name.
+    /// The rules that explain at least one difference, by name.
     pub rules: BTreeMap<String, RuleUse>,
     /// Result of the data check; `None` if messages were not checked.
     #[serde(default)]
     pub data: Option<DataCheck>,
     /// What could not be compared, and why.
     pub not_compared: Vec<Notice>,
-    /// What is worth knowing besides.
+    /// Anomalies that are not differences.
     pub notices: Vec<Notice>,
-    /// How differences on moving sides settled.
+    /// Statistics on transient differences.
     pub settling: Settling,
 }
 
-impl Report {
+impl ParityReport {
     /// Adds the result of a data check with its gaps and notices, and updates the verdict.
     pub fn add_data_check(&mut self, data: DataCheck, gaps: Vec<Notice>, notices: Vec<Notice>) {
-        self.verdict = self.verdict.max(Verdict::of(data.problems.len() as u64, &gaps));
+        self.verdict = self.verdict.max(Verdict::new(data.problems.len() as u64, &gaps));
         self.not_compared.extend(gaps);
         self.notices.splice(0..0, notices);
         self.data = Some(data);

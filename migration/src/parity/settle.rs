@@ -1,147 +1,148 @@
-//! On a moving cluster a difference is believed only once it has stayed: a change reaches one side before the other.
+//! Confirms differences on a live cluster, where a change reaches one side before the other.
 //!
 //! ```text
-//!  found ─▶ suspect ─ still there, with the same values, for the whole window ─▶ believed
+//!  found ─▶ candidate ─ unchanged for the whole window ─▶ confirmed
 //!              │ ▲
-//!              │ └─ other values: the window begins anew
-//!              └─ gone: it has settled, and is counted
+//!              │ └─ values changed: the window restarts
+//!              └─ disappeared: counted as settled
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Settling;
-use crate::diff::{Entity, Item, Scope};
-use crate::znode::is_path;
+use crate::diff::{DiffItem, Entity, Scope};
+use crate::znode::is_valid_path;
 
-/// An entity and, if it is a field that differs, that field.
-pub type Place = (Entity, Option<&'static str>);
+/// Identifies a difference: the entity and, if a field differs, that field.
+pub type DifferenceKey = (Entity, Option<&'static str>);
 
-/// What is to be believed of the differences that were found.
+/// The differences that have been confirmed, and those that are still pending.
 #[derive(Clone, Debug, Default)]
-pub struct Belief {
-    /// Where a difference has stayed.
-    pub places: BTreeSet<Place>,
-    /// Differences that neither stayed nor went away.
-    pub open: Vec<Item>,
-    /// How often was read again, and how many went away.
+pub struct ConfirmedDifferences {
+    /// Keys of the differences that persisted for the whole window.
+    pub keys: BTreeSet<DifferenceKey>,
+    /// Differences that are neither confirmed nor resolved.
+    pub pending: Vec<DiffItem>,
+    /// Number of re-read rounds and of differences that disappeared.
     pub settling: Settling,
 }
 
-/// Differences that are being watched. Times count from any one moment.
+/// Tracks candidate differences over time. All times are on one monotonic clock.
 #[derive(Clone, Debug)]
-pub struct Settle {
-    /// How long a difference must stay.
+pub struct DifferenceTracker {
+    /// Time for which a difference must persist to be confirmed.
     window: Duration,
-    suspects: BTreeMap<Place, Suspect>,
+    candidates: BTreeMap<DifferenceKey, Candidate>,
     settled: u64,
 }
 
 #[derive(Clone, Debug)]
-struct Suspect {
-    item: Item,
-    /// When it was first seen with these values.
+struct Candidate {
+    item: DiffItem,
+    /// Time at which it was first seen with these values.
     since: Duration,
 }
 
-impl Settle {
-    /// Believes what stays for so long; with zero, everything at once.
-    pub fn new(window: Duration) -> Settle {
-        Settle {
+impl DifferenceTracker {
+    /// Creates a tracker that confirms differences after `window`, or immediately if it is zero.
+    pub fn new(window: Duration) -> DifferenceTracker {
+        DifferenceTracker {
             window,
-            suspects: BTreeMap::new(),
+            candidates: BTreeMap::new(),
             settled: 0,
         }
     }
 
-    /// Takes in what a pass found within `scopes`; differences elsewhere are as they were.
-    pub fn pass(&mut self, now: Duration, scopes: &BTreeSet<Scope>, found: Vec<Item>) {
-        let mut found: BTreeMap<Place, Item> = found.into_iter().map(|item| (place(&item), item)).collect();
+    /// Records the differences that a pass found within `scopes`. Other scopes are unaffected.
+    pub fn record_pass(&mut self, now: Duration, scopes: &BTreeSet<Scope>, found: Vec<DiffItem>) {
+        let mut found: BTreeMap<DifferenceKey, DiffItem> =
+            found.into_iter().map(|item| (key_for(&item), item)).collect();
         let settled = &mut self.settled;
-        self.suspects.retain(|place, suspect| match found.remove(place) {
+        self.candidates.retain(|key, candidate| match found.remove(key) {
             Some(item) => {
-                if item != suspect.item {
-                    *suspect = Suspect { item, since: now };
+                if item != candidate.item {
+                    *candidate = Candidate { item, since: now };
                 }
                 true
             }
             None => {
-                let looked_at = scopes.contains(&Scope::All) || scopes.contains(&Scope::of_entity(&place.0));
-                *settled += u64::from(looked_at);
-                !looked_at
+                let in_scope = scopes.contains(&Scope::All) || scopes.contains(&Scope::for_entity(&key.0));
+                *settled += u64::from(in_scope);
+                !in_scope
             }
         });
         let new = found
             .into_iter()
-            .map(|(place, item)| (place, Suspect { item, since: now }));
-        self.suspects.extend(new);
+            .map(|(key, item)| (key, Candidate { item, since: now }));
+        self.candidates.extend(new);
     }
 
-    /// What a report made now may say, after so many rounds of reading again; what has settled is counted anew.
-    pub fn belief(&mut self, now: Duration, rounds: u32) -> Belief {
+    /// Returns the confirmed and pending differences as of `now`, and resets the settled count.
+    pub fn confirm(&mut self, now: Duration, rounds: u32) -> ConfirmedDifferences {
         let settled = std::mem::take(&mut self.settled);
-        let (stayed, open): (Vec<_>, Vec<_>) = self
-            .suspects
+        let (confirmed, pending): (Vec<_>, Vec<_>) = self
+            .candidates
             .iter()
-            .partition(|(_, suspect)| self.has_stayed(suspect, now));
-        Belief {
-            places: stayed.into_iter().map(|(place, _)| place.clone()).collect(),
-            open: open
+            .partition(|(_, candidate)| self.is_confirmed(candidate, now));
+        ConfirmedDifferences {
+            keys: confirmed.into_iter().map(|(key, _)| key.clone()).collect(),
+            pending: pending
                 .into_iter()
-                .map(|(_, suspect)| suspect.item.clone())
+                .map(|(_, candidate)| candidate.item.clone())
                 .collect(),
             settling: Settling { rounds, settled },
         }
     }
 
-    /// Whether there is a difference that is not believed yet.
-    pub fn is_open(&self, now: Duration) -> bool {
-        self.suspects
+    /// Returns whether any difference is not confirmed yet.
+    pub fn has_pending(&self, now: Duration) -> bool {
+        self.candidates
             .values()
-            .any(|suspect| !self.has_stayed(suspect, now))
+            .any(|candidate| !self.is_confirmed(candidate, now))
     }
 
-    fn has_stayed(&self, suspect: &Suspect, now: Duration) -> bool {
-        now.saturating_sub(suspect.since) >= self.window
+    fn is_confirmed(&self, candidate: &Candidate, now: Duration) -> bool {
+        now.saturating_sub(candidate.since) >= self.window
     }
 
-    /// What to look at again.
+    /// Returns the scopes to compare again.
     pub fn scopes(&self) -> BTreeSet<Scope> {
-        self.suspects
+        self.candidates
             .keys()
-            .map(|(entity, _)| Scope::of_entity(entity))
+            .map(|(entity, _)| Scope::for_entity(entity))
             .collect()
     }
 
-    /// Znodes to read again.
+    /// Returns the paths of the znodes to read again.
     pub fn paths(&self) -> BTreeSet<String> {
-        let paths = self.suspects.keys().map(|(entity, _)| entity.path());
-        // ZooKeeper has no znode for some of what KRaft can hold.
-        paths.filter(|path| is_path(path)).collect()
+        let paths = self.candidates.keys().map(|(entity, _)| entity.path());
+        // Some KRaft entities have no valid znode path.
+        paths.filter(|path| is_valid_path(path)).collect()
     }
 }
 
-fn place(item: &Item) -> Place {
+fn key_for(item: &DiffItem) -> DifferenceKey {
     (item.entity.clone(), item.field)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diff::Value;
+    use crate::diff::DiffValue;
 
     const WINDOW: Duration = Duration::from_secs(10);
 
-    fn topic(name: &str, id: &str) -> Item {
-        Item::different(
+    fn topic(name: &str, id: &str) -> DiffItem {
+        DiffItem::different(
             Entity::Topic(name.to_owned()),
             "id",
-            Value::shown("a"),
-            Value::shown(id),
+            DiffValue::plain("a"),
+            DiffValue::plain(id),
         )
     }
 
-    fn everywhere() -> BTreeSet<Scope> {
+    fn all_scopes() -> BTreeSet<Scope> {
         BTreeSet::from([Scope::All])
     }
 
@@ -150,64 +151,68 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_is_believed_once_it_has_stayed_as_it_is_for_the_whole_window() {
-        let mut settle = Settle::new(WINDOW);
-        settle.pass(seconds(0), &everywhere(), vec![topic("orders", "b")]);
-        settle.pass(seconds(9), &everywhere(), vec![topic("orders", "b")]);
-        assert!(settle.is_open(seconds(9)) && settle.belief(seconds(9), 1).places.is_empty());
-        settle.pass(seconds(10), &everywhere(), vec![topic("orders", "b")]);
-        assert!(!settle.is_open(seconds(10)));
-        assert_eq!(settle.belief(seconds(10), 2).places.len(), 1);
+    fn difference_is_confirmed_after_unchanged_window() {
+        let mut tracker = DifferenceTracker::new(WINDOW);
+        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.record_pass(seconds(9), &all_scopes(), vec![topic("orders", "b")]);
+        assert!(tracker.has_pending(seconds(9)) && tracker.confirm(seconds(9), 1).keys.is_empty());
+        tracker.record_pass(seconds(10), &all_scopes(), vec![topic("orders", "b")]);
+        assert!(!tracker.has_pending(seconds(10)));
+        assert_eq!(tracker.confirm(seconds(10), 2).keys.len(), 1);
     }
 
     #[test]
-    fn other_values_begin_the_window_anew() {
-        let mut settle = Settle::new(WINDOW);
-        settle.pass(seconds(0), &everywhere(), vec![topic("orders", "b")]);
-        settle.pass(seconds(9), &everywhere(), vec![topic("orders", "c")]);
-        let belief = settle.belief(seconds(12), 1);
-        assert_eq!((belief.places.len(), belief.open.len()), (0, 1));
+    fn changed_values_restart_window() {
+        let mut tracker = DifferenceTracker::new(WINDOW);
+        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.record_pass(seconds(9), &all_scopes(), vec![topic("orders", "c")]);
+        let confirmed = tracker.confirm(seconds(12), 1);
+        assert_eq!((confirmed.keys.len(), confirmed.pending.len()), (0, 1));
     }
 
     #[test]
-    fn what_goes_away_is_counted_and_never_told() {
-        let mut settle = Settle::new(WINDOW);
-        settle.pass(
+    fn transient_difference_is_counted_but_not_reported() {
+        let mut tracker = DifferenceTracker::new(WINDOW);
+        tracker.record_pass(
             seconds(0),
-            &everywhere(),
+            &all_scopes(),
             vec![topic("orders", "b"), topic("audit", "b")],
         );
-        settle.pass(seconds(1), &everywhere(), vec![topic("audit", "b")]);
+        tracker.record_pass(seconds(1), &all_scopes(), vec![topic("audit", "b")]);
         assert_eq!(
-            settle.belief(seconds(30), 1).settling,
+            tracker.confirm(seconds(30), 1).settling,
             Settling {
                 rounds: 1,
                 settled: 1
             }
         );
-        assert_eq!(settle.belief(seconds(60), 0).settling.settled, 0, "counted once");
         assert_eq!(
-            settle.scopes(),
+            tracker.confirm(seconds(60), 0).settling.settled,
+            0,
+            "counted once"
+        );
+        assert_eq!(
+            tracker.scopes(),
             BTreeSet::from([Scope::Topic("audit".to_owned())])
         );
     }
 
     #[test]
-    fn what_was_not_looked_at_stays_as_it_was() {
-        let mut settle = Settle::new(WINDOW);
-        settle.pass(seconds(0), &everywhere(), vec![topic("orders", "b")]);
-        settle.pass(
+    fn difference_outside_scope_is_kept() {
+        let mut tracker = DifferenceTracker::new(WINDOW);
+        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.record_pass(
             seconds(5),
             &BTreeSet::from([Scope::Topic("audit".to_owned())]),
             Vec::new(),
         );
-        assert_eq!(settle.belief(seconds(10), 1).places.len(), 1);
+        assert_eq!(tracker.confirm(seconds(10), 1).keys.len(), 1);
     }
 
     #[test]
-    fn on_sides_that_stand_still_everything_is_believed_at_once() {
-        let mut settle = Settle::new(Duration::ZERO);
-        settle.pass(seconds(0), &everywhere(), vec![topic("orders", "b")]);
-        assert!(!settle.is_open(seconds(0)));
+    fn zero_window_confirms_immediately() {
+        let mut tracker = DifferenceTracker::new(Duration::ZERO);
+        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
+        assert!(!tracker.has_pending(seconds(0)));
     }
 }

@@ -1,8 +1,8 @@
-//! Sentences about the data check, shared by the text and the page.
+//! Descriptions of the data check, shared by the text and HTML reports.
 
-use kraft_bridge_protocol::text::{Visible, counted, grouped};
+use kraft_bridge_protocol::text::{Escaped, counted, grouped};
 
-use super::{DataCheck, Report, Totals, Verdict};
+use super::{DataCheck, ParityReport, Totals, Verdict};
 use crate::diff::Difference;
 
 /// Returns what an "equal" verdict establishes about messages.
@@ -33,27 +33,27 @@ pub fn scope(data: &DataCheck) -> String {
         counted(data.partitions, "partition", "partitions"),
         counted(data.group_offsets, "committed offset", "committed offsets"),
         counted(data.groups, "group", "groups"),
-        Visible(&data.bootstrap_servers),
+        Escaped(&data.bootstrap_servers),
         counted(data.recordings.len() as u64, "broker", "brokers"),
     )
 }
 
-/// Characters of one line; values of any length must not flood a terminal.
+/// Maximum number of characters per line, so that long values do not flood the terminal.
 pub const LINE_MAX: usize = 500;
 
-/// The verdict, and the worst of what is in the way of a better one.
-pub fn in_one_line(report: &Report) -> String {
+/// Returns the verdict and the most severe problem on one line.
+pub fn one_line_summary(report: &ParityReport) -> String {
     let unknown = report.not_compared.first().map(|notice| &notice.problem);
-    let unknown = unknown.map(|problem| Visible(problem).shortened(LINE_MAX));
+    let unknown = unknown.map(|problem| Escaped(problem).truncated(LINE_MAX));
     let worst = report.differences.first().map(line).or(unknown);
-    let worst = worst.map_or_else(String::new, |worst| format!(". The first: {worst}"));
+    let worst = worst.map_or_else(String::new, |worst| format!(". First problem: {worst}"));
     format!("{}{worst}", verdict(report))
 }
 
-/// The verdict in a sentence.
-pub fn verdict(report: &Report) -> String {
-    let sum = |of: fn(&Totals) -> u64| report.totals.values().map(of).sum::<u64>();
-    let besides = match (sum(|totals| totals.explained), sum(|totals| totals.ignored)) {
+/// Returns the verdict as a sentence.
+pub fn verdict(report: &ParityReport) -> String {
+    let sum = |field: fn(&Totals) -> u64| report.totals.values().map(field).sum::<u64>();
+    let suffix = match (sum(|totals| totals.explained), sum(|totals| totals.ignored)) {
         (0, 0) => String::new(),
         (explained, 0) => format!("; {} explained", grouped(explained)),
         (0, ignored) => format!("; {} ignored", grouped(ignored)),
@@ -68,20 +68,21 @@ pub fn verdict(report: &Report) -> String {
             };
             format!("{metadata} is equal; {}", conclusion(report.data.as_ref()))
         }
-        Verdict::NotEstablished => "something could not be compared".to_owned(),
+        Verdict::NotEstablished => "some items could not be compared".to_owned(),
         Verdict::Different => {
             let problems = report.data.as_ref().map_or(0, |data| data.problems.len() as u64);
             let unexplained = sum(Totals::unexplained) + problems;
             counted(
                 unexplained,
-                "difference needs an operator",
-                "differences need an operator",
+                "difference needs attention",
+                "differences need attention",
             )
         }
     };
-    format!("{}: {found}{besides}", report.verdict)
+    format!("{}: {found}{suffix}", report.verdict)
 }
 
+/// Formats a difference as one line of bounded length.
 pub fn line(difference: &Difference) -> String {
-    Visible(&difference.to_string()).shortened(LINE_MAX)
+    Escaped(&difference.to_string()).truncated(LINE_MAX)
 }

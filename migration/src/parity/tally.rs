@@ -1,107 +1,107 @@
-//! Sorts what a diff finds: what needs an operator, what is explained, what is ignored, what nothing can be said about.
+//! Classifies the differences of a diff as unexplained, explained, ignored or not comparable.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::settle::Place;
-use super::{Ignore, Totals};
-use crate::diff::{Entity, Item, Kind, Rule, Sink, What};
+use super::settle::DifferenceKey;
+use super::{IgnoreList, Totals};
+use crate::diff::{DiffItem, DiffSink, DifferenceKind, Entity, Kind, Rule};
 
-/// Differences of a kind that are listed; those beyond are counted.
+/// Maximum number of differences listed per kind. Further ones are only counted.
 const LISTED_MAX: u64 = 100_000;
-/// Explained differences that are listed for each rule; those beyond are counted.
+/// Maximum number of explained differences listed per rule. Further ones are only counted.
 const EXPLAINED_LISTED_MAX: usize = 1_000;
 
-/// A [`Sink`] that sorts and counts.
+/// A [`DiffSink`] that classifies and counts differences.
 #[derive(Debug)]
 pub(super) struct Tally<'a> {
     kinds: &'a BTreeSet<Kind>,
-    ignore: &'a Ignore,
-    unknown: Unknown,
-    believed: Option<&'a BTreeSet<Place>>,
-    /// A rule that explains nothing as the cluster stands.
+    ignore: &'a IgnoreList,
+    unknown: UnreadableData,
+    confirmed: Option<&'a BTreeSet<DifferenceKey>>,
+    /// A rule that does not apply in the cluster's current state.
     suspended: Option<Rule>,
-    /// Differences of a kind that are listed.
+    /// Maximum number of differences listed per kind.
     listed_max: u64,
-    /// Differences that are not believed: they will settle.
-    pub(super) passing: u64,
-    /// Per kind that is compared.
+    /// Number of unconfirmed differences, which are assumed to be transient.
+    pub(super) transient: u64,
+    /// Counts for each compared kind.
     pub(super) totals: BTreeMap<Kind, Totals>,
-    /// What needs an operator.
-    pub(super) differences: Vec<Item>,
-    /// What differs for a known reason.
-    pub(super) explained: BTreeMap<Rule, Explained>,
-    /// What differs and is to be ignored, with the line that says so.
-    pub(super) ignored: Vec<(Item, String)>,
+    /// Differences that require operator action.
+    pub(super) differences: Vec<DiffItem>,
+    /// Explained differences, by rule.
+    pub(super) explained: BTreeMap<Rule, RuleMatches>,
+    /// Ignored differences, each with the matching line of the ignore file.
+    pub(super) ignored: Vec<(DiffItem, String)>,
 }
 
-/// What one rule explains.
+/// The differences that one rule explains.
 #[derive(Debug, Default)]
-pub(super) struct Explained {
-    /// How many differences.
+pub(super) struct RuleMatches {
+    /// Total number of differences.
     pub(super) differences: u64,
-    /// The first of them.
-    pub(super) listed: Vec<Item>,
+    /// The first differences, up to the listing limit.
+    pub(super) listed: Vec<DiffItem>,
 }
 
-/// What could not be read, so that no difference there means anything.
+/// Data that could not be read, whose differences are meaningless.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Unknown {
-    /// Znodes of which, or below which, nothing is known.
+pub(super) struct UnreadableData {
+    /// Roots of the unreadable subtrees.
     pub(super) paths: BTreeSet<String>,
-    /// Single entities of which nothing is known.
+    /// Individual unreadable entities.
     pub(super) entities: BTreeSet<Entity>,
-    /// Znodes of users whose credentials are not known.
+    /// Znodes of users whose credentials were redacted.
     pub(super) credentials: BTreeSet<String>,
 }
 
-impl Unknown {
+impl UnreadableData {
     fn is_empty(&self) -> bool {
         self.paths.is_empty() && self.entities.is_empty() && self.credentials.is_empty()
     }
 
-    /// Whether nothing can be said about the entity.
+    /// Returns whether the entity could not be read.
     fn covers(&self, entity: &Entity) -> bool {
         if self.is_empty() {
             return false;
         }
         let path = entity.path();
-        // Whether a topic lives on is told elsewhere than what it is.
+        // A topic also depends on its deletion marker, which is a separate znode.
         let marker = match entity {
             Entity::Topic(name) => Some(format!("/admin/delete_topics/{name}")),
             _ => None,
         };
         self.entities.contains(entity)
             || (matches!(entity, Entity::Scram(..)) && self.credentials.contains(&path))
-            || self.is_below(&path)
-            || marker.is_some_and(|marker| self.is_below(&marker))
+            || self.covers_path(&path)
+            || marker.is_some_and(|marker| self.covers_path(&marker))
     }
 
-    /// Whether nothing is known of a znode, or of one above it.
-    fn is_below(&self, path: &str) -> bool {
+    /// Returns whether the znode or one of its ancestors is unreadable.
+    fn covers_path(&self, path: &str) -> bool {
         let slashes = path.char_indices().filter(|(_, c)| *c == '/');
         slashes
-            .map(|(at, _)| &path[..at])
+            .map(|(index, _)| &path[..index])
             .chain([path, "/"])
             .any(|path| self.paths.contains(path))
     }
 }
 
 impl<'a> Tally<'a> {
-    /// A tally of these kinds.
+    /// Creates a tally for the given kinds.
     pub(super) fn new(
         kinds: &'a BTreeSet<Kind>,
-        ignore: &'a Ignore,
-        unknown: Unknown,
-        believed: Option<&'a BTreeSet<Place>>,
+        ignore: &'a IgnoreList,
+        unknown: UnreadableData,
+        confirmed: Option<&'a BTreeSet<DifferenceKey>>,
     ) -> Tally<'a> {
         Tally {
             kinds,
             ignore,
             unknown,
-            believed,
+            confirmed,
             suspended: None,
             listed_max: LISTED_MAX,
-            passing: 0,
+            transient: 0,
             totals: kinds.iter().map(|kind| (*kind, Totals::default())).collect(),
             differences: Vec::new(),
             explained: BTreeMap::new(),
@@ -109,13 +109,13 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// What this rule explains elsewhere needs an operator here.
-    pub(super) fn suspending(self, suspended: Option<Rule>) -> Tally<'a> {
+    /// Treats the differences that this rule explains as unexplained.
+    pub(super) fn with_suspended_rule(self, suspended: Option<Rule>) -> Tally<'a> {
         Tally { suspended, ..self }
     }
 
-    /// Lists every difference: what is not listed would be taken for one that went away.
-    pub(super) fn listing_all(self) -> Tally<'a> {
+    /// Removes the listing limit. An unlisted difference would be mistaken for a resolved one.
+    pub(super) fn without_limit(self) -> Tally<'a> {
         Tally {
             listed_max: u64::MAX,
             ..self
@@ -123,8 +123,8 @@ impl<'a> Tally<'a> {
     }
 }
 
-impl Sink for Tally<'_> {
-    fn item(&mut self, item: Item) {
+impl DiffSink for Tally<'_> {
+    fn item(&mut self, item: DiffItem) {
         let kind = item.entity.kind();
         if !self.kinds.contains(&kind) || self.unknown.covers(&item.entity) {
             return;
@@ -137,21 +137,21 @@ impl Sink for Tally<'_> {
             if explained.listed.len() < EXPLAINED_LISTED_MAX {
                 explained.listed.push(item);
             }
-        } else if let Some(line) = self.ignore.line(&item) {
+        } else if let Some(line) = self.ignore.matching_line(&item) {
             totals.ignored += 1;
             if totals.ignored <= self.listed_max {
                 self.ignored.push((item, line.to_owned()));
             }
         } else if self
-            .believed
-            .is_some_and(|believed| !believed.contains(&(item.entity.clone(), item.field)))
+            .confirmed
+            .is_some_and(|confirmed| !confirmed.contains(&(item.entity.clone(), item.field)))
         {
-            self.passing += 1;
+            self.transient += 1;
         } else {
-            match item.what {
-                What::MissingInKraft => totals.missing_in_kraft += 1,
-                What::Different => totals.different += 1,
-                What::OnlyInKraft => totals.only_in_kraft += 1,
+            match item.change {
+                DifferenceKind::MissingInKraft => totals.missing_in_kraft += 1,
+                DifferenceKind::Different => totals.different += 1,
+                DifferenceKind::OnlyInKraft => totals.only_in_kraft += 1,
             }
             if totals.unexplained() <= self.listed_max {
                 self.differences.push(item);
@@ -159,8 +159,8 @@ impl Sink for Tally<'_> {
         }
     }
 
-    /// Has nothing made that would only be counted.
-    fn offer(&mut self, kind: Kind, rule: Option<Rule>, make: &dyn Fn() -> Item) {
+    /// Avoids building an item that would only be counted.
+    fn lazy_item(&mut self, kind: Kind, rule: Option<Rule>, make: &dyn Fn() -> DiffItem) {
         let Some(totals) = self.totals.get_mut(&kind) else {
             return;
         };
@@ -169,7 +169,7 @@ impl Sink for Tally<'_> {
                 explained.differences += 1;
                 totals.explained += 1;
             }
-            _ => self.item(make().because(rule)),
+            _ => self.item(make().with_rule(rule)),
         }
     }
 
@@ -184,16 +184,16 @@ impl Sink for Tally<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diff::Value;
+    use crate::diff::DiffValue;
 
     #[test]
-    fn a_report_lists_a_hundred_thousand_of_a_kind_and_counts_all_of_them() {
-        let (kinds, ignore) = (BTreeSet::from([Kind::Topics]), Ignore::default());
-        let tally = || Tally::new(&kinds, &ignore, Unknown::default(), None);
+    fn listing_is_capped_but_count_is_not() {
+        let (kinds, ignore) = (BTreeSet::from([Kind::Topics]), IgnoreList::default());
+        let tally = || Tally::new(&kinds, &ignore, UnreadableData::default(), None);
         let listed = |mut tally: Tally<'_>| {
             for number in 0..=LISTED_MAX {
                 let topic = Entity::Topic(number.to_string());
-                tally.item(Item::missing(topic, Value::shown("there")));
+                tally.item(DiffItem::missing(topic, DiffValue::plain("there")));
             }
             (
                 tally.differences.len() as u64,
@@ -201,6 +201,6 @@ mod tests {
             )
         };
         assert_eq!(listed(tally()), (LISTED_MAX, LISTED_MAX + 1));
-        assert_eq!(listed(tally().listing_all()), (LISTED_MAX + 1, LISTED_MAX + 1));
+        assert_eq!(listed(tally().without_limit()), (LISTED_MAX + 1, LISTED_MAX + 1));
     }
 }

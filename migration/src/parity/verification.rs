@@ -1,4 +1,4 @@
-//! One pass after the other over two sides that may be moving.
+//! Repeated comparison of ZooKeeper and KRaft, either of which may be changing.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -6,26 +6,28 @@ use std::time::{Duration, Instant};
 
 use kraft_bridge_protocol::Offset;
 
-use super::zk_side::Zookeeper;
-use super::{Belief, Report, Settle, Standing, Terms, Wanted};
+use super::zk_side::ZkMetadata;
+use super::{
+    CompareOptions, ConfirmedDifferences, DifferenceTracker, KraftInput, ParityReport, ParitySummary,
+};
 use crate::capture::CaptureError;
 use crate::diff::{Relation, Scope, relation};
 use crate::legacy::LegacyCluster;
 use crate::parity;
 use crate::znode::Zxid;
 
-/// Pauses between two readings of what differs.
-const PAUSE: Duration = Duration::from_millis(500);
-/// For so many windows a difference may change its values before it is given up.
+/// Interval between rereads of the differing entities.
+const REREAD_INTERVAL: Duration = Duration::from_millis(500);
+/// Maximum duration of a pass, in settle windows, if differences keep changing.
 const WINDOWS_MAX: u32 = 6;
 
-/// Why a pass could not be made.
+/// Failure of a comparison pass.
 #[derive(Debug, thiserror::Error)]
 pub enum PassError<E> {
-    /// The ZooKeeper side can't be read.
+    /// ZooKeeper cannot be read.
     #[error(transparent)]
     Zookeeper(#[from] CaptureError),
-    /// The KRaft side can't be read.
+    /// The metadata log cannot be read.
     #[error(transparent)]
     Kraft(E),
 }
@@ -36,7 +38,7 @@ pub trait KraftSource {
     type Error;
 
     /// Returns the metadata as it was last read.
-    fn wanted(&self) -> Wanted<'_>;
+    fn wanted(&self) -> KraftInput<'_>;
 
     /// Reads the records committed since the last call, and adds the entities that they change to `scopes`.
     ///
@@ -46,31 +48,32 @@ pub trait KraftSource {
     fn catch_up(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<(), Self::Error>;
 }
 
-/// Two sides that are compared, once or again and again.
+/// A comparison of ZooKeeper and KRaft that can be repeated.
 pub struct Verification<K> {
-    zookeeper: Zookeeper,
+    zookeeper: ZkMetadata,
     kraft: K,
-    settle: Settle,
+    settle: DifferenceTracker,
     window: Duration,
-    /// The moment that times count from.
+    /// Origin of the relative times passed to `settle`.
     start: Instant,
-    /// How the sides stood to each other when they were looked at last; `None` before the first time.
+    /// Relation between ZooKeeper and KRaft in the last round; `None` before the first.
     relation: Option<Relation>,
 }
 
 impl<K: KraftSource> Verification<K> {
-    /// Compares two sides that have just been read. What differs on a side that runs must stay for `window`.
+    /// Creates a comparison of two freshly read sides. If one is live, a difference must persist for
+    /// `window`.
     #[expect(
         clippy::disallowed_methods,
-        reason = "the edge, from which the time is passed in"
+        reason = "this I/O layer reads the clock and passes the time in"
     )]
-    pub fn new(zookeeper: Zookeeper, kraft: K, window: Duration) -> Self {
+    pub fn new(zookeeper: ZkMetadata, kraft: K, window: Duration) -> Self {
         let window = if zookeeper.is_live() || kraft.wanted().is_live {
             window
         } else {
             Duration::ZERO
         };
-        let settle = Settle::new(window);
+        let settle = DifferenceTracker::new(window);
         Verification {
             zookeeper,
             kraft,
@@ -81,28 +84,28 @@ impl<K: KraftSource> Verification<K> {
         }
     }
 
-    /// Brings both sides up to date and looks at what was touched, until whatever differs has stayed or is gone.
+    /// Catches up and compares the changed scopes until every difference is confirmed or resolved.
     ///
     /// # Errors
     ///
-    /// [`PassError`]: then both sides must be read anew.
-    pub fn pass(&mut self, terms: &Terms) -> Result<Belief, PassError<K::Error>> {
-        let begun = self.start.elapsed();
+    /// [`PassError`] if a read fails. ZooKeeper and KRaft must then be reopened.
+    pub fn pass(&mut self, options: &CompareOptions) -> Result<ConfirmedDifferences, PassError<K::Error>> {
+        let started = self.start.elapsed();
         let mut rounds = 0;
-        self.round(terms)?;
+        self.round(options)?;
         loop {
             let now = self.start.elapsed();
-            if !self.settle.is_open(now) || now - begun > self.window * WINDOWS_MAX {
-                return Ok(self.settle.belief(now, rounds));
+            if !self.settle.has_pending(now) || now - started > self.window * WINDOWS_MAX {
+                return Ok(self.settle.confirm(now, rounds));
             }
             #[expect(clippy::disallowed_methods, reason = "the sources send no change events")]
-            thread::sleep(PAUSE.min(self.window));
-            self.round(terms)?;
+            thread::sleep(REREAD_INTERVAL.min(self.window));
+            self.round(options)?;
             rounds += 1;
         }
     }
 
-    fn round(&mut self, terms: &Terms) -> Result<(), PassError<K::Error>> {
+    fn round(&mut self, options: &CompareOptions) -> Result<(), PassError<K::Error>> {
         let mut scopes = self.settle.scopes();
         if self.relation.is_some() {
             self.zookeeper.catch_up(&self.settle.paths(), &mut scopes)?;
@@ -111,34 +114,34 @@ impl<K: KraftSource> Verification<K> {
         let (observed, wanted) = (self.zookeeper.observed(), self.kraft.wanted());
         let relation = relation(observed.cluster, wanted.replay.image());
         if self.relation.replace(relation) != Some(relation) {
-            // It decides what is explained, also where nothing was touched.
+            // The relation determines which differences are explained, even in unchanged scopes.
             scopes.insert(Scope::All);
         }
-        let found = parity::unexplained(observed, wanted, terms, &scopes);
-        self.settle.pass(self.start.elapsed(), &scopes, found);
+        let found = parity::unexplained(observed, wanted, options, &scopes);
+        self.settle.record_pass(self.start.elapsed(), &scopes, found);
         Ok(())
     }
 
-    /// How both sides stand after a pass, without the report.
-    pub fn standing(&self, terms: &Terms, belief: &Belief) -> Standing {
-        parity::standing(self.zookeeper.observed(), self.kraft.wanted(), terms, belief)
+    /// Returns the summary of a pass, without building the report.
+    pub fn summary(&self, options: &CompareOptions, confirmed: &ConfirmedDifferences) -> ParitySummary {
+        parity::summarize(self.zookeeper.observed(), self.kraft.wanted(), options, confirmed)
     }
 
-    /// Where both sides were seen last.
-    pub fn seen(&self) -> (Zxid, Offset) {
+    /// Returns the last zxid and the end offset that were read.
+    pub fn positions(&self) -> (Zxid, Offset) {
         (
             self.zookeeper.observed().summary.last_zxid,
             self.kraft.wanted().end.offset,
         )
     }
 
-    /// The whole report, of both sides as they were read last.
-    pub fn report(&self, terms: &Terms, belief: &Belief) -> Report {
+    /// Builds the full report from the state that was last read.
+    pub fn report(&self, options: &CompareOptions, confirmed: &ConfirmedDifferences) -> ParityReport {
         parity::compare(
             self.zookeeper.observed(),
             self.kraft.wanted(),
-            terms,
-            Some(belief),
+            options,
+            Some(confirmed),
         )
     }
 
@@ -147,7 +150,7 @@ impl<K: KraftSource> Verification<K> {
         self.zookeeper.observed().cluster
     }
 
-    /// Ends what is open.
+    /// Closes the ZooKeeper sessions.
     pub fn close(self) {
         self.zookeeper.close();
     }
@@ -159,33 +162,33 @@ mod tests {
 
     use kraft_bridge_metadata::image::Replay;
     use kraft_bridge_metadata::records::{
-        MetadataRecord, MigrationState, ProducerIdsRecord, ZkMigrationStateRecord,
+        MetadataRecord, ProducerIdsRecord, ZkMigrationState, ZkMigrationStateRecord,
     };
     use kraft_bridge_protocol::{Epoch, OffsetAndEpoch, ProducerId, Timestamp};
 
     use super::*;
-    use crate::capture::Summary;
+    use crate::capture::CaptureSummary;
     use crate::diff::Kind;
     use crate::legacy::Decoder;
     use crate::znode::{Stat, Znode};
 
-    /// The producer ids up to 999 were given out, and the log is in ZooKeeper up to this offset.
-    fn zookeeper(offset: i64) -> Zookeeper {
+    /// Returns a ZooKeeper with producer ids allocated up to 999, and dual write at `offset`.
+    fn zookeeper(offset: i64) -> ZkMetadata {
         let block = r#"{"version":1,"broker":1,"block_start":"0","block_end":"999"}"#;
         let migration = format!(
             r#"{{"version":0,"kraft_controller_id":9,"kraft_controller_epoch":1,"kraft_metadata_epoch":1,"kraft_metadata_offset":{offset}}}"#
         );
         let znodes = [("/latest_producer_id_block", block), ("/migration", &migration)];
-        let read = Zookeeper::still(Decoder::new(), Timestamp(0), |sink| {
+        let read = ZkMetadata::from_files(Decoder::new(), Timestamp(0), |sink| {
             for (path, data) in znodes {
                 let (data, stat) = (data.as_bytes(), Stat::default());
                 sink.znode(&Znode { path, data, stat })?;
             }
-            Ok(Summary {
+            Ok(CaptureSummary {
                 source: "made up".to_owned(),
                 chroot: "/".to_owned(),
                 consistent_cut: true,
-                ..Summary::default()
+                ..CaptureSummary::default()
             })
         });
         read.unwrap()
@@ -196,9 +199,9 @@ mod tests {
     impl KraftSource for FixedLog {
         type Error = Infallible;
 
-        fn wanted(&self) -> Wanted<'_> {
+        fn wanted(&self) -> KraftInput<'_> {
             let (epoch, offset) = (Epoch(1), Offset(2));
-            Wanted {
+            KraftInput {
                 replay: &self.0,
                 target: "the log",
                 cluster_id: None,
@@ -212,11 +215,11 @@ mod tests {
         }
     }
 
-    /// A log of a migration that runs, in which the producer ids have moved on.
+    /// Returns the log of an online migration with a later producer id block.
     fn kraft() -> FixedLog {
         let records: [MetadataRecord; 2] = [
             ZkMigrationStateRecord {
-                zk_migration_state: MigrationState::Migration,
+                zk_migration_state: ZkMigrationState::Migration,
                 ..Default::default()
             }
             .into(),
@@ -234,17 +237,17 @@ mod tests {
     }
 
     #[test]
-    fn what_was_explained_before_dual_write_is_looked_at_again_when_it_begins() {
-        let terms = Terms {
+    fn explained_difference_is_rechecked_when_dual_write_starts() {
+        let options = CompareOptions {
             kinds: BTreeSet::from([Kind::ProducerIds]),
-            ..Terms::whole(Timestamp(0), [0; 32])
+            ..CompareOptions::new(Timestamp(0), [0; 32])
         };
         let mut verification = Verification::new(zookeeper(-1), kraft(), Duration::ZERO);
-        let mut differences = || verification.pass(&terms).unwrap().places.len();
+        let mut differences = || verification.pass(&options).unwrap().keys.len();
         assert_eq!([differences(), differences()], [0, 0]);
 
         verification.zookeeper = zookeeper(1);
 
-        assert_eq!(verification.pass(&terms).unwrap().places.len(), 1);
+        assert_eq!(verification.pass(&options).unwrap().keys.len(), 1);
     }
 }

@@ -1,55 +1,56 @@
-//! The ZooKeeper side: read once, and kept up to date while its ensemble runs.
+//! The ZooKeeper side of a comparison: read once and, for a live ensemble, kept up to date.
 
 use std::collections::BTreeSet;
 
 use kraft_bridge_protocol::Timestamp;
 
-use super::Observed;
-use crate::capture::{Capture, CaptureError, Part, Summary};
-use crate::diff::{Scope, Touched};
+use super::ZookeeperInput;
+use crate::capture::{AclFilterSink, Capture, CaptureError, CaptureSummary};
+use crate::diff::{Scope, ScopeTracker};
 use crate::finding::{Finding, Severity};
 use crate::legacy::Decoder;
 use crate::zk::{ConnectOptions, FollowedEnsemble};
 use crate::znode::ZnodeSink;
 
-/// Where an authorizer keeps its ACLs.
+/// Root znodes of the authorizer's ACLs.
 const ACL_ROOTS: [&str; 2] = ["/kafka-acl", "/kafka-acl-extended"];
 
-/// What ZooKeeper holds.
-pub struct Zookeeper {
+/// The decoded ZooKeeper metadata and its source.
+pub struct ZkMetadata {
     decoder: Decoder,
     findings: Vec<Finding>,
-    summary: Summary,
-    live: Option<Live>,
+    summary: CaptureSummary,
+    live: Option<LiveEnsembles>,
 }
 
-/// Ensembles that run.
-struct Live {
+/// Connections to the live ensembles.
+struct LiveEnsembles {
     cluster: FollowedEnsemble,
-    /// The authorizer's own one, if its ACLs are elsewhere.
+    /// The authorizer's ensemble, if ACLs are stored separately.
     acls: Option<FollowedEnsemble>,
 }
 
-impl Zookeeper {
-    /// Reads what stands still.
+impl ZkMetadata {
+    /// Reads a data directory, snapshot or capture file.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`].
-    pub fn still(
+    /// [`CaptureError`] if the read fails.
+    pub fn from_files(
         mut decoder: Decoder,
         now: Timestamp,
-        read: impl FnOnce(&mut dyn ZnodeSink) -> Result<Summary, CaptureError>,
-    ) -> Result<Zookeeper, CaptureError> {
+        read: impl FnOnce(&mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError>,
+    ) -> Result<ZkMetadata, CaptureError> {
         let summary = read(&mut decoder)?;
         let mut findings = decoder.findings();
-        // The comparison is with the state that was read, so a possibly stale source does not make it inconclusive.
+        // The comparison is with the state that was read, so a possibly stale source does not make it
+        // inconclusive.
         let staleness = summary.staleness(Timestamp(decoder.last_modified()), now);
         findings.extend(staleness.map(|finding| Finding {
             severity: Severity::Warning,
             ..finding
         }));
-        Ok(Zookeeper {
+        Ok(ZkMetadata {
             findings,
             decoder,
             summary,
@@ -57,37 +58,37 @@ impl Zookeeper {
         })
     }
 
-    /// Nothing is known of the ACLs: the authorizer keeps them in `store`, which was not read.
-    pub fn without_acls(mut self, store: &str) -> Zookeeper {
+    /// Marks the ACLs as not compared, because they are in `store`, which was not read.
+    pub fn without_acls(mut self, store: &str) -> ZkMetadata {
         self.findings.extend(ACL_ROOTS.map(|path| Finding {
             severity: Severity::Blocker,
             path: path.to_owned(),
             code: "acls-elsewhere",
-            problem: format!("the authorizer keeps its ACLs in {store}, which was not read"),
-            action: "not compared: read the live ensembles with the broker's file, or a capture that was made so; \
-                     --only compares what else there is"
+            problem: format!("the authorizer stores its ACLs in {store}, which was not read"),
+            action: "ACLs were not compared; pass the broker's server.properties, or a capture created from it, \
+                 as --from, or use --only to compare the rest"
                 .to_owned(),
         }));
         self
     }
 
-    /// Connects to ensembles that run, and reads them.
+    /// Connects to the live ensembles and reads them.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`].
-    pub fn live(
+    /// [`CaptureError`] if connecting or reading fails.
+    pub fn connect(
         mut decoder: Decoder,
         cluster: ConnectOptions,
         acls: Option<ConnectOptions>,
-        read: impl FnOnce(&mut dyn Capture, &mut dyn ZnodeSink) -> Result<Summary, CaptureError>,
-    ) -> Result<Zookeeper, CaptureError> {
-        let mut live = Live {
+        read: impl FnOnce(&mut dyn Capture, &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError>,
+    ) -> Result<ZkMetadata, CaptureError> {
+        let mut live = LiveEnsembles {
             cluster: FollowedEnsemble::open(cluster)?,
             acls: acls.map(FollowedEnsemble::open).transpose()?,
         };
         let summary = read(&mut live, &mut decoder)?;
-        Ok(Zookeeper {
+        Ok(ZkMetadata {
             findings: decoder.findings(),
             decoder,
             summary,
@@ -95,69 +96,71 @@ impl Zookeeper {
         })
     }
 
-    /// Whether it can change.
+    /// Returns true for a live ensemble.
     pub(crate) fn is_live(&self) -> bool {
         self.live.is_some()
     }
 
-    /// Reads what has changed, and the znodes at `again`; adds what was touched to `scopes`.
+    /// Reads the changed znodes and those in `reread`, and adds the changed scopes to `scopes`.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`]: then it must be read anew.
+    /// [`CaptureError`] if the read fails. The source must then be reopened.
     pub(crate) fn catch_up(
         &mut self,
-        again: &BTreeSet<String>,
+        reread: &BTreeSet<String>,
         scopes: &mut BTreeSet<Scope>,
     ) -> Result<(), CaptureError> {
         let Some(live) = &mut self.live else { return Ok(()) };
-        let mut touched = Touched::new(&mut self.decoder, scopes);
-        self.summary = live.catch_up(again, &mut touched)?;
+        let mut touched = ScopeTracker::new(&mut self.decoder, scopes);
+        self.summary = live.catch_up(reread, &mut touched)?;
         if let Some(findings) = self.decoder.changed_findings() {
             self.findings = findings;
         }
         Ok(())
     }
 
-    /// What the comparison looks at.
-    pub fn observed(&self) -> Observed<'_> {
-        Observed {
+    /// Returns the ZooKeeper side of a parity comparison.
+    pub fn observed(&self) -> ZookeeperInput<'_> {
+        ZookeeperInput {
             cluster: self.decoder.cluster(),
             findings: &self.findings,
             summary: &self.summary,
-            youngest: Timestamp(self.decoder.last_modified()),
+            last_modified: Timestamp(self.decoder.last_modified()),
         }
     }
 
-    /// Ends what is open.
+    /// Closes the ZooKeeper sessions.
     pub(crate) fn close(self) {
-        if let Some(Live { cluster, acls }) = self.live {
+        if let Some(LiveEnsembles { cluster, acls }) = self.live {
             cluster.close();
             acls.into_iter().for_each(FollowedEnsemble::close);
         }
     }
 }
 
-impl Capture for Live {
-    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+impl Capture for LiveEnsembles {
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
         let Some(acls) = &mut self.acls else {
             return self.cluster.read(sink);
         };
-        let summary = self.cluster.read(&mut Part::new(sink, false))?;
-        Ok(summary.with_acls_of(&acls.read(&mut Part::new(sink, true))?))
+        let summary = self.cluster.read(&mut AclFilterSink::new(sink, false))?;
+        Ok(summary.with_acl_store(&acls.read(&mut AclFilterSink::new(sink, true))?))
     }
 }
 
-impl Live {
+impl LiveEnsembles {
     fn catch_up(
         &mut self,
-        again: &BTreeSet<String>,
+        reread: &BTreeSet<String>,
         sink: &mut dyn ZnodeSink,
-    ) -> Result<Summary, CaptureError> {
+    ) -> Result<CaptureSummary, CaptureError> {
         let Some(acls) = &mut self.acls else {
-            return self.cluster.catch_up(again, sink);
+            return self.cluster.catch_up(reread, sink);
         };
-        let summary = self.cluster.catch_up(again, &mut Part::new(sink, false))?;
-        Ok(summary.with_acls_of(&acls.catch_up(again, &mut Part::new(sink, true))?))
+        let summary = self
+            .cluster
+            .catch_up(reread, &mut AclFilterSink::new(sink, false))?;
+        Ok(summary.with_acl_store(&acls.catch_up(reread, &mut AclFilterSink::new(sink, true))?))
     }
 }

@@ -1,31 +1,31 @@
-//! ACLs: whether there is somebody to ask them, and whether they are all here.
+//! ACL checks: whether an authorizer enforces the ACLs, and whether all of them were captured.
 
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 
 use super::Preflight;
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 use crate::legacy::{PatternType, ResourcePattern, ResourceType};
 
 const ROOT: &str = "/kafka-acl";
-/// The authorizers that keep their ACLs in ZooKeeper.
+/// The authorizers that store their ACLs in ZooKeeper.
 pub const ZOOKEEPER_AUTHORIZERS: [&str; 2] = [
     "kafka.security.authorizer.AclAuthorizer",
     "kafka.security.auth.SimpleAclAuthorizer",
 ];
 
-/// The only name that a cluster resource has.
+/// The only valid name of the cluster resource.
 const CLUSTER_NAME: &str = "kafka-cluster";
-/// KRaft's authorizer looks for this one after all names that begin as the one it is asked about.
+/// The wildcard resource name.
 const WILDCARD: &str = "*";
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
-    store(preflight, findings);
+    check_authorizer(preflight, findings);
     super_users(preflight, findings);
     entries(preflight, findings);
-    on_asterisk(preflight, findings);
+    check_wildcards(preflight, findings);
 }
 
-fn store(preflight: &Preflight<'_>, findings: &mut Findings) {
+fn check_authorizer(preflight: &Preflight<'_>, findings: &mut Findings) {
     let empty = preflight.cluster.acls.is_empty();
     let Some(broker) = preflight.broker else {
         if !empty {
@@ -33,42 +33,48 @@ fn store(preflight: &Preflight<'_>, findings: &mut Findings) {
                 "acls-need-an-authorizer",
                 ROOT,
                 "the cluster has ACLs".to_owned(),
-                "carried: the new configuration files must name org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "migrated; set \
+                 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer in the new \
+                 configuration files",
             );
         }
         return;
     };
-    match (&broker.authorizer, &broker.acls_elsewhere) {
+    match (&broker.authorizer, &broker.unread_acl_store) {
         (Some(_), Some(store)) => findings.blocker(
             "acls-elsewhere",
             &broker.file,
-            format!("the authorizer keeps its ACLs in {store}, which was not read"),
-            "refused: without them the new cluster would deny, or allow, everything. Read the live ensembles with this \
-             file, which reads both, or take a capture that was made so",
+            format!("the authorizer stores its ACLs in {store}, which was not read"),
+            "without these ACLs, the new cluster would deny or allow every request. Read from the live \
+             ensemble with this configuration file, which also reads the ACL ensemble, or use a capture \
+             that was created that way",
         ),
         (None, _) if !empty => findings.warning(
             "acls-without-authorizer",
             &broker.file,
-            "the cluster has ACLs, but the file names no authorizer that asks them".to_owned(),
-            "carried, and asked as soon as a new configuration file names an authorizer",
+            "the cluster has ACLs, but this file does not set authorizer.class.name, so they are not \
+             enforced".to_owned(),
+            "migrated; they will be enforced as soon as a new configuration file sets an authorizer",
         ),
         (Some(class), None) if !ZOOKEEPER_AUTHORIZERS.contains(&class.as_str()) && class != STANDARD_AUTHORIZER => findings.warning(
             "custom-authorizer",
             &broker.file,
-            format!("{class} is no authorizer of Kafka's: its rules are not in ZooKeeper, or not as Kafka keeps them"),
-            "not carried: make sure that it works in KRaft mode",
+            format!("{class} is not an Apache Kafka authorizer; its rules are not stored in ZooKeeper, or not \
+                 in Kafka's format"),
+            "not migrated; verify that this authorizer works in KRaft mode",
         ),
         (Some(_), None) if empty => findings.warning(
             "authorizer-without-acls",
             &broker.file,
-            "the file names an authorizer, but there are no ACLs here".to_owned(),
-            "nothing to carry: if ACLs were expected, they are in another ensemble or chroot",
+            "this file sets an authorizer, but no ACLs were found".to_owned(),
+            "no ACLs are migrated; if you expected some, check whether they are in another ensemble or \
+             chroot",
         ),
         _ => {}
     }
 }
 
-/// ACLs lie in the very log that controllers must reach each other for (KIP-801).
+/// Controllers must be able to connect to each other before they can load ACLs from the log (KIP-801).
 fn super_users(preflight: &Preflight<'_>, findings: &mut Findings) {
     if let Some(broker) = preflight.broker
         && broker.authorizer.is_some()
@@ -77,9 +83,9 @@ fn super_users(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.warning(
             "no-super-users",
             &broker.file,
-            "the file names an authorizer, but no super.users".to_owned(),
-            "name the principals of controllers and brokers there in the new files: before the ACLs are loaded, \
-             nobody else may do anything",
+            "this file sets an authorizer, but not super.users".to_owned(),
+            "add the principals of the controllers and brokers to super.users in the new configuration \
+             files; only super users are authorized until the ACLs are loaded",
         );
     }
 }
@@ -90,8 +96,10 @@ fn entries(preflight: &Preflight<'_>, findings: &mut Findings) {
             findings.info(
                 "acl-of-no-cluster",
                 path(pattern),
-                format!("the cluster resource is called {CLUSTER_NAME}, and nothing ever asks for another"),
-                "carried as it is, without effect as before",
+                format!(
+                    "these ACLs never match, because the cluster resource is always named {CLUSTER_NAME}"
+                ),
+                "migrated unchanged; they still have no effect",
             );
         }
         if pattern.name.as_str() < WILDCARD {
@@ -99,12 +107,12 @@ fn entries(preflight: &Preflight<'_>, findings: &mut Findings) {
                 "acl-name-before-asterisk",
                 path(pattern),
                 format!(
-                    "{:?} sorts before *: asked about another name that begins alike, KRaft's authorizer fails or never \
-                     returns (seen in 3.9.2 and 4.3.1), where ZooKeeper mode answers",
+                    "the ACL on {:?} can make KRaft's authorizer fail or hang (seen in 3.9.2 and 4.3.1); \
+                     ZooKeeper mode is not affected",
                     pattern.name
                 ),
-                "carried as it is: before the migration, give the groups or transactional ids names that begin with a \
-                 letter or a digit, and their ACLs too; an ACL on * does not help",
+                "migrated unchanged; before the migration, rename these groups or transactional ids, and \
+                 their ACLs, to start with a letter or a digit. Adding an ACL on * does not help",
             );
         }
         let others = acls.iter().filter(|acl| !acl.principal.starts_with("User:"));
@@ -113,42 +121,49 @@ fn entries(preflight: &Preflight<'_>, findings: &mut Findings) {
             findings.info(
                 "acl-of-other-principal",
                 path(pattern),
-                format!("principals that are no users: {}", few(&others)),
-                "carried as they are: they need the same principal builder as before",
+                format!(
+                    "ACLs for principals that are not of type User: {}",
+                    short_list(&others)
+                ),
+                "migrated unchanged; keep the same principal builder in KRaft mode",
             );
         }
     }
 }
 
-/// ACLs on `*` that KRaft's authorizer does not ask about a name like `*team`, of which it takes `*` for a mere beginning.
-fn on_asterisk(preflight: &Preflight<'_>, findings: &mut Findings) {
+/// Reports wildcard ACLs that KRaft's authorizer may skip, unless prefixed ACLs duplicate them.
+fn check_wildcards(preflight: &Preflight<'_>, findings: &mut Findings) {
     let all = &preflight.cluster.acls;
-    let is_asterisk =
+    let is_wildcard =
         |pattern: &ResourcePattern| pattern.pattern_type == PatternType::Literal && pattern.name == WILDCARD;
-    for (asterisk, acls) in all.iter().filter(|(pattern, _)| is_asterisk(pattern)) {
+    for (wildcard, acls) in all.iter().filter(|(pattern, _)| is_wildcard(pattern)) {
         let prefixed = ResourcePattern {
             pattern_type: PatternType::Prefixed,
-            ..asterisk.clone()
+            ..wildcard.clone()
         };
-        if all.get(&prefixed).is_some_and(|asked| acls.is_subset(asked)) {
+        if all
+            .get(&prefixed)
+            .is_some_and(|prefixed_acls| acls.is_subset(prefixed_acls))
+        {
             continue;
         }
         let others = all.keys().filter(|pattern| {
-            pattern.resource_type == asterisk.resource_type
+            pattern.resource_type == wildcard.resource_type
                 && pattern.name.starts_with(WILDCARD)
-                && !is_asterisk(pattern)
+                && !is_wildcard(pattern)
         });
         let names: Vec<&str> = others.map(|pattern| pattern.name.as_str()).collect();
         if !names.is_empty() {
             findings.warning(
                 "acl-on-asterisk-passed-over",
-                path(asterisk),
+                path(wildcard),
                 format!(
-                    "KRaft's authorizer does not ask the ACLs on * about names that begin with *, and there are ACLs on {}",
-                    few(&names)
+                    "KRaft's authorizer does not apply the wildcard ACLs on * to these resources, which \
+                     have their own ACLs: {}",
+                    short_list(&names)
                 ),
-                "carried, but KRaft decides without them, and may let in whom they deny: before the migration, add the same \
-                 ACLs on * with --resource-pattern-type prefixed, too",
+                "migrated, but KRaft may allow requests that the wildcard ACLs deny; before the migration, \
+                 also add the same ACLs on * with --resource-pattern-type prefixed",
             );
         }
     }

@@ -1,4 +1,4 @@
-//! Brokers: those that assignments name and nobody has seen, and what their configuration says.
+//! Broker checks: assigned brokers that are not registered, and the broker configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,102 +6,117 @@ use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 
 use super::Preflight;
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let held = held(preflight);
+    let hosted = hosted_replicas(preflight);
     if !preflight.cluster.running_brokers().is_empty() {
-        absent(preflight, &held, findings);
+        check_not_running(preflight, &hosted, findings);
     }
-    configured(preflight, &held, findings);
-    of_this_cluster(preflight, &held, findings);
+    check_unused_configs(preflight, &hosted, findings);
+    check_file_matches_cluster(preflight, &hosted, findings);
     log_dirs(preflight, findings);
     protocol(preflight, findings);
 }
 
-/// What a broker holds.
+/// The replicas that one broker hosts.
 #[derive(Default)]
-struct Held<'a> {
+struct HostedReplicas<'a> {
     replicas: u64,
-    /// Partitions of which it alone is in sync.
-    alone: u64,
+    /// Number of partitions for which it is the sole in-sync replica.
+    sole_in_sync: u64,
     topics: BTreeSet<&'a str>,
 }
 
-fn held<'a>(preflight: &'a Preflight<'_>) -> BTreeMap<NodeId, Held<'a>> {
-    let mut brokers: BTreeMap<NodeId, Held<'a>> = BTreeMap::new();
+fn hosted_replicas<'a>(preflight: &'a Preflight<'_>) -> BTreeMap<NodeId, HostedReplicas<'a>> {
+    let mut brokers: BTreeMap<NodeId, HostedReplicas<'a>> = BTreeMap::new();
     for (name, topic) in preflight.topics() {
         for partition in topic.partitions.values() {
             for replica in &partition.replicas {
-                let held = brokers.entry(*replica).or_default();
-                held.replicas += 1;
-                held.topics.insert(name);
+                let hosted = brokers.entry(*replica).or_default();
+                hosted.replicas += 1;
+                hosted.topics.insert(name);
             }
-            if let Some(alone) = partition.only_in_sync() {
-                brokers.entry(alone).or_default().alone += 1;
+            if let Some(sole_in_sync) = partition.sole_in_sync() {
+                brokers.entry(sole_in_sync).or_default().sole_in_sync += 1;
             }
         }
     }
     brokers
 }
 
-/// While brokers run, those that do not are either down or gone for good; nobody else can tell which.
-fn absent(preflight: &Preflight<'_>, held: &BTreeMap<NodeId, Held<'_>>, findings: &mut Findings) {
-    for (broker, held) in held {
+/// Reports assigned brokers that are not running. Only the operator knows if they are down or removed.
+fn check_not_running(
+    preflight: &Preflight<'_>,
+    hosted: &BTreeMap<NodeId, HostedReplicas<'_>>,
+    findings: &mut Findings,
+) {
+    for (broker, hosted) in hosted {
         if preflight.cluster.brokers.contains_key(broker) {
             continue;
         }
-        let topics: Vec<&&str> = held.topics.iter().collect();
+        let topics: Vec<&&str> = hosted.topics.iter().collect();
         findings.warning(
             "broker-not-running",
             format!("/brokers/ids/{broker}"),
             format!(
-                "broker {broker} is not running; replicas on it: {}, of {}; alone in sync: {}",
-                held.replicas,
-                few(&topics),
-                held.alone
+                "broker {broker} is not running; it hosts {} replicas (topics: {}) and is the sole in-sync \
+                 replica of {} partitions",
+                hosted.replicas,
+                short_list(&topics),
+                hosted.sole_in_sync
             ),
-            "carried as it is: start the broker before the migration, or reassign its replicas if it is gone for good",
+            "migrated unchanged; start the broker before the migration, or reassign its replicas if it was \
+             permanently removed",
         );
     }
 }
 
-fn configured(preflight: &Preflight<'_>, held: &BTreeMap<NodeId, Held<'_>>, findings: &mut Findings) {
+fn check_unused_configs(
+    preflight: &Preflight<'_>,
+    hosted: &BTreeMap<NodeId, HostedReplicas<'_>>,
+    findings: &mut Findings,
+) {
     for (broker, configs) in &preflight.cluster.broker_configs {
         let Some(broker) = broker else { continue };
         if !configs.is_empty()
-            && !held.contains_key(broker)
+            && !hosted.contains_key(broker)
             && !preflight.cluster.brokers.contains_key(broker)
         {
             findings.info(
                 "config-of-unknown-broker",
                 format!("/config/brokers/{broker}"),
-                format!("broker {broker} has configs, but no replica, and is not running"),
-                "carried as it is; delete them with kafka-configs if the broker is gone for good",
+                format!("broker {broker} has dynamic configs, but hosts no replicas and is not running"),
+                "migrated unchanged; if the broker was permanently removed, delete the configs with \
+                 kafka-configs.sh",
             );
         }
     }
 }
 
-/// The file of another cluster's broker would bring another secret, and other ACLs and settings.
-fn of_this_cluster(preflight: &Preflight<'_>, held: &BTreeMap<NodeId, Held<'_>>, findings: &mut Findings) {
+/// A configuration file from another cluster would supply the wrong secret, ACL store and settings.
+fn check_file_matches_cluster(
+    preflight: &Preflight<'_>,
+    hosted: &BTreeMap<NodeId, HostedReplicas<'_>>,
+    findings: &mut Findings,
+) {
     let Some((file, id)) = preflight
         .broker
         .and_then(|broker| Some((&broker.file, broker.broker?)))
     else {
         return;
     };
-    if !held.contains_key(&id) && !preflight.cluster.brokers.contains_key(&id) {
+    if !hosted.contains_key(&id) && !preflight.cluster.brokers.contains_key(&id) {
         findings.warning(
             "unknown-broker",
             file,
-            format!("broker {id} holds no replica of this cluster and is not running"),
-            "make sure that the file is of a broker of this cluster",
+            format!("broker {id} hosts no replicas in this cluster and is not running"),
+            "verify that this file belongs to a broker of this cluster",
         );
     }
 }
 
-/// Below 3.7-IV2 a KRaft broker has no way to say in which of its directories a replica is (KIP-858).
+/// KRaft brokers cannot report a replica's log directory before metadata version 3.7-IV2 (KIP-858).
 fn log_dirs(preflight: &Preflight<'_>, findings: &mut Findings) {
     let Some(broker) = preflight.broker else { return };
     if broker.log_dirs > 1 && preflight.target.metadata_version() < MetadataVersion::DIRECTORIES {
@@ -109,10 +124,10 @@ fn log_dirs(preflight: &Preflight<'_>, findings: &mut Findings) {
             "several-log-dirs",
             &broker.file,
             format!(
-                "log.dirs names {} directories, and Kafka {} handles but one in KRaft mode",
+                "log.dirs lists {} directories, but Kafka {} supports only one in KRaft mode",
                 broker.log_dirs, preflight.target.release
             ),
-            "refused: choose release 3.7 or newer",
+            "choose release 3.7 or later with --release-version",
         );
     }
 }
@@ -130,8 +145,11 @@ fn protocol(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.warning(
             "protocol-before-0.11",
             &broker.file,
-            format!("inter.broker.protocol.version is {version}: what a release older than 0.11 wrote was never tried"),
-            "carried as it is: try it with a copy of a broker's directories first",
+            format!(
+                "inter.broker.protocol.version is {version}; migrating data written by releases before 0.11 \
+                 is untested"
+            ),
+            "migrated unchanged; test the migration on a copy of a broker's log directories first",
         );
     }
 }

@@ -1,7 +1,7 @@
-//! Whether the cluster stands still and is whole: its id, its brokers, its controller, the capture itself.
+//! Cluster checks: the cluster id, running brokers, the controller, and consistency of the capture.
 
 use super::Preflight;
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 use crate::legacy::LegacyCluster;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
@@ -9,10 +9,10 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     running(preflight, findings);
     persistent(preflight.cluster, findings);
     consistent(preflight, findings);
-    kafkas_own_migration(preflight, findings);
+    existing_migration(preflight, findings);
 }
 
-/// Every broker's `meta.properties` names the cluster, and a broker refuses a controller of another one.
+/// Each broker's `meta.properties` contains the cluster id, and the controller's id must match it.
 fn cluster_id(preflight: &Preflight<'_>, findings: &mut Findings) {
     let path = "/cluster/id";
     if preflight.cluster.cluster_id.is_none() && !findings.is_unknown(path) {
@@ -20,7 +20,8 @@ fn cluster_id(preflight: &Preflight<'_>, findings: &mut Findings) {
             "no-cluster-id",
             path,
             "the cluster has no id".to_owned(),
-            "refused: is this Kafka's chroot? Releases from 0.10.1 on give the cluster an id when a broker starts",
+            "check that the chroot is correct. Kafka 0.10.1 and later create the cluster id when a broker \
+             starts",
         );
     }
 }
@@ -31,9 +32,9 @@ fn running(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.blocker(
             "brokers-running",
             "/brokers/ids",
-            format!("brokers are running: {}", few(&brokers)),
-            "refused: what they change from now on would be lost; stop them all, then read the source again. If they have \
-             ended, it is older than that",
+            format!("brokers are running: {}", short_list(&brokers)),
+            "changes made from now on would be lost; stop all brokers, then read the source again. If they \
+             are already stopped, the source is out of date",
         );
     } else if let Some(controller) = preflight.cluster.controller
         && controller.kraft_epoch.is_none()
@@ -43,10 +44,11 @@ fn running(preflight: &Preflight<'_>, findings: &mut Findings) {
             "controller-elected",
             "/controller",
             format!(
-                "broker {} is the controller, although no broker is running",
+                "broker {} is still registered as the controller, although no broker is running",
                 controller.node
             ),
-            "carried as it is: make sure that every broker has ended; a killed one's znodes go when its session does",
+            "verify that all brokers have stopped; the znodes of a killed broker disappear when its session \
+             expires",
         );
     }
 }
@@ -58,9 +60,12 @@ pub(super) fn persistent(cluster: &LegacyCluster, findings: &mut Findings) {
             findings.blocker(
                 "persistent-registration",
                 path,
-                "this broker registration is a persistent znode, not an ephemeral one: no session owns it, so it never expires".to_owned(),
-                "it was probably restored from a backup. Check that the broker is stopped and that the brokers last used this \
-                 ensemble, then delete the znode with zookeeper-shell.sh or pass --accept persistent-registration",
+                "this broker registration is a persistent znode, not an ephemeral one: no session owns it, \
+                 so it never expires"
+                    .to_owned(),
+                "it was probably restored from a backup. Check that the broker is stopped and that the \
+                 brokers last used this ensemble, then delete the znode with zookeeper-shell.sh or pass \
+                 --accept persistent-registration",
             );
         } else if cluster
             .controller
@@ -69,15 +74,17 @@ pub(super) fn persistent(cluster: &LegacyCluster, findings: &mut Findings) {
             findings.warning(
                 "persistent-controller",
                 path,
-                "this is a persistent znode, not an ephemeral one: while it exists, ZooKeeper-mode brokers cannot elect a controller".to_owned(),
-                "not migrated: delete it with zookeeper-shell.sh before you start a broker in ZooKeeper mode",
+                "this is a persistent znode, not an ephemeral one: while it exists, ZooKeeper-mode brokers \
+                 cannot elect a controller"
+                    .to_owned(),
+                "not migrated; delete it with zookeeper-shell.sh before you start a broker in ZooKeeper mode",
             );
         }
     }
 }
 
-/// While brokers run, a reading that is no state of one moment is no surprise, and `brokers-running` refuses already.
-/// Once they are stopped nothing should change any more: then a second reading costs little and is worth much.
+/// An inconsistent capture is expected while brokers run, and `brokers-running` already blocks then. Once
+/// they are stopped nothing should change, so it is a blocker; reading again is cheap.
 fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
     let summary = preflight.summary;
     if summary.consistent_cut {
@@ -85,23 +92,30 @@ fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
     }
     let (code, path) = ("capture-not-consistent", summary.chroot.as_str());
     let problem = format!(
-        "znodes changed between {} and {}, while they were read: they are not the state of one moment",
+        "znodes changed during the read (zxid {} to {}), so the capture is not a consistent point-in-time \
+         state",
         summary.first_zxid, summary.last_zxid
     );
     if preflight.cluster.running_brokers().is_empty() {
-        let action = "refused: no broker is running, so something else writes to Kafka's znodes; stop it and read again";
+        let action = "no broker is running, so another client is writing to Kafka's znodes; stop it and read the \
+             source again";
         findings.blocker(code, path, problem, action);
     } else {
-        findings.warning(code, path, problem, "read again once the brokers are stopped");
+        findings.warning(
+            code,
+            path,
+            problem,
+            "read the source again after the brokers are stopped",
+        );
     }
 }
 
-/// A cluster whose metadata another quorum holds already must not be migrated a second time from its old copy.
-fn kafkas_own_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
+/// Prevents a second migration from stale ZooKeeper data when a quorum already has the metadata.
+fn existing_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
     const CODE: &str = "kafka-migration-under-way";
-    const ACTION: &str = "refused: an online migration has already started. If it is finalized, ZooKeeper is out of date and \
-                          nothing is left to migrate; otherwise finalize it or roll it back. To see its state, run \
-                          `kraft-bridge status`, or read the ZkMigrationState metric of Apache Kafka controllers";
+    const ACTION: &str = "an online migration has already started. If it is finalized, ZooKeeper is out of date and nothing \
+         is left to migrate; otherwise finalize it or roll it back. To see its state, run `kraft-bridge \
+         status`, or read the ZkMigrationState metric of Apache Kafka controllers";
     if let Some(epoch) = preflight
         .cluster
         .controller
@@ -110,7 +124,7 @@ fn kafkas_own_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.blocker(
             CODE,
             "/controller",
-            format!("a KRaft controller of epoch {epoch} holds the office"),
+            format!("a KRaft controller (epoch {epoch}) is the active controller"),
             ACTION,
         );
     }
@@ -122,7 +136,7 @@ fn kafkas_own_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
             CODE,
             "/migration",
             format!(
-                "a KRaft quorum has taken the metadata over, up to offset {}",
+                "a KRaft quorum has taken over the metadata (written to ZooKeeper up to offset {})",
                 migration.kraft_metadata_offset
             ),
             ACTION,
@@ -131,8 +145,8 @@ fn kafkas_own_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.info(
             "kafka-migration-prepared",
             "/migration",
-            "Kafka's own migration was switched on, and has not begun".to_owned(),
-            "not carried: remove zookeeper.metadata.migration.enable from the new configuration files",
+            "an online migration was enabled, but has not started".to_owned(),
+            "not migrated; remove zookeeper.metadata.migration.enable from the new configuration files",
         );
     }
 }

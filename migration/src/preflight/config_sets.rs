@@ -1,4 +1,4 @@
-//! Every place that configures the old cluster: topics, dynamic broker configs, and the broker's file.
+//! All config sources of the old cluster: topics, dynamic broker configs, and `server.properties`.
 
 use std::fmt;
 
@@ -24,7 +24,7 @@ pub(super) enum Origin<'a> {
     File(&'a str),
 }
 
-/// Returns the configs of the topics that are migrated, of the brokers, and of the broker's file if one was given.
+/// Returns the configs of the migrated topics, of the brokers, and of `server.properties` if given.
 pub(super) fn config_sets<'a>(preflight: &Preflight<'a>) -> impl Iterator<Item = ConfigSet<'a>> {
     let cluster = preflight.cluster;
     let topics = cluster.topic_configs.iter();
@@ -41,7 +41,7 @@ pub(super) fn config_sets<'a>(preflight: &Preflight<'a>) -> impl Iterator<Item =
 }
 
 impl ConfigSet<'_> {
-    /// Returns the znode or file.
+    /// Returns the path of the znode or file.
     pub(super) fn path(&self) -> String {
         match self.origin {
             Origin::Topic(name) => topic_config_path(name),
@@ -57,7 +57,7 @@ impl fmt::Display for Origin<'_> {
             Origin::Topic(name) => write!(f, "topic {name}"),
             Origin::Brokers(Some(broker)) => write!(f, "broker {broker}"),
             Origin::Brokers(None) => f.write_str("all brokers"),
-            Origin::File(_) => f.write_str("the broker's file"),
+            Origin::File(_) => f.write_str("the broker configuration file"),
         }
     }
 }

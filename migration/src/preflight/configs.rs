@@ -1,13 +1,13 @@
-//! Dynamic configs: what the release does not know, what belongs to nobody, what applies to the whole cluster.
+//! Dynamic config checks: unsupported, orphaned, and cluster-wide configs.
 
-use kraft_bridge_controller::{inheriting_topic_config, is_taken_by_brokers};
+use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
 
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 use crate::legacy::LegacyCluster;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 use crate::translate::target::Target;
 
-/// What a broker in ZooKeeper mode can be told to listen on while it runs.
+/// Listener configs that can be set dynamically in ZooKeeper mode.
 const LISTENERS: [&str; 3] = [
     "listeners",
     "advertised.listeners",
@@ -15,7 +15,7 @@ const LISTENERS: [&str; 3] = [
 ];
 
 pub(super) fn check(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
-    of_topics(cluster, target, findings);
+    topic_configs(cluster, target, findings);
     listeners(cluster, findings);
     ignored_by_brokers(cluster, target, findings);
     if target.eligible_leader_replicas() {
@@ -23,7 +23,7 @@ pub(super) fn check(cluster: &LegacyCluster, target: &Target, findings: &mut Fin
     }
 }
 
-fn of_topics(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
+fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     for (name, configs) in &cluster.topic_configs {
         let path = format!("/config/topics/{name}");
         if configs.is_empty() || cluster.pending_deletions.contains(name) {
@@ -33,49 +33,54 @@ fn of_topics(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) 
             findings.info(
                 "config-of-no-topic",
                 path,
-                format!("{} configs of a topic that does not exist", configs.len()),
-                "not carried; a topic made anew does not get them any more",
+                format!("{} configs belong to a topic that does not exist", configs.len()),
+                "not migrated; a new topic with this name will not inherit them",
             );
             continue;
         }
         let dropped: Vec<&String> = configs
             .keys()
-            .filter(|key| !target.knows_topic_config(key))
+            .filter(|key| !target.supports_topic_config(key))
             .collect();
         let level = target.metadata_version();
-        let refused: Vec<String> = configs
+        let rejected: Vec<String> = configs
             .iter()
-            .filter(|(key, value)| !dropped.contains(key) && !is_taken_by_brokers(key, value, level))
+            .filter(|(key, value)| !dropped.contains(key) && !is_accepted_by_brokers(key, value, level))
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
-        if !refused.is_empty() {
+        if !rejected.is_empty() {
             findings.blocker(
                 "topic-config-refused",
                 &path,
                 format!(
-                    "Kafka {} does not take {}: no broker starts with it, whether it holds the topic or not",
+                    "Kafka {} rejects {}; no broker will start, even one that does not host the topic",
                     target.release,
-                    few(&refused)
+                    short_list(&rejected)
                 ),
-                "refused: change it with kafka-configs while the old cluster runs",
+                "change the value with kafka-configs.sh while the old cluster is running",
             );
         }
         if !dropped.is_empty() {
             findings.warning(
                 "topic-config-dropped",
                 path,
-                format!("Kafka {} does not know {}", target.release, few(&dropped)),
-                "not carried",
+                format!(
+                    "Kafka {} no longer supports {}",
+                    target.release,
+                    short_list(&dropped)
+                ),
+                "not migrated",
             );
         }
     }
 }
 
-/// Returns whether brokers of Kafka 4 ignore this dynamic default for topics, because its key was removed or its value is invalid.
+/// Returns whether Kafka 4 brokers ignore this dynamic topic default, because its key was removed or its
+/// value is invalid.
 pub(super) fn is_ignored_by_brokers(key: &str, value: &str, target: &Target) -> bool {
     let topic_key = inheriting_topic_config(key).filter(|_| target.release.is_at_least_4());
     topic_key.is_some_and(|key| {
-        !target.knows_topic_config(key) || !is_taken_by_brokers(key, value, target.metadata_version())
+        !target.supports_topic_config(key) || !is_accepted_by_brokers(key, value, target.metadata_version())
     })
 }
 
@@ -91,15 +96,15 @@ fn ignored_by_brokers(cluster: &LegacyCluster, target: &Target, findings: &mut F
             findings.warning(
                 "broker-config-ignored",
                 format!("/config/brokers/{broker}"),
-                format!("brokers of Kafka {} pass over {}", target.release, few(&ignored)),
-                "carried as it is; it counts no more",
+                format!("Kafka {} brokers ignore {}", target.release, short_list(&ignored)),
+                "migrated unchanged, but it will have no effect",
             );
         }
     }
 }
 
-/// A broker in KRaft mode applies its dynamic configs together or not at all. It refuses these when they do not name
-/// the controllers' listener, or advertise another than it has registered with.
+/// A KRaft broker applies its dynamic configs all or nothing. It rejects these if they omit the controller
+/// listener or advertise a listener that it did not register with.
 fn listeners(cluster: &LegacyCluster, findings: &mut Findings) {
     for (broker, configs) in &cluster.broker_configs {
         let found = LISTENERS.iter().filter(|key| configs.contains_key(**key));
@@ -111,18 +116,19 @@ fn listeners(cluster: &LegacyCluster, findings: &mut Findings) {
                 "dynamic-listeners",
                 format!("/config/brokers/{broker}"),
                 format!(
-                    "{} of broker {broker}: in KRaft mode it may refuse all of its dynamic configs because of them",
-                    few(&found)
+                    "the dynamic config {} may make broker {broker} reject all of its dynamic configs in \
+                     KRaft mode",
+                    short_list(&found)
                 ),
-                "refused: write them into the broker's new configuration file, and delete them here with kafka-configs \
-                 --zookeeper once the broker has stopped",
+                "add these settings to the broker's new configuration file; after the broker has stopped, \
+                 delete them with kafka-configs.sh --zookeeper",
             );
         }
     }
 }
 
-/// With eligible leader replicas the value must be the same on all brokers (KIP-966): it stands in the log for the
-/// whole cluster, and a dynamic config outweighs every configuration file.
+/// With eligible leader replicas, the value must be the same on all brokers (KIP-966). It is written to the
+/// log as a cluster-wide dynamic config, which overrides every configuration file.
 fn min_insync_replicas(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     let configs = &cluster.broker_configs;
     for (broker, configs) in configs {
@@ -131,30 +137,32 @@ fn min_insync_replicas(cluster: &LegacyCluster, target: &Target, findings: &mut 
                 "broker-min-insync-replicas",
                 format!("/config/brokers/{broker}"),
                 format!(
-                    "{MIN_INSYNC_REPLICAS}={value} of one broker, which Kafka allows with eligible leader replicas no more"
+                    "{MIN_INSYNC_REPLICAS}={value} is set for a single broker, which Kafka does not allow \
+                     with eligible leader replicas"
                 ),
-                "the highest that is set for any broker, or for all, is written for the whole cluster: set it for topics that \
-                 shall have another",
+                "the highest per-broker or cluster-wide value becomes the cluster-wide default; override it \
+                 on topics that need a different value",
             );
         }
     }
     let path = "/config/brokers/<default>";
-    let given = configs
+    let has_default = configs
         .get(&None)
         .is_some_and(|configs| configs.contains_key(MIN_INSYNC_REPLICAS));
     match target.min_insync_replicas {
-        _ if given => {}
+        _ if has_default => {}
         Some(value) => findings.info(
             "cluster-min-insync-replicas",
             path,
-            format!("{MIN_INSYNC_REPLICAS}={value} stands in configuration files only"),
-            "written for the whole cluster",
+            format!("{MIN_INSYNC_REPLICAS}={value} is set only in the configuration files"),
+            "migrated as the cluster-wide default",
         ),
         None => findings.warning(
             "min-insync-replicas-unknown",
             path,
-            format!("{MIN_INSYNC_REPLICAS} of the brokers is not known here"),
-            "written as 1, Kafka's default, for the whole cluster: give a configuration file that has the brokers' value",
+            format!("the brokers' {MIN_INSYNC_REPLICAS} is unknown"),
+            "the cluster-wide default will be 1, Kafka's default; to keep the brokers' value, pass a \
+             configuration file that sets it",
         ),
     }
 }

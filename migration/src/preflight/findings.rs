@@ -1,19 +1,19 @@
-//! Findings on their way into the report.
+//! Collects the findings for the preflight report.
 
 use std::collections::BTreeSet;
 
 use crate::finding::{Finding, Severity};
 
-/// Collects findings.
+/// Collector of preflight findings.
 #[derive(Debug)]
 pub(super) struct Findings {
     all: Vec<Finding>,
-    /// Znodes that stand in the way already.
+    /// Paths that already had a blocker before the checks ran.
     unknown: BTreeSet<String>,
 }
 
 impl Findings {
-    /// Begins with what is known already.
+    /// Creates a collector that starts with the given findings.
     pub(super) fn new(known: &[Finding]) -> Findings {
         let blockers = known
             .iter()
@@ -24,12 +24,12 @@ impl Findings {
         }
     }
 
-    /// Whether a znode could not be decoded, so that what it says is unknown rather than absent.
+    /// Returns whether a znode could not be decoded, so that its content is unknown rather than absent.
     pub(super) fn is_unknown(&self, path: &str) -> bool {
         self.unknown.contains(path)
     }
 
-    /// Cannot be migrated as it is.
+    /// Reports a problem that blocks the migration.
     pub(super) fn blocker(
         &mut self,
         code: &'static str,
@@ -40,7 +40,7 @@ impl Findings {
         self.add(Severity::Blocker, code, path, problem, action);
     }
 
-    /// Not carried, or not as it is.
+    /// Reports something that is not migrated, or is changed by the migration.
     pub(super) fn warning(
         &mut self,
         code: &'static str,
@@ -51,7 +51,7 @@ impl Findings {
         self.add(Severity::Warning, code, path, problem, action);
     }
 
-    /// Worth knowing.
+    /// Reports an informational finding.
     pub(super) fn info(
         &mut self,
         code: &'static str,
@@ -62,7 +62,7 @@ impl Findings {
         self.add(Severity::Info, code, path, problem, action);
     }
 
-    /// Of any severity.
+    /// Reports a finding with the given severity.
     pub(super) fn add(
         &mut self,
         severity: Severity,
@@ -80,7 +80,7 @@ impl Findings {
         });
     }
 
-    /// The worst first, then by kind and path.
+    /// Returns the findings, most severe first, then by code and path.
     pub(super) fn sorted(mut self) -> Vec<Finding> {
         self.all.sort_by(|a, b| {
             let by_kind = (b.severity, a.code, &a.path).cmp(&(a.severity, b.code, &b.path));
@@ -90,13 +90,13 @@ impl Findings {
     }
 }
 
-/// A few of many, as a person would list them: `a, b, c and 7 more`.
-pub(super) fn few<T: ToString>(all: &[T]) -> String {
-    const SHOWN: usize = 5;
-    let shown: Vec<String> = all.iter().take(SHOWN).map(T::to_string).collect();
-    let shown = shown.join(", ");
-    match all.len().saturating_sub(SHOWN) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
+/// Formats the first few items of a list: `a, b, c and 7 more`.
+pub(super) fn short_list<T: ToString>(all: &[T]) -> String {
+    const LISTED_MAX: usize = 5;
+    let listed: Vec<String> = all.iter().take(LISTED_MAX).map(T::to_string).collect();
+    let listed = listed.join(", ");
+    match all.len().saturating_sub(LISTED_MAX) {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
     }
 }

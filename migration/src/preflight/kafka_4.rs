@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_controller::{inheriting_topic_config, is_taken_by_brokers};
+use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
 use kraft_bridge_metadata::release::Release;
 
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let release = preflight.target.release;
@@ -19,7 +19,8 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     }
 }
 
-/// Reports values that only Kafka 4 rejects. With a 4.x target, `configs` reports those of topics and dynamic broker configs.
+/// Reports values that only Kafka 4 rejects. With a 4.x target, `configs` reports those of topics and dynamic
+/// broker configs.
 fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Findings) {
     let is_rejected = |key: &str, value: &str| {
         let key = match set.origin {
@@ -27,7 +28,7 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
             Origin::Brokers(_) | Origin::File(_) => inheriting_topic_config(key),
         };
         let accepts = |release: Release| {
-            key.is_none_or(|key| is_taken_by_brokers(key, value, release.metadata_version()))
+            key.is_none_or(|key| is_accepted_by_brokers(key, value, release.metadata_version()))
         };
         accepts(Release::V3_9) && !accepts(Release::NEWEST)
     };
@@ -37,9 +38,9 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
         return;
     }
     let problem = format!(
-        "Kafka {} rejects {} of {}",
+        "Kafka {} rejects {} for {}",
         Release::NEWEST,
-        few(&rejected),
+        short_list(&rejected),
         set.origin
     );
     if !release.is_at_least_4() {
@@ -54,7 +55,7 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
             "file-config-rejected",
             set.path(),
             problem,
-            "use another value in the new configuration files",
+            "use a different value in the new configuration files",
         );
     }
 }
@@ -72,11 +73,13 @@ fn scram_clients(preflight: &Preflight<'_>, findings: &mut Findings) {
             "scram-with-old-librdkafka",
             "/config/users",
             format!(
-                "clients that use librdkafka before 2.6.1 (such as kcat and confluent-kafka) fail SCRAM authentication with Kafka 4: \
-                 they get \"invalid credentials\" for a correct password. SCRAM users: {}",
-                few(&Vec::from_iter(users))
+                "clients that use librdkafka before 2.6.1 (such as kcat and confluent-kafka) fail SCRAM \
+                 authentication with Kafka 4: they get \"invalid credentials\" for a correct password. \
+                 SCRAM users: {}",
+                short_list(&Vec::from_iter(users))
             ),
-            "upgrade such clients to librdkafka 2.6.1 or later first, or migrate with --release-version 3.9 and run 3.9 brokers",
+            "upgrade such clients to librdkafka 2.6.1 or later first, or migrate with --release-version 3.9 \
+             and run 3.9 brokers",
         );
     }
 }

@@ -1,9 +1,9 @@
-//! What has no place in KRaft, or is strangely absent.
+//! Checks for ZooKeeper state that has no KRaft equivalent or is unexpectedly missing.
 
 use std::collections::BTreeSet;
 
 use super::Preflight;
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 use crate::legacy::PendingReassignment;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
@@ -14,51 +14,53 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     producer_ids(preflight, findings);
 }
 
-/// What to do about a request of the old tools that no controller has taken up.
-const REQUEST_AGAIN: &str =
-    "not carried: make the request again afterwards, with a tool that asks the brokers";
+/// Action for a legacy admin request that no controller has processed.
+const RESUBMIT_ACTION: &str =
+    "not migrated; after the migration, submit the request again with a tool that uses --bootstrap-server";
 
 fn reassignments(preflight: &Preflight<'_>, findings: &mut Findings) {
     let path = "/admin/reassign_partitions";
     let requests = preflight.cluster.pending_reassignments.iter();
-    let (half_done, requested): (Vec<_>, Vec<_>) =
-        requests.partition(|request| is_half_done(preflight, request));
+    let (incomplete, requested): (Vec<_>, Vec<_>) =
+        requests.partition(|request| is_partially_applied(preflight, request));
     let names = |requests: Vec<&PendingReassignment>| {
         let names = requests.iter();
         let names = names.map(|request| format!("{}-{}", request.topic, request.partition));
-        few(&names.collect::<Vec<_>>())
+        short_list(&names.collect::<Vec<_>>())
     };
-    if !half_done.is_empty() {
+    if !incomplete.is_empty() {
         findings.blocker(
             "reassignment-half-done",
             path,
             format!(
-                "a reassignment has not ended, and these still have the replicas that they shall lose: {}",
-                names(half_done)
+                "a reassignment is incomplete; these partitions still have the replicas that it should \
+                 remove: {}",
+                names(incomplete)
             ),
-            "refused: they would keep them for good; let it end while the old cluster runs",
+            "the extra replicas would remain permanently; let the reassignment complete while the old \
+             cluster is running",
         );
     }
     if !requested.is_empty() {
         findings.warning(
             "pending-reassignment",
             path,
-            format!("a reassignment is requested: {}", names(requested)),
-            REQUEST_AGAIN,
+            format!("a reassignment request is pending for {}", names(requested)),
+            RESUBMIT_ACTION,
         );
     }
 }
 
-/// Whether the partition has the replicas it shall have and others, and only the request tells them apart: so it is while
-/// Kafka before 2.4 reassigns. Later releases list in the topic who comes and goes.
-fn is_half_done(preflight: &Preflight<'_>, request: &PendingReassignment) -> bool {
+/// Returns whether the partition has its target replicas plus others that only the request identifies. This
+/// is how Kafka before 2.4 reassigns; later releases record the changes in the topic znode.
+fn is_partially_applied(preflight: &Preflight<'_>, request: &PendingReassignment) -> bool {
     let topic = preflight.cluster.live_topic(&request.topic);
     let partition = topic.and_then(|topic| topic.partitions.get(&request.partition));
     partition.is_some_and(|partition| {
-        let (now, then) = (&partition.replicas, &request.replicas);
-        partition.reassigned.is_none()
-            && then.iter().all(|id| now.contains(id))
-            && now.iter().any(|id| !then.contains(id))
+        let (current, target) = (&partition.replicas, &request.replicas);
+        partition.reassignment.is_none()
+            && target.iter().all(|id| current.contains(id))
+            && current.iter().any(|id| !target.contains(id))
     })
 }
 
@@ -71,8 +73,11 @@ fn elections(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.warning(
             "pending-election",
             "/admin/preferred_replica_election",
-            format!("an election is requested: {}", few(&names)),
-            REQUEST_AGAIN,
+            format!(
+                "a preferred leader election is pending for {}",
+                short_list(&names)
+            ),
+            RESUBMIT_ACTION,
         );
     }
 }
@@ -88,12 +93,13 @@ fn consumer_offsets(preflight: &Preflight<'_>, findings: &mut Findings) {
         "consumer-offsets",
         "/consumers",
         format!(
-            "{} offsets of old consumers, of {} groups: {}",
+            "{} ZooKeeper-based consumer offsets in {} groups ({}) will not be migrated",
             offsets.len(),
             groups.len(),
-            few(&groups)
+            short_list(&groups)
         ),
-        "not carried: `kraft-bridge offsets` prints them for kafka-consumer-groups --reset-offsets --from-file",
+        "export them with `kraft-bridge offsets` and import them with kafka-consumer-groups.sh \
+         --reset-offsets --from-file",
     );
 }
 
@@ -103,13 +109,13 @@ fn features(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.warning(
             "finalized-features",
             "/feature",
-            format!("finalized in ZooKeeper mode: {}", few(&features)),
-            "not carried: the release brings its own features",
+            format!("features finalized in ZooKeeper mode: {}", short_list(&features)),
+            "not migrated; the target release defines its own features",
         );
     }
 }
 
-/// Whoever used transactions was given producer ids; starting at 0 again would hand them out a second time.
+/// A cluster that used transactions has allocated producer ids; restarting at 0 would reuse them.
 fn producer_ids(preflight: &Preflight<'_>, findings: &mut Findings) {
     let (path, cluster) = ("/latest_producer_id_block", preflight.cluster);
     let used = cluster.topics.contains_key("__transaction_state");
@@ -117,8 +123,8 @@ fn producer_ids(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.warning(
             "no-producer-ids",
             path,
-            "transactions were used, but no block of producer ids is recorded".to_owned(),
-            "ids begin at 0 again: restore the znode if it was lost",
+            "transactions have been used, but no producer id block is recorded".to_owned(),
+            "producer ids will restart at 0; restore the znode if it was lost",
         );
     }
 }

@@ -1,13 +1,13 @@
-//! Preflight: what an operator must know before anything is written.
+//! Preflight: checks a cluster for problems before anything is written.
 //!
 //! ```text
-//! LegacyCluster ─┐                        ┌─▶ findings     the decoder's and one file's per concern
-//! Summary ───────┼─▶ Preflight ─ report ──┼─▶ must return  per broker: what it alone holds in sync
-//! BrokerFacts ───┘                        └─▶ totals, and what is not carried
+//! LegacyCluster ──┐                        ┌─▶ findings          from the decoder and from one module per concern
+//! CaptureSummary ─┼─▶ Preflight ─ report ──┼─▶ required brokers  the sole in-sync replicas of some partitions
+//! BrokerFacts ────┘                        └─▶ totals, and counts of what is not migrated
 //! ```
 //!
-//! Nothing is read and nothing is decided here that could not be read off the legacy model; `translate` does what
-//! these findings say, and `migrate` refuses to begin while one of them is a blocker.
+//! The checks do no I/O and depend only on these inputs. `translate` behaves as the findings describe, and
+//! `migrate` does not start while any of them is a blocker.
 
 mod acls;
 mod brokers;
@@ -18,9 +18,9 @@ mod findings;
 mod kafka_4;
 mod leftovers;
 mod lengths;
-mod must_return;
 mod partitions;
 mod quotas;
+mod required_brokers;
 mod tokens;
 mod topics;
 mod totals;
@@ -29,39 +29,39 @@ mod vendor;
 pub use acls::ZOOKEEPER_AUTHORIZERS;
 use findings::Findings;
 use kraft_bridge_protocol::{NodeId, Secret, Timestamp};
-pub use must_return::MustReturn;
-pub use totals::{NotCarried, Totals};
+pub use required_brokers::RequiredBroker;
+pub use totals::{ClusterTotals, NotMigratedCounts};
 
-use crate::capture::Summary;
+use crate::capture::CaptureSummary;
 use crate::finding::{Finding, Severity};
 use crate::legacy::{ConfigMap, LegacyCluster, Topic};
 use crate::translate::target::Target;
 
-/// All that preflight looks at.
+/// The inputs of the preflight checks.
 #[derive(Clone, Copy, Debug)]
 pub struct Preflight<'a> {
-    /// The cluster, passwords opened.
+    /// The cluster, with passwords decrypted.
     pub cluster: &'a LegacyCluster,
-    /// How it was read.
-    pub summary: &'a Summary,
-    /// What is known already: from decoding, and from opening the passwords.
+    /// Summary of the capture.
+    pub summary: &'a CaptureSummary,
+    /// Findings from decoding the znodes and decrypting the passwords.
     pub findings: &'a [Finding],
-    /// What the migration aims at.
+    /// The migration target.
     pub target: &'a Target,
-    /// What a broker's configuration file tells, if one was given.
+    /// Settings from a broker's configuration file, if one was given.
     pub broker: Option<&'a BrokerFacts>,
-    /// When the youngest of Kafka's znodes was written: what had expired by then is not carried.
-    pub youngest: Timestamp,
+    /// Time of the latest write to Kafka's znodes. Tokens that had expired by then are not migrated.
+    pub last_modified: Timestamp,
 }
 
-/// What only a broker's `server.properties` tells.
+/// Settings that are only available from a broker's `server.properties`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BrokerFacts {
-    /// The file, for findings about it.
+    /// Path of the file, used in findings.
     pub file: String,
-    /// Every key and value of the file.
+    /// All keys and values in the file.
     pub configs: Secret<ConfigMap>,
-    /// `broker.id`, if the file has one.
+    /// `broker.id`, if the file sets it.
     pub broker: Option<NodeId>,
     /// Number of log directories.
     pub log_dirs: usize,
@@ -69,65 +69,66 @@ pub struct BrokerFacts {
     pub delete_topic_enable: Option<bool>,
     /// `authorizer.class.name`
     pub authorizer: Option<String>,
-    /// Whether there are `super.users`.
+    /// True if `super.users` is set.
     pub super_users: bool,
-    /// Where the ACLs are, if elsewhere and not read from there: `host:2181/chroot`.
-    pub acls_elsewhere: Option<String>,
-    /// Whether there is a `delegation.token.secret.key`.
+    /// The authorizer's separate ensemble, as `host:2181/chroot`, if it has one that was not read.
+    pub unread_acl_store: Option<String>,
+    /// True if `delegation.token.secret.key` is set.
     pub delegation_tokens: bool,
     /// `inter.broker.protocol.version`
     pub inter_broker_protocol_version: Option<String>,
 }
 
-/// What an operator must know.
+/// Result of the preflight checks.
 #[derive(Clone, Debug, PartialEq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Report {
-    /// Every finding, the worst first, then by kind and path.
+pub struct PreflightReport {
+    /// All findings, most severe first, then by code and path.
     pub findings: Vec<Finding>,
-    /// Brokers that alone hold partitions in sync, the one with the most partitions first.
-    pub must_return: Vec<MustReturn>,
-    /// What is in the cluster.
-    pub totals: Totals,
-    /// What will not be in the new one.
-    pub not_carried: NotCarried,
+    /// Brokers that are the sole in-sync replica of a partition, most partitions first.
+    pub must_return: Vec<RequiredBroker>,
+    /// Counts of the cluster's metadata.
+    pub totals: ClusterTotals,
+    /// Counts of the metadata that will not be migrated.
+    pub not_carried: NotMigratedCounts,
 }
 
-/// Findings about a cluster that is to be stopped.
-const OF_STOPPING: [&str; 3] = [
+/// Codes of the findings that apply only to an offline migration.
+const OFFLINE_ONLY_CODES: [&str; 3] = [
     "brokers-running",
     "capture-not-consistent",
     "unclean-leader-election",
 ];
 
-impl Report {
-    /// Turns the blocker about running brokers into a warning: a preflight check is meant to run before they are stopped.
-    pub fn before_stopping(mut self) -> Report {
+impl PreflightReport {
+    /// Downgrades the running-brokers blocker to a warning, since preflight runs before they are stopped.
+    pub fn before_stopping(mut self) -> PreflightReport {
         let running = self
             .findings
             .iter_mut()
             .filter(|finding| finding.code == "brokers-running");
         for finding in running {
             finding.severity = Severity::Warning;
-            finding.action = "stop all brokers before you capture the cluster for `migrate`, which rejects this source. If \
-                              they are stopped already, the source is out of date"
-                .to_owned();
+            finding.action =
+                "stop all brokers before you capture the cluster for `migrate`, which rejects this source. \
+                 If they are already stopped, the source is out of date"
+                    .to_owned();
         }
         self
     }
 
-    /// What is left of it for a cluster that is migrated while it runs.
-    pub fn without_stopping(mut self) -> Report {
+    /// Removes the results that do not apply to an online migration.
+    pub fn for_online_migration(mut self) -> PreflightReport {
         self.findings
-            .retain(|finding| !OF_STOPPING.contains(&finding.code));
+            .retain(|finding| !OFFLINE_ONLY_CODES.contains(&finding.code));
         self.must_return.clear();
         self
     }
 }
 
 impl Preflight<'_> {
-    /// Looks at everything.
-    pub fn report(&self) -> Report {
+    /// Runs all checks.
+    pub fn report(&self) -> PreflightReport {
         let mut findings = Findings::new(self.findings);
         cluster::check(self, &mut findings);
         brokers::check(self, &mut findings);
@@ -139,10 +140,10 @@ impl Preflight<'_> {
         vendor::check(self, &mut findings);
         kafka_4::check(self, &mut findings);
         let findings = findings.sorted();
-        Report {
-            must_return: must_return::must_return(self),
+        PreflightReport {
+            must_return: required_brokers::required_brokers(self),
             totals: totals::totals(self),
-            not_carried: totals::not_carried(self, &findings),
+            not_carried: totals::not_migrated(self, &findings),
             findings,
         }
     }
@@ -152,7 +153,7 @@ impl Preflight<'_> {
     }
 }
 
-/// Topics that live on, by name: all but those pending deletion.
+/// Iterates over the topics that are not pending deletion, in name order.
 fn remaining_topics(cluster: &LegacyCluster) -> impl Iterator<Item = (&str, &Topic)> {
     let topics = cluster.topics.iter();
     topics
@@ -160,9 +161,9 @@ fn remaining_topics(cluster: &LegacyCluster) -> impl Iterator<Item = (&str, &Top
         .map(|(name, topic)| (name.as_str(), topic))
 }
 
-/// What ZooKeeper can hold and KRaft can't, or what would keep brokers in KRaft mode from starting, or from heeding their configs
-/// and quotas: whether they run meanwhile or not.
-pub fn blockers_in_content(cluster: &LegacyCluster, target: &Target) -> Vec<Finding> {
+/// Returns the blockers in the metadata itself, for both online and offline migration: content that KRaft
+/// cannot store, or that would stop KRaft brokers from starting or from applying their configs and quotas.
+pub fn content_blockers(cluster: &LegacyCluster, target: &Target) -> Vec<Finding> {
     let mut findings = Findings::new(&[]);
     check_content(cluster, target, &mut findings);
     let mut findings = findings.sorted();

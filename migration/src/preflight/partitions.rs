@@ -1,14 +1,14 @@
-//! Partitions: assignments and states that do not fit together, as a table of rules.
+//! Partition checks: a table of rules for inconsistent assignments and states.
 
 use kraft_bridge_protocol::NodeId;
 
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 use super::remaining_topics;
 use crate::finding::Severity;
 use crate::legacy::paths::topic_path;
 use crate::legacy::{LegacyCluster, Partition};
 
-/// Something that a partition may be, and what it means.
+/// A condition on a partition, and the finding that it produces.
 struct Rule {
     severity: Severity,
     code: &'static str,
@@ -17,28 +17,28 @@ struct Rule {
     applies: fn(&Partition) -> bool,
 }
 
-/// Findings are made per topic and rule: a topic has many partitions, and mostly the same fate.
+/// Each rule produces at most one finding per topic, since a topic's partitions tend to share problems.
 const RULES: [Rule; 12] = [
     Rule {
         severity: Severity::Blocker,
         code: "partition-without-replicas",
-        problem: "no broker is assigned",
-        action: "refused: assign the brokers that have the partition's directory, or any if none has. Deleting the topic \
-                 instead deletes the messages of all its partitions",
+        problem: "no replicas are assigned",
+        action: "assign the brokers that have the partition's directory, or any brokers if none has it. \
+             Deleting the topic instead would delete the messages of all its partitions",
         applies: |partition| partition.replicas.is_empty() && partition.state.is_none(),
     },
     Rule {
         severity: Severity::Blocker,
         code: "duplicate-replica",
-        problem: "a broker is assigned twice",
-        action: "refused: mend the assignment with kafka-reassign-partitions",
+        problem: "a broker appears twice in the assignment",
+        action: "fix the assignment with kafka-reassign-partitions.sh",
         applies: |partition| has_duplicates(&partition.replicas),
     },
     Rule {
         severity: Severity::Blocker,
         code: "negative-broker-id",
-        problem: "a broker's id is negative",
-        action: "refused: mend the assignment with kafka-reassign-partitions",
+        problem: "a broker id is negative",
+        action: "fix the assignment with kafka-reassign-partitions.sh",
         applies: |partition| {
             let isr = partition.state.iter().flat_map(|state| &state.isr);
             partition.replicas.iter().chain(isr).any(|id| id.0 < 0)
@@ -47,16 +47,17 @@ const RULES: [Rule; 12] = [
     Rule {
         severity: Severity::Blocker,
         code: "state-without-assignment",
-        problem: "there is a state, but the topic's assignment does not list the partition",
-        action: "brokers may hold messages of these partitions, which would become strays: restore the assignment in the \
-                 topic's znode, or delete the partitions' znodes if no broker has a directory for them",
+        problem: "a state znode exists, but the partition is not in the topic's assignment",
+        action: "brokers may have messages for these partitions, which would become stray partitions; restore \
+             the assignment in the topic's znode, or delete the partitions' znodes if no broker has a \
+             directory for them",
         applies: |partition| partition.replicas.is_empty() && partition.state.is_some(),
     },
     Rule {
         severity: Severity::Warning,
         code: "isr-outside-replicas",
-        problem: "a broker is in sync that is not assigned",
-        action: "carried without that broker",
+        problem: "the ISR contains a broker that is not a replica",
+        action: "migrated without that broker in the ISR",
         applies: |partition| {
             let isr = partition.state.iter().flat_map(|state| &state.isr);
             !partition.replicas.is_empty() && !is_subset(isr, &partition.replicas)
@@ -66,22 +67,24 @@ const RULES: [Rule; 12] = [
         severity: Severity::Warning,
         code: "isr-empty",
         problem: "no replica is in sync",
-        action: "carried as it is: nobody leads it before an unclean election, which may lose its last messages; Kafka \
-                 makes one by itself where unclean.leader.election.enable allows it, otherwise use kafka-leader-election",
+        action: "migrated unchanged; the partition stays offline until an unclean leader election, which may \
+             lose its latest messages. Kafka runs one automatically if unclean.leader.election.enable is \
+             true; otherwise use kafka-leader-election.sh",
         applies: |partition| !partition.replicas.is_empty() && partition.in_sync().next().is_none(),
     },
     Rule {
         severity: Severity::Info,
         code: "isr-empty-of-one",
-        problem: "no replica is in sync, and there is only one",
-        action: "carried with that one in sync: nobody has more",
-        applies: Partition::has_lost_its_only_replica,
+        problem: "the ISR is empty, and there is only one replica",
+        action: "migrated with that replica in the ISR; no messages are lost",
+        applies: Partition::has_single_replica_and_empty_isr,
     },
     Rule {
         severity: Severity::Warning,
         code: "leader-not-in-isr",
-        problem: "the leader is not in sync",
-        action: "carried without a leader: one of the ISR will lead, and what only the old leader has is lost",
+        problem: "the leader is not in the ISR",
+        action: "migrated without a leader; an ISR member will be elected, and messages that only the old \
+             leader has will be lost",
         applies: |partition| {
             let leader = partition.state.as_ref().and_then(|state| state.leader);
             partition.in_sync().next().is_some()
@@ -92,17 +95,18 @@ const RULES: [Rule; 12] = [
         severity: Severity::Warning,
         code: "partition-without-state",
         problem: "no leader was ever elected",
-        action: "carried with every replica in sync and leader epoch 0; if the partition held messages before, its \
-                 state was lost: restore it",
+        action: "migrated with all replicas in the ISR and leader epoch 0; if the partition had messages, its \
+             state znode was lost and should be restored",
         applies: |partition| !partition.replicas.is_empty() && partition.state.is_none(),
     },
     Rule {
         severity: Severity::Warning,
         code: "reassignment-outside-replicas",
-        problem: "a reassignment adds or removes a broker that is not assigned",
-        action: "carried as it is: cancel it with kafka-reassign-partitions --cancel if it does not end",
+        problem: "a reassignment adds or removes a broker that is not a replica",
+        action: "migrated unchanged; if it does not complete, cancel it with kafka-reassign-partitions.sh \
+             --cancel",
         applies: |partition| {
-            partition.reassigned.as_ref().is_some_and(|reassigned| {
+            partition.reassignment.as_ref().is_some_and(|reassigned| {
                 let moved = reassigned.adding.iter().chain(&reassigned.removing);
                 !is_subset(moved, &partition.replicas)
             })
@@ -111,25 +115,25 @@ const RULES: [Rule; 12] = [
     Rule {
         severity: Severity::Info,
         code: "reassignment-under-way",
-        problem: "a reassignment is under way",
-        action: "carried: it goes on once the brokers are back",
+        problem: "a reassignment is in progress",
+        action: "migrated; it resumes when the brokers have restarted",
         applies: |partition| {
-            let reassigned = partition.reassigned.as_ref();
+            let reassigned = partition.reassignment.as_ref();
             reassigned.is_some_and(|r| !r.adding.is_empty() || !r.removing.is_empty())
         },
     },
     Rule {
         severity: Severity::Info,
         code: "partition-recovering",
-        problem: "the leader was elected uncleanly and has not recovered yet",
-        action: "carried: its next leader recovers it",
+        problem: "the leader is still recovering from an unclean election",
+        action: "migrated; the next leader completes the recovery",
         applies: |partition| partition.state.as_ref().is_some_and(|state| state.recovering),
     },
 ];
 
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
     for (name, topic) in remaining_topics(cluster) {
-        // The assignment of a topic whose znode could not be decoded is unknown, and that is a blocker already.
+        // If the topic znode could not be decoded, its assignment is unknown and it already has a blocker.
         if !topic.has_replicas() && findings.is_unknown(&topic_path(name)) {
             continue;
         }
@@ -142,28 +146,28 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
             let Some((_, first)) = found.peek() else {
                 continue;
             };
-            let values = values(first);
+            let details = describe(first);
             let ids: Vec<_> = found.map(|(id, _)| id).collect();
             let noun = if ids.len() == 1 { "partition" } else { "partitions" };
             findings.add(
                 rule.severity,
                 rule.code,
                 topic_path(name),
-                format!("{noun} {}: {} ({values})", few(&ids), rule.problem),
+                format!("{noun} {}: {} ({details})", short_list(&ids), rule.problem),
                 rule.action,
             );
         }
     }
 }
 
-/// The values of one partition that show what is odd.
-fn values(partition: &Partition) -> String {
+/// Formats a partition's replicas and state for a finding.
+fn describe(partition: &Partition) -> String {
     let ids = |ids: &[NodeId]| {
         let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
         format!("[{}]", ids.join(","))
     };
     let mut text = format!("replicas {}", ids(&partition.replicas));
-    if let Some(reassigned) = &partition.reassigned {
+    if let Some(reassigned) = &partition.reassignment {
         text += &format!(
             ", adding {}, removing {}",
             ids(&reassigned.adding),
@@ -180,9 +184,11 @@ fn values(partition: &Partition) -> String {
 }
 
 fn has_duplicates(ids: &[NodeId]) -> bool {
-    ids.iter().enumerate().any(|(at, id)| ids[..at].contains(id))
+    ids.iter()
+        .enumerate()
+        .any(|(index, id)| ids[..index].contains(id))
 }
 
-fn is_subset<'a>(mut ids: impl Iterator<Item = &'a NodeId>, of: &[NodeId]) -> bool {
-    ids.all(|id| of.contains(id))
+fn is_subset<'a>(mut ids: impl Iterator<Item = &'a NodeId>, superset: &[NodeId]) -> bool {
+    ids.all(|id| superset.contains(id))
 }

@@ -1,4 +1,4 @@
-//! Client quotas: entities that a KRaft broker cannot apply them to.
+//! Client quota checks: entities to which a KRaft broker cannot apply quotas.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -18,10 +18,12 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
                 "quota-of-no-address",
                 format!("/config/ips/{}", sanitizer::encode(address)),
                 format!(
-                    "{address:?} is no address: a broker that finds no host of this name enforces hardly any client quota"
+                    "{address:?} is not an IP address; a broker that cannot resolve it stops enforcing most \
+                     client quotas"
                 ),
-                "refused: give the quota to an address with kafka-configs while the old cluster runs, or have \
-                 `migrate` accept it if every broker and controller knows the host",
+                "move the quota to an IP address with kafka-configs.sh while the old cluster is running, \
+                 or, if every broker and controller can resolve the host name, accept this finding with \
+                 `migrate --accept`",
             );
         }
     }
@@ -45,10 +47,11 @@ fn same_address(cluster: &LegacyCluster, findings: &mut Findings) {
                 "conflicting-znodes",
                 quota_path(entity),
                 format!(
-                    "this znode and {} name the same address, but hold different quotas",
+                    "this znode and {} refer to the same address, but contain different quotas",
                     quota_path(first)
                 ),
-                "each broker enforces the quota that it reads last: remove the wrong one with kafka-configs",
+                "each broker enforces the quota that it reads last; delete the wrong one with \
+                 kafka-configs.sh",
             );
         }
     }

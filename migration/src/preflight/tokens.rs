@@ -1,4 +1,4 @@
-//! Delegation tokens: their key, and those that have ended.
+//! Delegation token checks: the secret key, and expired tokens.
 
 use super::Preflight;
 use super::findings::Findings;
@@ -8,12 +8,12 @@ const ROOT: &str = "/delegation_token/tokens";
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let mut valid = 0;
     for (id, token) in &preflight.cluster.tokens {
-        if token.has_expired(preflight.youngest) {
+        if token.has_expired(preflight.last_modified) {
             findings.info(
                 "token-expired",
                 format!("{ROOT}/{id}"),
-                format!("a token of {} has expired", token.owner),
-                "not carried",
+                format!("a token owned by {} has expired", token.owner),
+                "not migrated",
             );
         } else {
             valid += 1;
@@ -24,8 +24,8 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     }
 }
 
-/// A token's HMAC is derived from the key: with another one each token is void. Without one Kafka fails to load any, at
-/// each change of the metadata, and removes none.
+/// Token HMACs are derived from the key, so a different key invalidates every token. Without a key, Kafka
+/// fails to load the tokens on every metadata change and never removes them.
 fn secret_key(preflight: &Preflight<'_>, count: usize, findings: &mut Findings) {
     let code = "tokens-need-their-key";
     match preflight.broker {
@@ -33,17 +33,23 @@ fn secret_key(preflight: &Preflight<'_>, count: usize, findings: &mut Findings) 
             code,
             ROOT,
             format!(
-                "delegation tokens: {count}; and {} has neither delegation.token.secret.key nor delegation.token.master.key",
+                "the cluster has {count} delegation tokens, but {} sets neither delegation.token.secret.key \
+                 nor delegation.token.master.key",
                 broker.file
             ),
-            "carried: give controllers and brokers the key that other brokers have as delegation.token.secret.key, or any \
-             until these tokens have expired: without one Kafka logs an error at each change, and never removes them",
+            "migrated; set delegation.token.secret.key on all controllers and brokers to the key that the \
+             other brokers use, or to any value until these tokens expire. Without a key, Kafka logs an \
+             error on every metadata change and never removes the tokens",
         ),
         _ => findings.info(
             code,
             ROOT,
-            format!("delegation tokens: {count}, which only the brokers' secret key makes valid"),
-            "carried: give controllers and brokers the same key as delegation.token.secret.key, or all tokens are void",
+            format!(
+                "the cluster has {count} delegation tokens, which are valid only with the brokers' secret \
+                 key"
+            ),
+            "migrated; set delegation.token.secret.key to the existing key on all controllers and brokers, \
+             or all tokens become invalid",
         ),
     }
 }

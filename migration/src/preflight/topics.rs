@@ -1,15 +1,15 @@
-//! Topics: their ids, names and pending deletions.
+//! Topic checks: ids, names and pending deletions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_protocol::Uuid;
 
 use super::Preflight;
-use super::findings::{Findings, few};
+use super::findings::{Findings, short_list};
 use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
-/// Longest name that Kafka gives a topic; before 0.10.1 it was 255.
+/// Maximum length of a topic name. It was 255 before Kafka 0.10.1.
 const NAME_LENGTH_MAX: usize = 249;
 /// The name of the KRaft metadata log.
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -22,10 +22,10 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     unclean_elections(preflight, findings);
 }
 
-/// All brokers start anew, one before the others, and no partition has a leader then.
+/// After an offline migration no partition has a leader, so the first broker to start could be elected.
 fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
     const KEY: &str = "unclean.leader.election.enable";
-    let is_on = |configs: &ConfigMap| {
+    let is_enabled = |configs: &ConfigMap| {
         let value = configs.get(KEY);
         value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     };
@@ -33,30 +33,33 @@ fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
     let topics: Vec<&str> = preflight
         .topics()
         .map(|(name, _)| name)
-        .filter(|name| configs.get(*name).is_some_and(is_on))
+        .filter(|name| configs.get(*name).is_some_and(is_enabled))
         .collect();
     let brokers = &preflight.cluster.broker_configs;
-    let by_default = brokers.get(&None).is_some_and(is_on);
+    let by_default = brokers.get(&None).is_some_and(is_enabled);
     let first = match topics.first() {
         _ if by_default => broker_config_path(None),
         Some(first) => topic_config_path(first),
         None => return,
     };
-    let of_topics = match by_default {
+    let affected = match by_default {
         true => "all topics".to_owned(),
-        false => format!("{} topics ({})", topics.len(), few(&topics)),
+        false => format!("{} topics ({})", topics.len(), short_list(&topics)),
     };
     findings.warning(
         "unclean-leader-election",
         first,
-        format!("{KEY} is true for {of_topics}: the first broker that starts leads whatever it hosts, and the others drop what it lacks"),
-        "set it to false before the cluster is stopped, and again to true once all replicas are in sync in the new one; so in the \
-         controllers' files",
+        format!(
+            "{KEY} is true for {affected}; the first broker to start becomes the leader of every such \
+             partition it hosts, and the other replicas truncate any messages that it does not have"
+        ),
+        "set it to false before you stop the cluster, and in the controller configuration files too. Set it \
+         back to true once all replicas are in sync in the new cluster",
     );
 }
 
-/// Clusters that never ran with the protocol of 2.8 have no topic ids. A second topic with the id of another would
-/// be fatal to every controller.
+/// Clusters that never ran with inter-broker protocol 2.8 have no topic ids. A duplicate id would be fatal to
+/// every controller.
 fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
     let mut by_id: BTreeMap<Uuid, Vec<&str>> = BTreeMap::new();
     let lost: BTreeSet<&str> = preflight.cluster.topics_with_lost_id(preflight.cluster).collect();
@@ -67,17 +70,19 @@ fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
             None if lost.contains(name) => findings.warning(
                 "topic-without-id",
                 topic_path(name),
-                "the topic has no id although other topics have one: a tool older than Kafka 2.8 may have dropped it, and \
-                 the next controller would assign an id that the replicas do not have"
+                "the topic has no id, although other topics do; a tool older than Kafka 2.8 may have \
+                 dropped it, and the next controller would assign an id that the replicas do not have"
                     .to_owned(),
-                "if its replicas have a partition.metadata file, write the id in it back into this znode as \"topic_id\" before \
-                 any broker is stopped; otherwise prepare-broker reports a blocker. If they have none, nothing is needed",
+                "if its replicas have a partition.metadata file, copy the id from that file into this znode \
+                 as \"topic_id\" before you stop any broker; otherwise prepare-broker reports a blocker. If \
+                 they have no such file, no action is needed",
             ),
             None => findings.info(
                 "topic-without-id",
                 topic_path(name),
                 "the topic has no id".to_owned(),
-                "derived from its name and creation; prepare-broker writes it into the brokers' directories",
+                "an id is derived from the topic's name and creation zxid; prepare-broker writes it to the \
+                 brokers' log directories",
             ),
         }
     }
@@ -86,9 +91,14 @@ fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
             findings.blocker(
                 "duplicate-topic-id",
                 topic_path(first),
-                format!("{} topics have the id {id}: {}", names.len(), few(&names)),
-                "refused: no controller could read it. With the brokers stopped, remove \"topic_id\" from the znodes of all but \
-                 one of these topics, and partition.metadata from their replicas: they get new ids and keep their messages",
+                format!(
+                    "{} topics have the same id {id}: {}",
+                    names.len(),
+                    short_list(&names)
+                ),
+                "no controller could load the metadata log. Stop the brokers. For all but one of these \
+                 topics, remove \"topic_id\" from the znode and delete partition.metadata from the \
+                 replicas; they get new ids and keep their messages",
             );
         }
     }
@@ -106,9 +116,10 @@ fn names(preflight: &Preflight<'_>, findings: &mut Findings) {
                 "illegal-topic-name",
                 topic_path(name),
                 format!(
-                    "Kafka makes no topic of this name: letters, digits, dots, dashes and underscores, {NAME_LENGTH_MAX} at most"
+                    "invalid topic name; Kafka allows at most {NAME_LENGTH_MAX} letters, digits, dots, \
+                     dashes and underscores"
                 ),
-                "carried as it is; most tools will refuse to handle the topic",
+                "migrated unchanged; most tools will reject the topic name",
             );
         }
     }
@@ -118,10 +129,10 @@ fn names(preflight: &Preflight<'_>, findings: &mut Findings) {
                 "topic-names-collide",
                 topic_path(first),
                 format!(
-                    "topics differ only in dots and underscores, which metrics do not tell apart: {}",
-                    few(names)
+                    "these topics differ only in dots and underscores, so their metric names collide: {}",
+                    short_list(names)
                 ),
-                "carried as they are",
+                "migrated unchanged",
             );
         }
     }
@@ -140,47 +151,60 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
                     "topic-without-partitions",
                     path,
                     "the topic's znode assigns no partitions, so the topic cannot be migrated".to_owned(),
-                    "if a broker has directories of this topic, restore the assignment in the znode: they would become strays. \
-                     Otherwise delete the znode, or pass --accept topic-without-partitions",
+                    "if a broker has directories for this topic, restore the assignment in the znode, or \
+                     they will become stray partitions. Otherwise delete the znode, or pass --accept \
+                     topic-without-partitions",
                 );
             }
         } else if !numbers().eq(0..i32::try_from(numbers().count()).unwrap_or(i32::MAX)) {
             findings.warning(
                 "partition-numbers-with-gaps",
                 path,
-                format!("the partitions are {}", few(&numbers().collect::<Vec<_>>())),
-                "carried as they are; clients may count partitions that are not there",
+                format!(
+                    "the partition ids are not consecutive from 0: {}",
+                    short_list(&numbers().collect::<Vec<_>>())
+                ),
+                "migrated unchanged; clients may try to use partitions that do not exist",
             );
         }
     }
 }
 
-/// Reports a topic that has the name of the metadata log. A deletion marker does not help: the directories are still there.
+/// Reports a topic that has the name of the metadata log. A deletion marker does not help: the directories
+/// are still there.
 pub(super) fn reserved_name(cluster: &LegacyCluster, findings: &mut Findings) {
     if cluster.topics.contains_key(METADATA_TOPIC) {
         findings.blocker(
             "reserved-topic-name",
             topic_path(METADATA_TOPIC),
-            format!("topic {METADATA_TOPIC} has the name of the KRaft metadata log, so its brokers would fail in KRaft mode"),
-            "while the cluster runs in ZooKeeper mode, copy the messages that you need to another topic, delete this topic, \
-             and wait until its directories are gone",
+            format!(
+                "topic {METADATA_TOPIC} has the name of the KRaft metadata log, so its brokers would fail \
+                 in KRaft mode"
+            ),
+            "while the cluster runs in ZooKeeper mode, copy the messages that you need to another topic, \
+             delete this topic, and wait until its directories are gone",
         );
     }
 }
 
-/// Returns why a topic with a deletion marker may still be in use, or `None` if nothing suggests that deletion is disabled.
+/// Returns why a topic with a deletion marker may still be in use, or `None` if nothing suggests that
+/// deletion is disabled.
 ///
-/// With `delete.topic.enable=false`, the default before 1.0, releases before 0.10.2 keep both the marker and the topic
+/// With `delete.topic.enable=false`, the default before 1.0, releases before 0.10.2 keep both the marker and
+/// the topic
 /// permanently. Later controllers remove the marker at once.
-fn why_marker_is_ignored(preflight: &Preflight<'_>) -> Option<String> {
+fn ignored_marker_reason(preflight: &Preflight<'_>) -> Option<String> {
     let cluster = preflight.cluster;
     let has_run_0_11 =
         cluster.producer_ids.is_some() || cluster.topics.values().any(|topic| topic.id.is_some());
-    match preflight.broker.and_then(|broker| Some((&broker.file, broker.delete_topic_enable?))) {
+    match preflight
+        .broker
+        .and_then(|broker| Some((&broker.file, broker.delete_topic_enable?)))
+    {
         Some((file, false)) => Some(format!("{file} sets delete.topic.enable=false")),
         None if !has_run_0_11 => Some(
-            "the cluster may be older than Kafka 0.11, where delete.topic.enable is false by default, and no --old-config \
-             sets it to true"
+            "the cluster may be older than Kafka 0.11, where delete.topic.enable is false by default, and \
+             no --old-config sets it to true"
                 .to_owned(),
         ),
         _ => None,
@@ -188,7 +212,7 @@ fn why_marker_is_ignored(preflight: &Preflight<'_>) -> Option<String> {
 }
 
 fn deletions(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let ignored = why_marker_is_ignored(preflight);
+    let ignored = ignored_marker_reason(preflight);
     for name in &preflight.cluster.pending_deletions {
         let path = format!("/admin/delete_topics/{name}");
         let exists = preflight.cluster.topics.contains_key(name);
@@ -197,23 +221,23 @@ fn deletions(preflight: &Preflight<'_>, findings: &mut Findings) {
                 "deletion-marker-ignored",
                 path,
                 format!("topic {name} is marked for deletion but may still be in use: {reason}"),
-                "to migrate the topic, delete this marker with zookeeper-shell.sh; to leave the topic and its messages \
-                 behind, pass --accept deletion-marker-ignored",
+                "to migrate the topic, delete this marker with zookeeper-shell.sh; to leave the topic and \
+                 its messages behind, pass --accept deletion-marker-ignored",
             );
         } else if exists {
             findings.warning(
                 "topic-pending-deletion",
                 path,
-                "the topic is about to be deleted".to_owned(),
-                "not migrated: brokers rename its directories to -stray. If the brokers have delete.topic.enable=false, the \
-                 topic is still in use: delete this marker to migrate it",
+                "the topic is pending deletion".to_owned(),
+                "not migrated; brokers rename its directories to -stray. If the brokers have \
+                 delete.topic.enable=false, the topic is still in use; delete this marker to migrate it",
             );
         } else {
             findings.info(
                 "topic-pending-deletion",
                 path,
-                "the topic is deleted already, and its marker is left".to_owned(),
-                "not carried",
+                "the topic is already deleted, but its deletion marker remains".to_owned(),
+                "not migrated",
             );
         }
     }

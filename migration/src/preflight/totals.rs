@@ -1,4 +1,4 @@
-//! What is in the cluster, counted, and what will not be in the new one.
+//! Counts the cluster's metadata, and the part of it that will not be migrated.
 
 use super::Preflight;
 use super::config_sets::{Origin, config_sets};
@@ -8,7 +8,7 @@ use crate::finding::Finding;
 use crate::legacy::IGNORED_QUOTA;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 
-/// Codes of the findings that each stand for something that is not migrated and has no count of its own.
+/// Codes of findings about unmigrated metadata that has no dedicated count.
 const OTHER_OMISSIONS: [&str; 19] = [
     "acl-on-name-with-slash",
     "custom-authorizer",
@@ -31,11 +31,11 @@ const OTHER_OMISSIONS: [&str; 19] = [
     "vendor-znodes",
 ];
 
-/// How much of each kind the cluster has, what is not carried included.
+/// Entity counts of the cluster, including those that are not migrated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(missing_docs, reason = "the names say it all")]
-pub struct Totals {
+#[expect(missing_docs, reason = "the field names are self-explanatory")]
+pub struct ClusterTotals {
     pub running_brokers: usize,
     pub topics: usize,
     pub partitions: usize,
@@ -47,23 +47,24 @@ pub struct Totals {
     pub delegation_tokens: usize,
 }
 
-/// How much of each kind stays behind.
+/// Counts of the entities that are not migrated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct NotCarried {
-    /// Topics pending deletion.
+pub struct NotMigratedCounts {
+    /// Topics that are pending deletion or have no replicas.
     pub topics: usize,
-    /// States of partitions that no assignment lists.
+    /// Partition states that are not in any assignment.
     pub partitions: usize,
-    /// Topic configs that the release does not know, or whose topic is not there or not carried.
+    /// Topic configs that the release does not support, or whose topic is missing or not migrated.
     pub topic_configs: usize,
-    /// Broker configs that the release does not define or ignores, dynamic or in the file; `min.insync.replicas` of single brokers.
+    /// Dynamic or static broker configs that the release does not define or ignores, and per-broker
+    /// `min.insync.replicas`.
     pub broker_configs: usize,
-    /// Those that have expired.
+    /// Expired delegation tokens.
     pub delegation_tokens: usize,
-    /// Offsets of old consumers.
+    /// ZooKeeper-based consumer offsets.
     pub consumer_offsets: usize,
-    /// Partitions for which a reassignment or an election is requested.
+    /// Partitions with a pending reassignment or election request.
     pub requests: usize,
     /// Features finalized in ZooKeeper mode.
     pub features: usize,
@@ -71,9 +72,9 @@ pub struct NotCarried {
     pub other: usize,
 }
 
-pub(super) fn totals(preflight: &Preflight<'_>) -> Totals {
+pub(super) fn totals(preflight: &Preflight<'_>) -> ClusterTotals {
     let cluster = preflight.cluster;
-    Totals {
+    ClusterTotals {
         running_brokers: cluster.running_brokers().len(),
         topics: cluster.topics.len(),
         partitions: cluster.topics.values().map(|topic| topic.partitions.len()).sum(),
@@ -86,15 +87,15 @@ pub(super) fn totals(preflight: &Preflight<'_>) -> Totals {
     }
 }
 
-pub(super) fn not_carried(preflight: &Preflight<'_>, findings: &[Finding]) -> NotCarried {
+pub(super) fn not_migrated(preflight: &Preflight<'_>, findings: &[Finding]) -> NotMigratedCounts {
     let cluster = preflight.cluster;
-    let stateless = preflight
+    let all_partitions = preflight
         .topics()
         .flat_map(|(_, topic)| topic.partitions.values());
-    let (topic_configs, broker_configs) = configs_not_carried(preflight);
-    NotCarried {
+    let (topic_configs, broker_configs) = configs_not_migrated(preflight);
+    NotMigratedCounts {
         topics: cluster.topics.len() - cluster.live_topics().count(),
-        partitions: stateless
+        partitions: all_partitions
             .filter(|partition| partition.replicas.is_empty())
             .count(),
         topic_configs,
@@ -102,7 +103,7 @@ pub(super) fn not_carried(preflight: &Preflight<'_>, findings: &[Finding]) -> No
         delegation_tokens: cluster
             .tokens
             .values()
-            .filter(|token| token.has_expired(preflight.youngest))
+            .filter(|token| token.has_expired(preflight.last_modified))
             .count(),
         consumer_offsets: cluster.consumer_offsets.len(),
         requests: cluster.pending_reassignments.len() + cluster.pending_elections.len(),
@@ -115,13 +116,13 @@ pub(super) fn not_carried(preflight: &Preflight<'_>, findings: &[Finding]) -> No
 }
 
 /// Counts the topic configs and the broker configs that have no effect in the new cluster.
-fn configs_not_carried(preflight: &Preflight<'_>) -> (usize, usize) {
+fn configs_not_migrated(preflight: &Preflight<'_>) -> (usize, usize) {
     let (cluster, target) = (preflight.cluster, preflight.target);
-    let (mut of_topics, mut of_brokers) = (0, 0);
+    let (mut topic_count, mut broker_count) = (0, 0);
     for (topic, configs) in &cluster.topic_configs {
         let is_dropped =
-            |key: &&String| cluster.live_topic(topic).is_none() || !target.knows_topic_config(key);
-        of_topics += configs.keys().filter(is_dropped).count();
+            |key: &&String| cluster.live_topic(topic).is_none() || !target.supports_topic_config(key);
+        topic_count += configs.keys().filter(is_dropped).count();
     }
     for (broker, configs) in &cluster.broker_configs {
         let is_forbidden =
@@ -129,14 +130,14 @@ fn configs_not_carried(preflight: &Preflight<'_>) -> (usize, usize) {
         let is_dropped = |(key, value): &(&String, &String)| {
             is_forbidden(key) || is_ignored_by_brokers(key, value, target)
         };
-        of_brokers += configs.iter().filter(is_dropped).count();
+        broker_count += configs.iter().filter(is_dropped).count();
     }
     for set in config_sets(preflight) {
         let unknown = unknown_configs(&set, target).count();
         match set.origin {
-            Origin::Topic(_) => of_topics += unknown,
-            Origin::Brokers(_) | Origin::File(_) => of_brokers += unknown,
+            Origin::Topic(_) => topic_count += unknown,
+            Origin::Brokers(_) | Origin::File(_) => broker_count += unknown,
         }
     }
-    (of_topics, of_brokers)
+    (topic_count, broker_count)
 }

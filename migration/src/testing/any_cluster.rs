@@ -1,7 +1,6 @@
-//! Whole clusters in ZooKeeper mode, as their znodes describe them, with what is odd about real ones: partitions
-//! without a state or with nothing but one, ISRs in any order and with brokers that hold no replica, running
-//! reassignments, topics without an id or pending deletion, configs of topics that do not exist, empty payloads,
-//! escaped names, defaults of every kind.
+//! Generates the znodes of ZooKeeper-mode clusters, including anomalies found in real ones: partitions with
+//! no state or only a state, unordered ISRs and ISRs with non-replicas, reassignments in progress, topics
+//! without an id or pending deletion, orphaned configs, empty payloads, escaped names, and default entities.
 
 use kraft_bridge_protocol::Uuid;
 use proptest::collection::{btree_map, vec};
@@ -35,10 +34,10 @@ const BROKER_CONFIGS: [&str; 4] = [
     "listener.name.tls.ssl.keystore.password",
 ];
 
-/// A few znodes of one noun.
+/// Znodes of one kind: path, payload and version.
 type Group = Vec<(String, Value, i32)>;
 
-/// Any cluster that a release from 0.11 to 3.9 may have left.
+/// Generates a cluster as any release from 0.11 to 3.9 could have written it.
 pub fn any_legacy_cluster() -> impl Strategy<Value = Znodes> {
     (
         topics(),
@@ -46,7 +45,7 @@ pub fn any_legacy_cluster() -> impl Strategy<Value = Znodes> {
         client_entities(),
         acls(),
         tokens(),
-        singles(),
+        cluster_znodes(),
     )
         .prop_map(|(topics, configs, clients, acls, tokens, singles)| {
             let mut znodes = Znodes::default();
@@ -69,57 +68,59 @@ fn topics() -> impl Strategy<Value = Group> {
     btree_map(topic_name(), topic(), 0..4).prop_map(|topics| {
         topics
             .into_iter()
-            .flat_map(|(name, topic)| named(&name, topic))
+            .flat_map(|(name, topic)| with_topic_paths(&name, topic))
             .collect()
     })
 }
 
-/// The znodes of a topic, with paths below its own.
+/// Generates the znodes of a topic, with paths relative to the topic znode.
 fn topic() -> impl Strategy<Value = Group> {
     let id = option::weighted(0.8, any::<[u8; 16]>());
-    (id, vec(partition(), 1..4), any::<bool>(), weighted(0.1)).prop_map(|(id, partitions, stray, doomed)| {
-        let mut payload =
-            json!({"version": 3, "partitions": {}, "adding_replicas": {}, "removing_replicas": {}});
-        if let Some(id) = id {
-            payload["topic_id"] = json!(Uuid::version_4(id).to_string());
-        }
-        let mut znodes = Group::new();
-        for (number, partition) in partitions.into_iter().enumerate() {
-            let key = number.to_string();
-            for (list, ids) in [
-                ("partitions", Some(partition.replicas)),
-                ("adding_replicas", partition.adding),
-                ("removing_replicas", partition.removing),
-            ] {
-                if let Some(ids) = ids {
-                    payload[list][&key] = json!(ids);
-                }
+    (id, vec(partition(), 1..4), any::<bool>(), weighted(0.1)).prop_map(
+        |(id, partitions, stray, pending_deletion)| {
+            let mut payload =
+                json!({"version": 3, "partitions": {}, "adding_replicas": {}, "removing_replicas": {}});
+            if let Some(id) = id {
+                payload["topic_id"] = json!(Uuid::version_4(id).to_string());
             }
-            let state = partition.state;
-            znodes.extend(
-                state.map(|(state, version)| (format!("/partitions/{number}/state"), state, version)),
-            );
-        }
-        if stray {
-            let state = json!({"version": 1, "leader": 1, "leader_epoch": 3, "isr": [1]});
-            znodes.push(("/partitions/9/state".to_owned(), state, 4));
-        }
-        znodes.push((String::new(), payload, 0));
-        if doomed {
-            znodes.push(("doomed".to_owned(), Value::Null, 0));
-        }
-        znodes
-    })
+            let mut znodes = Group::new();
+            for (number, partition) in partitions.into_iter().enumerate() {
+                let key = number.to_string();
+                for (list, ids) in [
+                    ("partitions", Some(partition.replicas)),
+                    ("adding_replicas", partition.adding),
+                    ("removing_replicas", partition.removing),
+                ] {
+                    if let Some(ids) = ids {
+                        payload[list][&key] = json!(ids);
+                    }
+                }
+                let state = partition.state;
+                znodes.extend(
+                    state.map(|(state, version)| (format!("/partitions/{number}/state"), state, version)),
+                );
+            }
+            if stray {
+                let state = json!({"version": 1, "leader": 1, "leader_epoch": 3, "isr": [1]});
+                znodes.push(("/partitions/9/state".to_owned(), state, 4));
+            }
+            znodes.push((String::new(), payload, 0));
+            if pending_deletion {
+                znodes.push(("doomed".to_owned(), Value::Null, 0));
+            }
+            znodes
+        },
+    )
 }
 
-fn named(topic: &str, znodes: Group) -> Group {
-    let path = |below: String| match below.as_str() {
+fn with_topic_paths(topic: &str, znodes: Group) -> Group {
+    let path = |suffix: String| match suffix.as_str() {
         "doomed" => format!("/admin/delete_topics/{topic}"),
-        below => format!("/brokers/topics/{topic}{below}"),
+        suffix => format!("/brokers/topics/{topic}{suffix}"),
     };
     znodes
         .into_iter()
-        .map(|(below, payload, version)| (path(below), payload, version))
+        .map(|(suffix, payload, version)| (path(suffix), payload, version))
         .collect()
 }
 
@@ -135,8 +136,8 @@ fn partition() -> impl Strategy<Value = AnyPartition> {
     let replicas = subsequence(BROKERS.to_vec(), 1..4).prop_shuffle();
     replicas.prop_flat_map(|replicas| {
         let reassigned = option::weighted(0.2, 0..replicas.len());
-        (reassigned, option::weighted(0.8, state(replicas.clone()))).prop_map(move |(at, state)| {
-            let split = at.map(|at| replicas.split_at(at));
+        (reassigned, option::weighted(0.8, state(replicas.clone()))).prop_map(move |(split_index, state)| {
+            let split = split_index.map(|split_index| replicas.split_at(split_index));
             let list = |ids: &[i32]| (!ids.is_empty()).then(|| ids.to_vec());
             AnyPartition {
                 adding: split.and_then(|(adding, _)| list(adding)),
@@ -149,13 +150,13 @@ fn partition() -> impl Strategy<Value = AnyPartition> {
 }
 
 fn state(replicas: Vec<i32>) -> impl Strategy<Value = (Value, i32)> {
-    let most = replicas.len();
-    let isr = subsequence(replicas, 0..=most).prop_shuffle();
+    let isr_max = replicas.len();
+    let isr = subsequence(replicas, 0..=isr_max).prop_shuffle();
     let epochs = (0..1000i32, 0..100_000i32);
     (isr, weighted(0.1), weighted(0.8), epochs, weighted(0.1)).prop_map(
-        |(mut isr, odd, led, (leader_epoch, version), recovering)| {
-            let leader = isr.first().copied().filter(|_| led).unwrap_or(-1);
-            if odd {
+        |(mut isr, has_non_replica, has_leader, (leader_epoch, version), recovering)| {
+            let leader = isr.first().copied().filter(|_| has_leader).unwrap_or(-1);
+            if has_non_replica {
                 isr.push(77);
             }
             let mut state = json!({
@@ -173,9 +174,9 @@ fn weighted(probability: f64) -> impl Strategy<Value = bool> {
     prop::bool::weighted(probability)
 }
 
-/// A config payload, or nothing at all, which says the same as an empty one.
-fn payload(config: Map<String, Value>, nothing: bool) -> Value {
-    if config.is_empty() && nothing {
+/// Returns a config payload. If it is empty and `as_null` is set, returns the equivalent null payload.
+fn payload(config: Map<String, Value>, as_null: bool) -> Value {
+    if config.is_empty() && as_null {
         return Value::Null;
     }
     json!({"version": 1, "config": config})
@@ -183,15 +184,15 @@ fn payload(config: Map<String, Value>, nothing: bool) -> Value {
 
 fn map(keys: &'static [&'static str], value: &'static str) -> impl Strategy<Value = Value> {
     let entries = btree_map(select(keys), value, 0..3);
-    (entries, any::<bool>()).prop_map(|(entries, nothing)| {
+    (entries, any::<bool>()).prop_map(|(entries, as_null)| {
         let config = entries
             .into_iter()
             .map(|(key, value)| (key.to_owned(), json!(value)));
-        payload(config.collect(), nothing)
+        payload(config.collect(), as_null)
     })
 }
 
-/// Configs of topics that may exist, and of brokers.
+/// Generates broker configs, and configs of topics that may or may not exist.
 fn configs() -> impl Strategy<Value = Group> {
     let topics = btree_map(topic_name(), map(&TOPIC_CONFIGS, "[a-z0-9:,]{0,8}"), 0..4);
     let broker = prop_oneof![
@@ -219,7 +220,7 @@ fn quotas() -> impl Strategy<Value = Value> {
     map(&QUOTAS, "[1-9][0-9]{0,6}")
 }
 
-/// Users with quotas and credentials, clients, users' clients, addresses.
+/// Generates users with quotas and credentials, clients, user/client pairs and IP addresses.
 fn client_entities() -> impl Strategy<Value = Group> {
     let users = btree_map(segment(), (quotas(), vec(credential(), 0..3)), 0..3);
     let clients = btree_map(segment(), quotas(), 0..3);
@@ -232,7 +233,7 @@ fn client_entities() -> impl Strategy<Value = Group> {
     );
     (users, clients, both, ips).prop_map(|(users, clients, both, ips)| {
         let users = users.into_iter().map(|(user, (mut quotas, credentials))| {
-            // Nobody can log in as the default user.
+            // The default user cannot have credentials.
             if user != "<default>" && quotas != Value::Null {
                 credentials
                     .into_iter()
@@ -306,10 +307,10 @@ fn tokens() -> impl Strategy<Value = Group> {
     let names = || select(&NAMES[..]).prop_map(|name| sanitizer::encode(&format!("User:{name}")));
     let token = (names(), vec(names(), 0..3), 1..1_000_000i64);
     btree_map("[a-zA-Z0-9]{4}", token, 0..3).prop_map(|tokens| {
-        let znode = |(id, (owner, renewers, lives)): (String, (String, Vec<String>, i64))| {
+        let znode = |(id, (owner, renewers, lifetime)): (String, (String, Vec<String>, i64))| {
             let token = json!({
                 "version": 3, "owner": owner, "tokenRequester": owner, "renewers": renewers, "tokenId": id,
-                "issueTimestamp": NOW.0 - 5, "maxTimestamp": NOW.0 + 2 * lives, "expiryTimestamp": NOW.0 + lives,
+                "issueTimestamp": NOW.0 - 5, "maxTimestamp": NOW.0 + 2 * lifetime, "expiryTimestamp": NOW.0 + lifetime,
             });
             (format!("/delegation_token/tokens/{id}"), token, 0)
         };
@@ -317,8 +318,8 @@ fn tokens() -> impl Strategy<Value = Group> {
     })
 }
 
-/// What there is one of.
-fn singles() -> impl Strategy<Value = Group> {
+/// Generates the cluster-wide znodes and the broker registrations.
+fn cluster_znodes() -> impl Strategy<Value = Group> {
     let block = option::of(0..1_000_000i64);
     let brokers = subsequence(BROKERS.to_vec(), 0..4);
     (block, brokers).prop_map(|(block, brokers)| {

@@ -1,14 +1,14 @@
-//! Whether two sides hold the same, but for what is to be expected.
+//! Checks that ZooKeeper and KRaft are equal, apart from expected differences.
 
 use kraft_bridge_metadata::image::MetadataImage;
 
 use super::NOW;
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{Diff, Item, Kind, Relation, Sink};
+use crate::diff::{Diff, DiffItem, DiffSink, Kind, Relation};
 use crate::legacy::LegacyCluster;
 use crate::translate::project::Projection;
 
-/// All that both sides have a place for.
+/// The kinds that both ZooKeeper and KRaft can store.
 const KINDS: [Kind; 6] = [
     Kind::Topics,
     Kind::BrokerConfigs,
@@ -18,12 +18,12 @@ const KINDS: [Kind; 6] = [
     Kind::Tokens,
 ];
 
-/// Differences that no rule explains.
+/// A sink that collects the differences that no rule explains.
 #[derive(Default)]
-struct Unexplained(Vec<Item>);
+struct UnexplainedSink(Vec<DiffItem>);
 
-impl Sink for Unexplained {
-    fn item(&mut self, item: Item) {
+impl DiffSink for UnexplainedSink {
+    fn item(&mut self, item: DiffItem) {
         if item.rule.is_none() {
             self.0.push(item);
         }
@@ -32,8 +32,8 @@ impl Sink for Unexplained {
     fn count(&mut self, _: Kind, _: u64, _: u64) {}
 }
 
-/// Every difference in dual write that no rule explains.
-pub fn differences(observed: &LegacyCluster, wanted: &MetadataImage) -> Vec<Item> {
+/// Returns the differences that no rule explains in dual write.
+pub fn differences(observed: &LegacyCluster, wanted: &MetadataImage) -> Vec<DiffItem> {
     let diff = Diff {
         observed,
         wanted: &Projection::new(wanted),
@@ -44,7 +44,7 @@ pub fn differences(observed: &LegacyCluster, wanted: &MetadataImage) -> Vec<Item
         min_insync_replicas: None,
         salt: [7; 32],
     };
-    let mut found = Unexplained::default();
-    KINDS.into_iter().for_each(|kind| diff.of(kind, &mut found));
+    let mut found = UnexplainedSink::default();
+    KINDS.into_iter().for_each(|kind| diff.for_kind(kind, &mut found));
     found.0
 }

@@ -1,6 +1,6 @@
-//! A broker in ZooKeeper mode, as far as requests of its controller change it.
+//! A model of how a ZooKeeper-mode broker handles control requests.
 //!
-//! Source: `ReplicaManager` and `ZkMetadataCache` of Kafka 3.9.2, with what they do wrong.
+//! Source: `ReplicaManager` and `ZkMetadataCache` of Kafka 3.9.2, including their bugs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -14,28 +14,29 @@ use kraft_bridge_protocol::{BrokerEpoch, LeaderEpoch, NodeId, PartitionId, Uuid}
 
 type Key = (String, PartitionId);
 
-/// What such a broker has and knows.
+/// The state of a simulated ZooKeeper-mode broker.
 #[derive(Debug, Default)]
 pub struct LegacyBroker {
     id: NodeId,
     epoch: BrokerEpoch,
     controller_epoch: i32,
-    /// On disk.
+    /// Topic id of each log on disk.
     logs: BTreeMap<Key, Uuid>,
-    /// In memory.
+    /// In-memory state of the hosted partitions.
     hosted: BTreeMap<Key, LeaderAndIsrPartition>,
     topic_ids: BTreeMap<String, Uuid>,
     metadata: BTreeMap<String, BTreeMap<PartitionId, UpdateMetadataPartition>>,
     live: BTreeSet<NodeId>,
-    /// Of which topic consumers have committed offsets: each group once, as soon as the broker knows the partition.
+    /// Topic id for which consumers committed offsets. They commit once, when the broker learns of the
+    /// partition.
     offsets: BTreeMap<Key, Uuid>,
     committed: BTreeSet<(Key, Uuid)>,
-    /// Each UpdateMetadata that it took since it started.
-    pub heard: Vec<AnyRequest>,
+    /// The UpdateMetadata requests accepted since the broker started.
+    pub received: Vec<AnyRequest>,
 }
 
 impl LegacyBroker {
-    /// One that has registered in this epoch, and was told nothing.
+    /// Creates a broker that has registered with `epoch` and received no requests.
     pub fn new(id: NodeId, epoch: BrokerEpoch) -> LegacyBroker {
         LegacyBroker {
             id,
@@ -44,7 +45,7 @@ impl LegacyBroker {
         }
     }
 
-    /// Starts anew: what is on disk stays.
+    /// Restarts the broker, keeping only its logs on disk.
     pub fn restart(&mut self, epoch: BrokerEpoch) {
         *self = LegacyBroker {
             logs: std::mem::take(&mut self.logs),
@@ -52,17 +53,17 @@ impl LegacyBroker {
         };
     }
 
-    /// The first error that it answers.
+    /// Handles a control request and returns the first error in the response, if any.
     ///
     /// # Panics
     ///
-    /// If the request is one that a real broker would take, and be harmed by.
-    pub fn take(&mut self, request: &AnyRequest) -> Option<ErrorCode> {
+    /// If a real broker would accept the request and end up in an invalid state.
+    pub fn handle(&mut self, request: &AnyRequest) -> Option<ErrorCode> {
         let (broker_epoch, controller_epoch) = match request {
             AnyRequest::UpdateMetadata(request) => (request.broker_epoch, request.controller_epoch),
             AnyRequest::LeaderAndIsr(request) => (request.broker_epoch, request.controller_epoch),
             AnyRequest::StopReplica(request) => (request.broker_epoch, request.controller_epoch),
-            other => panic!("no control request: {other:?}"),
+            other => panic!("not a control request: {other:?}"),
         };
         if broker_epoch < self.epoch {
             return Some(ErrorCode::StaleBrokerEpoch);
@@ -72,9 +73,9 @@ impl LegacyBroker {
         }
         self.controller_epoch = controller_epoch;
         match request {
-            AnyRequest::UpdateMetadata(told) => {
-                self.heard.push(request.clone());
-                self.update_metadata(told);
+            AnyRequest::UpdateMetadata(update) => {
+                self.received.push(request.clone());
+                self.update_metadata(update);
             }
             AnyRequest::LeaderAndIsr(request) => return self.leader_and_isr(request),
             AnyRequest::StopReplica(request) => return self.stop_replica(request),
@@ -84,12 +85,12 @@ impl LegacyBroker {
     }
 
     fn update_metadata(&mut self, request: &UpdateMetadataRequest) {
-        let told: Vec<UpdateMetadataTopic> = request.topic_states.iter().collect();
+        let requested: Vec<UpdateMetadataTopic> = request.topic_states.iter().collect();
         let mut topics = Vec::new();
         if request.request_type == ControlRequestType::Full {
-            let is_told = |id| told.iter().any(|topic| topic.topic_id == id);
-            let gone = self.topic_ids.iter().filter(|(_, id)| !is_told(**id));
-            topics.extend(gone.map(|(name, id)| {
+            let is_requested = |id| requested.iter().any(|topic| topic.topic_id == id);
+            let removed = self.topic_ids.iter().filter(|(_, id)| !is_requested(**id));
+            topics.extend(removed.map(|(name, id)| {
                 UpdateMetadataTopic {
                     topic_name: name.clone(),
                     topic_id: *id,
@@ -104,45 +105,45 @@ impl LegacyBroker {
                 }
             }));
         }
-        topics.extend(told);
+        topics.extend(requested);
         for topic in &topics {
             match topic.topic_id {
                 Uuid::ZERO => self.topic_ids.remove(&topic.topic_name),
                 id => self.topic_ids.insert(topic.topic_name.clone(), id),
             };
         }
-        let mut led = BTreeMap::new();
-        let mut gone = BTreeSet::new();
+        let mut updated = BTreeMap::new();
+        let mut removed = BTreeSet::new();
         for topic in topics {
             for partition in topic.partition_states {
                 let key = (topic.topic_name.clone(), partition.partition_index);
                 if partition.leader != LeaderOrDeleted::Deleted {
-                    gone.remove(&key);
-                    led.insert(key, topic.topic_id);
+                    removed.remove(&key);
+                    updated.insert(key, topic.topic_id);
                     let known = self.metadata.entry(topic.topic_name.clone()).or_default();
                     known.insert(partition.partition_index, partition);
                     continue;
                 }
-                gone.insert(key);
+                removed.insert(key);
                 let Some(known) = self.metadata.get_mut(&topic.topic_name) else {
                     continue;
                 };
                 known.remove(&partition.partition_index);
                 if known.is_empty() {
-                    // The id may be that of a topic that comes later in the same request.
+                    // This may remove the id of a topic that appears later in the same request.
                     self.metadata.remove(&topic.topic_name);
                     self.topic_ids.remove(&topic.topic_name);
                 }
             }
         }
         self.live = request.live_brokers.iter().map(|broker| broker.id).collect();
-        self.offsets.retain(|key, _| !gone.contains(key));
-        for (key, id) in led {
+        self.offsets.retain(|key, _| !removed.contains(key));
+        for (key, id) in updated {
             if self.committed.insert((key.clone(), id)) {
                 let old = self.offsets.insert(key.clone(), id);
                 assert_eq!(
                     old, None,
-                    "consumers of {key:?} begin at offsets of a topic that is no more"
+                    "consumers of {key:?} would resume from the offsets of a deleted topic"
                 );
             }
         }
@@ -158,8 +159,8 @@ impl LegacyBroker {
             })
         });
         if request.request_type == ControlRequestType::Full {
-            let told: BTreeMap<Key, Uuid> = partitions.clone().map(|(key, id, _)| (key, id)).collect();
-            self.logs.retain(|key, id| told.get(key) == Some(id));
+            let requested: BTreeMap<Key, Uuid> = partitions.clone().map(|(key, id, _)| (key, id)).collect();
+            self.logs.retain(|key, id| requested.get(key) == Some(id));
             self.hosted.retain(|key, _| self.logs.contains_key(key));
         }
         let mut error = None;
@@ -169,7 +170,7 @@ impl LegacyBroker {
                 continue;
             }
             if let Some(known) = self.hosted.get(&key) {
-                // An error of the partition that nobody heeds.
+                // A partition-level error, which the controller ignores.
                 if partition.leader_epoch < known.leader_epoch {
                     continue;
                 }
@@ -177,10 +178,10 @@ impl LegacyBroker {
                     continue;
                 }
             }
-            let follows = partition.leader.filter(|leader| *leader != self.id);
+            let remote_leader = partition.leader.filter(|leader| *leader != self.id);
             assert!(
-                follows.is_none_or(|leader| self.live.contains(&leader)),
-                "broker {} has not heard of the leader of {key:?}, and would never fetch",
+                remote_leader.is_none_or(|leader| self.live.contains(&leader)),
+                "broker {} does not know the leader of {key:?} and would never fetch",
                 self.id
             );
             self.logs.insert(key.clone(), id);
@@ -207,77 +208,94 @@ impl LegacyBroker {
         error
     }
 
-    /// Whether it hosts, leads, follows and tells clients just what the cluster is like.
+    /// Checks that the broker's logs, leadership and metadata cache match the image.
     ///
     /// # Errors
     ///
-    /// The first thing that it has otherwise.
-    pub fn is_in_step(&self, image: &MetadataImage) -> Result<(), String> {
-        let in_step = self.hosts_as(image).and_then(|()| self.tells_as(image));
-        in_step.map_err(|problem| format!("broker {}: {problem}", self.id))
+    /// A description of the first mismatch.
+    pub fn check_in_sync(&self, image: &MetadataImage) -> Result<(), String> {
+        let result = self
+            .check_replicas(image)
+            .and_then(|()| self.check_metadata_cache(image));
+        result.map_err(|problem| format!("broker {}: {problem}", self.id))
     }
 
-    fn hosts_as(&self, image: &MetadataImage) -> Result<(), String> {
+    fn check_replicas(&self, image: &MetadataImage) -> Result<(), String> {
         let hosted = || partitions(image).filter(|(_, _, partition)| partition.replicas.contains(&self.id));
-        same(
+        check_equal(
             "logs",
             &self.logs,
             &hosted().map(|(key, id, _)| (key, id)).collect(),
         )?;
         let known = self.hosted.iter();
-        let known = known.map(|(key, is)| {
+        let known = known.map(|(key, state)| {
             (
                 key.clone(),
-                (is.leader, is.leader_epoch, is.partition_epoch, &is.isr[..]),
+                (
+                    state.leader,
+                    state.leader_epoch,
+                    state.partition_epoch,
+                    &state.isr[..],
+                ),
             )
         });
-        let wanted =
-            hosted().map(|(key, _, is)| (key, (is.leader, is.leader_epoch, is.partition_epoch, &is.isr[..])));
-        same("leadership", &known.collect(), &wanted.collect())
+        let wanted = hosted().map(|(key, _, state)| {
+            (
+                key,
+                (
+                    state.leader,
+                    state.leader_epoch,
+                    state.partition_epoch,
+                    &state.isr[..],
+                ),
+            )
+        });
+        check_equal("leadership", &known.collect(), &wanted.collect())
     }
 
-    fn tells_as(&self, image: &MetadataImage) -> Result<(), String> {
+    fn check_metadata_cache(&self, image: &MetadataImage) -> Result<(), String> {
         let offsets = partitions(image).map(|(key, id, _)| (key, id));
-        same("offsets", &self.offsets, &offsets.collect())?;
+        check_equal("offsets", &self.offsets, &offsets.collect())?;
         let ids = image
             .topics
             .iter()
             .map(|(name, topic)| (name.to_owned(), topic.id));
-        // Only its partitions take an id with them: one that came without any stays if its topic goes, and no client hears of it.
+        // An id is removed only with its partitions, so one that arrived without any remains, invisible to
+        // clients.
         let mut known = self.topic_ids.clone();
         known.retain(|name, _| self.metadata.contains_key(name));
-        same("ids", &known, &ids.collect())?;
+        check_equal("ids", &known, &ids.collect())?;
         let live = image.brokers.values().filter(|broker| !broker.fenced);
         let live: BTreeSet<NodeId> = live.map(|broker| broker.broker_id).collect();
         if self.live != live {
-            return Err(format!("knows brokers {:?}, and not {live:?}", self.live));
+            return Err(format!("live brokers are {:?}, expected {live:?}", self.live));
         }
         let known = self.metadata.iter().flat_map(|(name, partitions)| {
-            partitions.iter().map(|(id, is)| {
-                let offline = is.offline_replicas.clone();
+            partitions.iter().map(|(id, state)| {
+                let offline = state.offline_replicas.clone();
                 (
                     (name.clone(), *id),
-                    (is.leader, is.leader_epoch, &is.replicas[..], offline),
+                    (state.leader, state.leader_epoch, &state.replicas[..], offline),
                 )
             })
         });
-        let wanted = partitions(image).map(|(key, _, is)| {
-            let offline = is.replicas.iter().copied().filter(|id| !live.contains(id));
+        let wanted = partitions(image).map(|(key, _, state)| {
+            let offline = state.replicas.iter().copied().filter(|id| !live.contains(id));
             (
                 key,
                 (
-                    is.leader.into(),
-                    is.leader_epoch,
-                    &is.replicas[..],
+                    state.leader.into(),
+                    state.leader_epoch,
+                    &state.replicas[..],
                     offline.collect(),
                 ),
             )
         });
-        same("metadata", &known.collect(), &wanted.collect())
+        check_equal("metadata", &known.collect(), &wanted.collect())
     }
 }
 
-/// Each with the id of its topic.
+/// Iterates over all partitions, each with its topic id.
 fn partitions(image: &MetadataImage) -> impl Iterator<Item = (Key, Uuid, &Partition)> {
     image.topics.iter().flat_map(|(name, topic)| {
         let partitions = topic.partitions.iter();
@@ -285,8 +303,8 @@ fn partitions(image: &MetadataImage) -> impl Iterator<Item = (Key, Uuid, &Partit
     })
 }
 
-fn same<K: Debug + Ord, V: Debug + PartialEq>(
-    what: &str,
+fn check_equal<K: Debug + Ord, V: Debug + PartialEq>(
+    label: &str,
     known: &BTreeMap<K, V>,
     wanted: &BTreeMap<K, V>,
 ) -> Result<(), String> {
@@ -294,7 +312,7 @@ fn same<K: Debug + Ord, V: Debug + PartialEq>(
     match keys.find(|key| known.get(key) != wanted.get(key)) {
         None => Ok(()),
         Some(key) => Err(format!(
-            "{what} of {key:?}: {:?}, and not {:?}",
+            "{label} of {key:?} is {:?}, expected {:?}",
             known.get(key),
             wanted.get(key)
         )),

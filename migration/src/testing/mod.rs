@@ -1,20 +1,20 @@
-//! What tests of several crates share: clusters as znodes, generated or written down, both sides of a migration, and
-//! brokers in ZooKeeper mode.
+//! Test support shared by several crates: generated and handwritten clusters, ZooKeeper/KRaft pairs, and
+//! simulated ZooKeeper-mode brokers.
 //!
-//! Compiled for this crate's own tests, and with the feature `testing` for others'.
+//! Compiled for this crate's tests, and for other crates with the `testing` feature.
 
 mod any_cluster;
-pub(crate) mod at_once;
 mod equality;
 mod legacy_broker;
 mod pair;
+pub(crate) mod poll_once;
 mod znodes;
 
 pub use any_cluster::any_legacy_cluster;
-pub use at_once::at_once;
 pub use equality::differences;
 pub use legacy_broker::LegacyBroker;
-pub use pair::{NOW, Pair, Side};
+pub use pair::{ClusterPair, KraftOrigin, NOW};
+pub use poll_once::poll_once;
 pub use znodes::Znodes;
 
-pub use crate::online::rehearsal::{Refusal, ZooKeeper};
+pub use crate::online::rehearsal::{MultiError, ZooKeeper};

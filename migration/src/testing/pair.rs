@@ -1,71 +1,74 @@
-//! Both sides of a migration: znodes, and the records that were made of them.
+//! A ZooKeeper/KRaft pair for tests: znodes, and the records translated from them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::{
-    MetadataRecord, MigrationState, PartitionRecord, RegisterBrokerRecord, ZkMigrationStateRecord,
+    MetadataRecord, PartitionRecord, RegisterBrokerRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::{BrokerEpoch, Epoch, Offset, OffsetAndEpoch, Timestamp};
 
 use super::Znodes;
-use crate::capture::Summary;
+use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
 use crate::diff::{Kind, Scope};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
-use crate::parity::{Observed, Report, Settle, Standing, Terms, Wanted, compare, standing, unexplained};
+use crate::parity::{
+    CompareOptions, DifferenceTracker, KraftInput, ParityReport, ParitySummary, ZookeeperInput, compare,
+    summarize, unexplained,
+};
 use crate::translate::target::Target;
 use crate::translate::{Translation, encode};
 
-/// When the comparison is made, in milliseconds since 1970.
+/// Time of the comparison, in milliseconds since the Unix epoch.
 pub const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
-/// How the KRaft side came to be.
+/// How the KRaft side was created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
-    /// Copied once, for this release.
+pub enum KraftOrigin {
+    /// Copied once by an offline migration to this release.
     Copied(Release),
-    /// By controllers that follow ZooKeeper, and have not taken the cluster over.
+    /// Kept in sync by controllers that have not claimed ZooKeeper controller leadership.
     Shadow,
-    /// By Kafka's own migration, which still writes to both.
+    /// Created by Kafka's own migration, which is still in dual write.
     DualWrite,
 }
 
-/// Both sides, ready to be compared.
+/// A ZooKeeper side and a KRaft side, ready to be compared.
 #[derive(Clone, Debug)]
-pub struct Pair {
+pub struct ClusterPair {
     /// The ZooKeeper side.
     pub cluster: LegacyCluster,
-    /// What is odd about it.
+    /// Findings from decoding the ZooKeeper side.
     pub findings: Vec<Finding>,
     /// The KRaft side.
     pub records: Vec<MetadataRecord>,
     /// The KRaft side's cluster id.
     pub kraft_cluster_id: Option<String>,
-    level: MetadataVersion,
-    /// Where the log ends: right after what `/migration` says that ZooKeeper has.
+    metadata_version: MetadataVersion,
+    /// Log end offset: one past the offset recorded in `/migration`.
     pub end_offset: Offset,
-    /// Whether the KRaft side is a quorum that runs.
+    /// True if the KRaft side is a live quorum.
     pub is_live: bool,
 }
 
-impl Pair {
-    /// A pair that holds the same.
-    pub fn equal(znodes: &Znodes, side: Side) -> Pair {
-        Pair::new(znodes, znodes, side)
+impl ClusterPair {
+    /// Creates a pair whose sides are built from the same znodes.
+    pub fn equal(znodes: &Znodes, side: KraftOrigin) -> ClusterPair {
+        ClusterPair::new(znodes, znodes, side)
     }
 
-    /// A pair whose KRaft side was made from other znodes than those of the ZooKeeper side.
-    pub fn new(zookeeper: &Znodes, kraft: &Znodes, side: Side) -> Pair {
+    /// Creates a pair whose sides are built from different znodes.
+    pub fn new(zookeeper: &Znodes, kraft: &Znodes, side: KraftOrigin) -> ClusterPair {
         let (mut zookeeper, kraft) = (zookeeper.clone(), kraft.decode().0);
         let release = match side {
-            Side::Copied(release) => release,
-            Side::Shadow | Side::DualWrite => Release::V3_9,
+            KraftOrigin::Copied(release) => release,
+            KraftOrigin::Shadow | KraftOrigin::DualWrite => Release::V3_9,
         };
-        if side == Side::DualWrite {
+        if side == KraftOrigin::DualWrite {
             let state = r#"{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":700,"kraft_metadata_epoch":4}"#;
             zookeeper.set("/migration", state, 9);
         }
@@ -76,114 +79,114 @@ impl Pair {
         };
         let cluster_id = cluster.cluster_id.clone().unwrap_or_default();
         let translation = match side {
-            Side::Shadow => Translation::of_running(&kraft, &cluster_id, &target),
-            Side::Copied(_) | Side::DualWrite => Translation::new(&kraft, &cluster_id, &target),
+            KraftOrigin::Shadow => Translation::for_live_cluster(&kraft, &cluster_id, &target),
+            KraftOrigin::Copied(_) | KraftOrigin::DualWrite => Translation::new(&kraft, &cluster_id, &target),
         };
         let mut records: Vec<_> = translation.records().collect();
         match side {
-            Side::Copied(_) => {}
-            Side::Shadow => records.push(MetadataRecord::from(ZkMigrationStateRecord {
-                zk_migration_state: MigrationState::PreMigration,
+            KraftOrigin::Copied(_) => {}
+            KraftOrigin::Shadow => records.push(MetadataRecord::from(ZkMigrationStateRecord {
+                zk_migration_state: ZkMigrationState::PreMigration,
                 ..Default::default()
             })),
-            Side::DualWrite => as_kafka_migrates(&kraft, &mut records),
+            KraftOrigin::DualWrite => apply_kafka_migration(&kraft, &mut records),
         }
-        Pair {
+        ClusterPair {
             cluster,
             findings,
             end_offset: Offset(701),
             is_live: true,
             records,
             kraft_cluster_id: kraft.cluster_id,
-            level: release.metadata_version(),
+            metadata_version: release.metadata_version(),
         }
     }
 
-    /// The records after a journey through bytes.
+    /// Encodes, decodes and replays the records.
     ///
     /// # Panics
     ///
-    /// If they cannot be encoded at the release's level, or contradict each other.
+    /// If the records cannot be encoded at the release's metadata version, or are inconsistent.
     pub fn replay(&self) -> Replay {
         let mut replay = Replay::default();
         for (offset, record) in (0..).zip(&self.records) {
-            let bytes = encode(self.level, record);
-            let (record, _) = MetadataRecord::decode(&bytes).expect("what was encoded");
+            let bytes = encode(self.metadata_version, record);
+            let (record, _) = MetadataRecord::decode(&bytes).expect("an encoded record decodes");
             replay
                 .push(Offset(offset), record)
-                .expect("records that go together");
+                .expect("the records are consistent");
         }
         replay
     }
 
-    /// Compares everything but what ACLs decide, which differs when they do.
-    pub fn compare(&self) -> Report {
-        let mut terms = Pair::terms();
-        terms.kinds.remove(&Kind::AclDecisions);
-        self.compare_with(&terms)
+    /// Compares everything except ACL decisions, which differ whenever the ACLs do.
+    pub fn compare(&self) -> ParityReport {
+        let mut options = ClusterPair::options();
+        options.kinds.remove(&Kind::AclDecisions);
+        self.compare_with(&options)
     }
 
-    /// Terms by which everything is compared and nothing ignored.
-    pub fn terms() -> Terms {
-        Terms {
+    /// Returns options that compare everything and ignore nothing.
+    pub fn options() -> CompareOptions {
+        CompareOptions {
             decisions: DecisionOptions {
                 requests_max: 200,
                 ..DecisionOptions::default()
             },
-            ..Terms::whole(NOW, [7; 32])
+            ..CompareOptions::new(NOW, [7; 32])
         }
     }
 
-    /// Compares on these terms.
-    pub fn compare_with(&self, terms: &Terms) -> Report {
-        self.between(|observed, wanted| compare(observed, wanted, terms, None))
+    /// Compares with the given options.
+    pub fn compare_with(&self, options: &CompareOptions) -> ParityReport {
+        self.with_inputs(|observed, wanted| compare(observed, wanted, options, None))
     }
 
-    /// How the sides stand when everything that is found is believed at once.
-    pub fn standing(&self, terms: &Terms) -> Standing {
-        self.between(|observed, wanted| {
+    /// Returns the parity summary when every difference is confirmed immediately.
+    pub fn summarize(&self, options: &CompareOptions) -> ParitySummary {
+        self.with_inputs(|observed, wanted| {
             let scopes = BTreeSet::from([Scope::All]);
-            let mut settle = Settle::new(Duration::ZERO);
-            let found = unexplained(observed, wanted, terms, &scopes);
-            settle.pass(Duration::ZERO, &scopes, found);
-            standing(observed, wanted, terms, &settle.belief(Duration::ZERO, 0))
+            let mut tracker = DifferenceTracker::new(Duration::ZERO);
+            let found = unexplained(observed, wanted, options, &scopes);
+            tracker.record_pass(Duration::ZERO, &scopes, found);
+            summarize(observed, wanted, options, &tracker.confirm(Duration::ZERO, 0))
         })
     }
 
-    fn between<T>(&self, look: impl FnOnce(Observed<'_>, Wanted<'_>) -> T) -> T {
+    fn with_inputs<T>(&self, f: impl FnOnce(ZookeeperInput<'_>, KraftInput<'_>) -> T) -> T {
         let replay = self.replay();
         let end = OffsetAndEpoch {
             epoch: Epoch(1),
             offset: self.end_offset,
         };
-        let wanted = Wanted {
+        let wanted = KraftInput {
             replay: &replay,
             target: "log",
             cluster_id: self.kraft_cluster_id.as_deref(),
             end,
             is_live: self.is_live,
         };
-        let observed = Observed {
+        let observed = ZookeeperInput {
             cluster: &self.cluster,
             findings: &self.findings,
             summary: &summary(),
-            youngest: Timestamp(0),
+            last_modified: Timestamp(0),
         };
-        look(observed, wanted)
+        f(observed, wanted)
     }
 }
 
-fn summary() -> Summary {
-    Summary {
+fn summary() -> CaptureSummary {
+    CaptureSummary {
         source: "znodes".to_owned(),
         chroot: "/".to_owned(),
         consistent_cut: true,
-        ..Summary::default()
+        ..CaptureSummary::default()
     }
 }
 
-/// Kafka's own migration takes leaders and ISRs as they are, and lists the brokers that are alive (KIP-866).
-fn as_kafka_migrates(cluster: &LegacyCluster, records: &mut Vec<MetadataRecord>) {
+/// Mimics Kafka's own migration, which keeps leaders and ISRs and registers the live brokers (KIP-866).
+fn apply_kafka_migration(cluster: &LegacyCluster, records: &mut Vec<MetadataRecord>) {
     let mut topic = None;
     for record in records.iter_mut() {
         match record {
@@ -200,7 +203,7 @@ fn as_kafka_migrates(cluster: &LegacyCluster, records: &mut Vec<MetadataRecord>)
             }
             MetadataRecord::ZkMigrationState(record) => {
                 *record = ZkMigrationStateRecord {
-                    zk_migration_state: MigrationState::Migration,
+                    zk_migration_state: ZkMigrationState::Migration,
                     ..Default::default()
                 };
             }

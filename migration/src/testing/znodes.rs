@@ -1,4 +1,4 @@
-//! Znodes as text, one a line.
+//! A text format for znodes, one per line.
 //!
 //! ```text
 //! # a comment
@@ -7,7 +7,7 @@
 //! /admin/delete_topics/doomed
 //! ```
 //!
-//! `@57` is the znode's version, 0 when it is left out.
+//! `@57` is the znode's version, which defaults to 0.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +19,11 @@ use crate::znode::{Stat, Znode, ZnodeSink, Zxid};
 /// Payload and version of znodes by path.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Znodes(
-    /// By path.
+    /// Payload and version, by path.
     pub BTreeMap<String, (String, i32)>,
 );
 
-/// With all parents.
+/// Creates the znodes together with all their parents.
 impl From<&Znodes> for ZooKeeper {
     fn from(znodes: &Znodes) -> ZooKeeper {
         let mut zookeeper = ZooKeeper::default();
@@ -35,11 +35,11 @@ impl From<&Znodes> for ZooKeeper {
 }
 
 impl Znodes {
-    /// Reads the text form.
+    /// Parses the text format.
     ///
     /// # Panics
     ///
-    /// If a line names no path or a version that is no number.
+    /// If a version is not a number or has no payload after it.
     pub fn parse(text: &str) -> Znodes {
         let mut znodes = Znodes::default();
         for line in text.lines().filter(|line| line.starts_with('/')) {
@@ -53,12 +53,12 @@ impl Znodes {
         znodes
     }
 
-    /// Writes a znode.
+    /// Creates or replaces a znode.
     pub fn set(&mut self, path: impl Into<String>, data: impl Into<String>, version: i32) {
         self.0.insert(path.into(), (data.into(), version));
     }
 
-    /// The stat of a znode of this version. Some transaction has created it: a model that knows of none takes it for missing.
+    /// Returns a stat with this version. Its czxid is non-zero, because zero marks a missing znode.
     pub fn stat(version: i32) -> Stat {
         Stat {
             czxid: Zxid(1),
@@ -67,18 +67,18 @@ impl Znodes {
         }
     }
 
-    /// The cluster that they make, with what is odd about it.
+    /// Decodes the znodes into a cluster and its findings.
     ///
     /// # Panics
     ///
-    /// Never: the decoder takes anything.
+    /// Never: the decoder accepts any input.
     pub fn decode(&self) -> (LegacyCluster, Vec<Finding>) {
         let mut decoder = Decoder::new();
         for (path, (data, version)) in &self.0 {
             let (data, stat) = (data.as_bytes(), Znodes::stat(*version));
             decoder
                 .znode(&Znode { path, data, stat })
-                .expect("the decoder takes anything");
+                .expect("the decoder accepts any input");
         }
         decoder.finish()
     }

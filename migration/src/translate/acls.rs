@@ -1,4 +1,4 @@
-//! Access control entries.
+//! Translates access control entries.
 
 use kraft_bridge_metadata::records::{AccessControlEntryRecord, MetadataRecord};
 

@@ -1,10 +1,10 @@
-//! Placeholder registrations of the brokers that are in sync, for eligible leader replicas only.
+//! Placeholder registrations for in-sync brokers, written only with eligible leader replicas.
 //!
-//! A broker that comes from ZooKeeper mode says that its previous epoch was −1. Only if the log holds a registration
-//! of that epoch does a 4.x controller take the broker's stop for a clean one and let it keep its eligibility.
+//! A broker that comes from ZooKeeper mode reports a previous epoch of −1. A 4.x controller treats its
+//! shutdown as clean, and keeps it eligible, only if the log has a registration with that epoch.
 //!
-//! No other broker gets one: controllers place replicas of new topics on whoever is registered, even if it never comes
-//! back, and prefer it where the others name their racks.
+//! Other brokers get no placeholder. Controllers place new replicas on any registered broker, even one that
+//! never returns, and prefer it if the other brokers have racks.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +13,8 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 
 use super::{Translation, ids};
 
-/// Epoch of a broker that never registered.
-const NEVER: BrokerEpoch = BrokerEpoch(-1);
+/// Epoch of a broker that has never registered.
+const NO_BROKER_EPOCH: BrokerEpoch = BrokerEpoch(-1);
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     let brokers = if translation.target.eligible_leader_replicas() {
@@ -26,7 +26,7 @@ pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Ite
         RegisterBrokerRecord {
             broker_id: broker,
             incarnation_id: ids::incarnation_id(translation.cluster_id, broker),
-            broker_epoch: NEVER,
+            broker_epoch: NO_BROKER_EPOCH,
             fenced: true,
             ..Default::default()
         }
@@ -34,7 +34,7 @@ pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Ite
     })
 }
 
-/// Every broker that is in sync for some partition.
+/// Returns the brokers that are in the ISR of at least one partition.
 fn in_sync(translation: &Translation<'_>) -> BTreeSet<NodeId> {
     let partitions = translation
         .topics()

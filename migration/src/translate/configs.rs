@@ -1,60 +1,60 @@
-//! Dynamic configs of topics and brokers.
+//! Translates the dynamic configs of topics and brokers.
 
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, MetadataRecord};
 
 use super::Translation;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 
-/// Kafka's own default.
+/// Kafka's default `min.insync.replicas`.
 const DEFAULT_MIN_INSYNC_REPLICAS: u32 = 1;
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     let topics = translation.topics();
     topics
-        .flat_map(|(topic, _)| of_topic(translation, topic))
-        .chain(of_brokers(translation))
+        .flat_map(|(topic, _)| for_topic(translation, topic))
+        .chain(for_brokers(translation))
 }
 
-pub(super) fn of_topic<'a>(
+pub(super) fn for_topic<'a>(
     translation: &'a Translation<'_>,
     topic: &'a str,
 ) -> impl Iterator<Item = MetadataRecord> + 'a {
     let configs = translation.cluster.topic_configs.get(topic).into_iter().flatten();
-    let known = configs.filter(|(name, _)| translation.target.knows_topic_config(name));
-    known.map(move |(name, value)| config(ConfigResource::Topic, topic.to_owned(), name, value))
+    let supported = configs.filter(|(name, _)| translation.target.supports_topic_config(name));
+    supported.map(move |(name, value)| config(ConfigResource::Topic, topic.to_owned(), name, value))
 }
 
-pub(super) fn of_brokers<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
-    let of_each = translation
+pub(super) fn for_brokers<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
+    let per_broker = translation
         .cluster
         .broker_configs
         .iter()
         .flat_map(|(broker, configs)| {
             let resource = broker.map_or_else(String::new, |id| id.to_string());
-            let is_of_cluster = translation.target.eligible_leader_replicas();
+            let is_cluster_wide = translation.target.eligible_leader_replicas();
             configs
                 .iter()
-                .filter(move |(name, _)| !(is_of_cluster && *name == MIN_INSYNC_REPLICAS))
+                .filter(move |(name, _)| !(is_cluster_wide && *name == MIN_INSYNC_REPLICAS))
                 .map(move |(name, value)| config(ConfigResource::Broker, resource.clone(), name, value))
         });
     cluster_min_insync_replicas(translation)
         .into_iter()
-        .chain(of_each)
+        .chain(per_broker)
 }
 
-/// The one value that there is with eligible leader replicas: the default of all brokers, in ZooKeeper or in their files, or more if a
-/// single broker had more.
+/// Returns the cluster-wide `min.insync.replicas` that eligible leader replicas require: the dynamic or
+/// static default, or the highest per-broker value if that is greater.
 fn cluster_min_insync_replicas(translation: &Translation<'_>) -> Option<MetadataRecord> {
     if !translation.target.eligible_leader_replicas() {
         return None;
     }
     let cluster = translation.cluster;
-    let of_files = match cluster.broker_configs.get(&None) {
-        Some(of_all) if of_all.contains_key(MIN_INSYNC_REPLICAS) => None,
+    let static_value = match cluster.broker_configs.get(&None) {
+        Some(defaults) if defaults.contains_key(MIN_INSYNC_REPLICAS) => None,
         _ => translation.target.min_insync_replicas,
     };
-    let most = cluster.highest_min_insync_replicas().max(of_files);
-    let value = most.unwrap_or(DEFAULT_MIN_INSYNC_REPLICAS).to_string();
+    let maximum = cluster.highest_min_insync_replicas().max(static_value);
+    let value = maximum.unwrap_or(DEFAULT_MIN_INSYNC_REPLICAS).to_string();
     Some(config(
         ConfigResource::Broker,
         String::new(),

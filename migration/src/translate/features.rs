@@ -1,9 +1,9 @@
-//! Feature levels, and the state of Kafka's own migration.
+//! Translates feature levels and the ZooKeeper migration state.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::records::{
-    FeatureLevelRecord, MetadataRecord, MigrationState, ZkMigrationStateRecord,
+    FeatureLevelRecord, MetadataRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 
@@ -12,9 +12,9 @@ use super::Translation;
 const METADATA_VERSION: &str = "metadata.version";
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
-    // "Came from ZooKeeper and is done with it"; 4.0 and newer neither write nor heed the record.
+    // Marks the cluster as migrated from ZooKeeper. Kafka 4.0 and later do not write or use this record.
     let state = (!translation.target.release.is_at_least_4()).then(|| {
-        let zk_migration_state = MigrationState::PostMigration;
+        let zk_migration_state = ZkMigrationState::PostMigration;
         ZkMigrationStateRecord {
             zk_migration_state,
             ..Default::default()
@@ -25,7 +25,7 @@ pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Ite
     levels(target.metadata_version(), target.features()).chain(state)
 }
 
-/// `metadata.version` first, the others by name: also what a bootstrap checkpoint holds.
+/// Returns the feature records as in a bootstrap snapshot: `metadata.version` first, then by name.
 pub fn levels(
     metadata_version: MetadataVersion,
     others: BTreeMap<&'static str, i16>,

@@ -1,17 +1,17 @@
-//! Ids that ZooKeeper mode does not know and KRaft needs: derived, never random.
+//! Deterministic ids for entities that have none in ZooKeeper mode but need one in KRaft.
 //!
-//! The same capture gives the same ids on every host and at every run, so that each controller's directory and
-//! each broker's `partition.metadata` can be made on its own machine and still agree. An id is a version-4 uuid
-//! cut from a SHA-256 over its kind and what it names, each part preceded by its length.
+//! The same capture yields the same ids on every host and in every run, so each controller's directory and
+//! each broker's `partition.metadata` can be created independently. An id is a version 4 UUID taken from the
+//! SHA-256 of its kind and its identifying parts, each length-prefixed.
 
 use kraft_bridge_protocol::{NodeId, Uuid};
 use sha2::{Digest, Sha256};
 
 use crate::legacy::{Acl, ResourcePattern, Topic};
 
-/// Id of a topic: its own, or a derived one if the cluster never gave it any.
+/// Returns the topic's id, or derives one if it has none.
 ///
-/// The czxid of its znode is part of it, so that a topic deleted and created anew under the same name is another.
+/// The derivation includes the znode's czxid, so a recreated topic with the same name gets a different id.
 pub fn topic_id(cluster_id: &str, name: &str, topic: &Topic) -> Uuid {
     topic.id.unwrap_or_else(|| {
         derive(
@@ -25,7 +25,7 @@ pub fn topic_id(cluster_id: &str, name: &str, topic: &Topic) -> Uuid {
     })
 }
 
-/// Id of one ACL, derived from its content: Kafka makes these up at random in its own migration.
+/// Derives an ACL's id from its content. Kafka's own migration uses random ids.
 pub fn acl_id(cluster_id: &str, pattern: &ResourcePattern, acl: &Acl) -> Uuid {
     let codes = [
         (pattern.resource_type as i8).to_be_bytes(),
@@ -45,7 +45,7 @@ pub fn acl_id(cluster_id: &str, pattern: &ResourcePattern, acl: &Acl) -> Uuid {
     )
 }
 
-/// Id of one log directory of a node (`directory.id` in its `meta.properties`).
+/// Derives the id of a node's log directory (`directory.id` in `meta.properties`).
 pub fn directory_id(cluster_id: &str, node: NodeId, log_dir: &str) -> Uuid {
     derive(
         "directory",
@@ -53,12 +53,13 @@ pub fn directory_id(cluster_id: &str, node: NodeId, log_dir: &str) -> Uuid {
     )
 }
 
-/// Returns the id of a dynamic voter's metadata log directory. It does not depend on the path, which differs between hosts.
+/// Returns the id of a dynamic voter's metadata log directory. It does not depend on the path, which differs
+/// between hosts.
 pub fn voter_directory_id(cluster_id: &str, node: NodeId) -> Uuid {
     derive("voter", &[cluster_id.as_bytes(), &node.0.to_be_bytes()])
 }
 
-/// Incarnation id of a broker's placeholder registration, replaced when the broker itself registers.
+/// Derives the incarnation id of a placeholder registration, which the broker's own later replaces.
 pub fn incarnation_id(cluster_id: &str, broker: NodeId) -> Uuid {
     derive("incarnation", &[cluster_id.as_bytes(), &broker.0.to_be_bytes()])
 }
@@ -66,7 +67,7 @@ pub fn incarnation_id(cluster_id: &str, broker: NodeId) -> Uuid {
 fn derive(kind: &str, parts: &[&[u8]]) -> Uuid {
     (0u32..)
         .find_map(|attempt| digest(kind, parts, attempt).without_leading_dash())
-        .expect("one digest in 64 begins with a dash, so some attempt does not")
+        .expect("only one digest in 64 starts with a dash, so some attempt succeeds")
 }
 
 fn digest(kind: &str, parts: &[&[u8]], attempt: u32) -> Uuid {
@@ -93,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_keeps_the_id_it_has() {
+    fn existing_topic_id_is_kept() {
         let known = Topic {
             id: Some(Uuid::LOST),
             ..topic(7)
@@ -102,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_derived_id_depends_on_cluster_name_and_creation_only() {
+    fn derived_id_depends_only_on_cluster_name_and_czxid() {
         let id = topic_id("cluster", "orders", &topic(7));
         assert_eq!(id, topic_id("cluster", "orders", &topic(7)));
         assert_ne!(id, topic_id("other", "orders", &topic(7)));
@@ -111,12 +112,12 @@ mod tests {
     }
 
     #[test]
-    fn parts_do_not_run_into_each_other() {
+    fn part_boundaries_affect_the_id() {
         assert_ne!(topic_id("ab", "c", &topic(1)), topic_id("a", "bc", &topic(1)));
     }
 
     #[test]
-    fn derived_ids_never_change_between_versions_of_the_tool() {
+    fn derived_ids_are_stable_across_versions() {
         assert_eq!(
             directory_id("cluster", NodeId(1), "/data").to_string(),
             "Q8tPZh29SsKyHLQy40-yvQ"
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn no_derived_id_begins_with_a_dash() {
+    fn derived_id_never_starts_with_dash() {
         for node in 0..500 {
             assert!(
                 !incarnation_id("cluster", NodeId(node))

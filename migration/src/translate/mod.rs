@@ -1,13 +1,13 @@
-//! Translation: the legacy model becomes metadata records, in the order that a JVM's snapshot has.
+//! Translates the legacy model to metadata records, in the order of an Apache Kafka snapshot.
 //!
 //! ```text
 //! features ▸ brokers ▸ topics (each: topic, its partitions) ▸ configs ▸ quotas ▸ producer ids ▸ ACLs ▸ SCRAM ▸ tokens
 //! ```
 //!
-//! Everything is sorted, so the same cluster gives the same records. Nothing is decided here that an operator
-//! has not read before: what is left out or changed, `preflight` has listed.
+//! Everything is sorted, so the output is deterministic. `preflight` reports everything that the translation
+//! omits or changes.
 //!
-//! Source: KIP-866 for what corresponds to what; KIP-966 for eligible leader replicas.
+//! Source: KIP-866 for the mapping; KIP-966 for eligible leader replicas.
 
 mod acls;
 mod brokers;
@@ -23,7 +23,7 @@ mod tokens;
 mod topics;
 
 pub use features::levels as feature_levels;
-use kraft_bridge_metadata::image::Part;
+use kraft_bridge_metadata::image::ImagePart;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::Timestamp;
@@ -31,67 +31,67 @@ use target::Target;
 
 use crate::legacy::{LegacyCluster, Topic};
 
-/// A cluster on its way to records.
+/// The translation of one cluster to metadata records.
 #[derive(Debug)]
 pub struct Translation<'a> {
     cluster: &'a LegacyCluster,
     cluster_id: &'a str,
     target: &'a Target,
-    brokers: Brokers,
-    /// Tokens that had expired by then are left out.
+    brokers: BrokerActivity,
+    /// Tokens that had expired before this time are omitted.
     expired_before: Timestamp,
 }
 
-/// What the brokers do meanwhile.
+/// Whether the brokers are running during the migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Brokers {
-    /// They have stopped: whoever comes back first leads.
+enum BrokerActivity {
+    /// Offline migration: the first eligible replica to start becomes the leader.
     Stopped,
-    /// They go on: who leads goes on leading.
+    /// Online migration: the current leaders are kept.
     Running,
 }
 
 impl<'a> Translation<'a> {
-    /// Prepares the translation of a cluster that passed `preflight` for this target.
+    /// Prepares an offline translation of a cluster that passed `preflight` for this target.
     pub fn new(cluster: &'a LegacyCluster, cluster_id: &'a str, target: &'a Target) -> Translation<'a> {
         Translation {
             cluster,
             cluster_id,
             target,
-            brokers: Brokers::Stopped,
+            brokers: BrokerActivity::Stopped,
             expired_before: Timestamp(0),
         }
     }
 
-    /// Leaves out tokens that had expired at this moment. It should be one that the source tells, as that of its youngest
-    /// znode, so that the same source gives the same records.
-    pub fn without_expired(self, moment: Timestamp) -> Translation<'a> {
+    /// Omits tokens that had expired before `time`. For deterministic output, use a time from the source,
+    /// such as its last znode write.
+    pub fn without_expired(self, time: Timestamp) -> Translation<'a> {
         Translation {
-            expired_before: moment,
+            expired_before: time,
             ..self
         }
     }
 
-    /// The same of a cluster whose brokers go on meanwhile, for a release that knows ZooKeeper mode.
-    pub fn of_running(
+    /// Prepares an online translation, which keeps the leaders. The target must support ZooKeeper mode.
+    pub fn for_live_cluster(
         cluster: &'a LegacyCluster,
         cluster_id: &'a str,
         target: &'a Target,
     ) -> Translation<'a> {
         Translation {
-            brokers: Brokers::Running,
+            brokers: BrokerActivity::Running,
             ..Translation::new(cluster, cluster_id, target)
         }
     }
 
-    /// The records, in order. Each call gives the same ones.
+    /// Returns all records in order. The result is deterministic.
     pub fn records(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         features::records(self)
             .chain(brokers::records(self))
             .chain(self.content())
     }
 
-    /// The records without those of the log itself and of brokers, which register by themselves.
+    /// Returns the records except feature levels, migration state and broker registrations.
     pub fn content(&self) -> impl Iterator<Item = MetadataRecord> + '_ {
         topics::records(self)
             .chain(configs::records(self))
@@ -102,52 +102,52 @@ impl<'a> Translation<'a> {
             .chain(tokens::records(self))
     }
 
-    /// The records of one part of an image; none if ZooKeeper holds nothing of it.
-    pub fn of(&self, part: &Part) -> Vec<MetadataRecord> {
+    /// Returns the records for one part of an image; empty if ZooKeeper has no data for it.
+    pub fn records_for(&self, part: &ImagePart) -> Vec<MetadataRecord> {
         match part {
-            Part::Topic(name) => {
+            ImagePart::Topic(name) => {
                 let topic = self.cluster.live_topic(name).into_iter();
                 let records = topic.flat_map(|topic| {
-                    let configs = configs::of_topic(self, name);
-                    topics::of(self, name, topic).chain(configs)
+                    let configs = configs::for_topic(self, name);
+                    topics::for_topic(self, name, topic).chain(configs)
                 });
                 records.collect()
             }
-            Part::BrokerConfigs => configs::of_brokers(self).collect(),
-            Part::Quotas => quotas::records(self).collect(),
-            Part::ProducerIds => producer_ids::records(self).collect(),
-            Part::Acls => acls::records(self).collect(),
-            Part::Scram => scram::records(self).collect(),
-            Part::Tokens => tokens::records(self).collect(),
+            ImagePart::BrokerConfigs => configs::for_brokers(self).collect(),
+            ImagePart::Quotas => quotas::records(self).collect(),
+            ImagePart::ProducerIds => producer_ids::records(self).collect(),
+            ImagePart::Acls => acls::records(self).collect(),
+            ImagePart::Scram => scram::records(self).collect(),
+            ImagePart::Tokens => tokens::records(self).collect(),
         }
     }
 
-    /// The records as a snapshot holds them: encoded at the versions that the target writes.
+    /// Returns the records encoded for a snapshot, at the target's record versions.
     ///
     /// # Panics
     ///
-    /// Never for records of [`Translation::records`]: they use no field that the target's versions lack.
+    /// Never: [`Translation::records`] sets only fields that the target's versions support.
     pub fn encoded_records(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
         let metadata_version = self.target.metadata_version();
         self.records()
             .map(move |record| encode(metadata_version, &record))
     }
 
-    /// Topics that live on, by name.
+    /// Iterates over the migrated topics in name order.
     pub fn topics(&self) -> impl Iterator<Item = (&'a str, &'a Topic)> + '_ {
         self.cluster.live_topics()
     }
 }
 
-/// A record at the version that a writer of this level uses.
+/// Encodes a record at the record version for `metadata_version`.
 ///
 /// # Panics
 ///
-/// If a field is set that this version lacks: translation looks at the level before it sets such fields.
+/// If the record sets a field that this version does not support. The translation never does.
 pub fn encode(metadata_version: MetadataVersion, record: &MetadataRecord) -> Vec<u8> {
     metadata_version
         .encode(record)
-        .expect("fields are set according to the level")
+        .expect("only fields supported by the metadata version are set")
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
-//! Producer ids.
+//! Translates the producer id allocation.
 
 use kraft_bridge_metadata::records::{MetadataRecord, ProducerIdsRecord};
 use kraft_bridge_protocol::{BrokerEpoch, ProducerId};
 
 use super::Translation;
 
-/// ZooKeeper holds the block handed out last; ids go on after it, so that none is ever used twice.
+/// Continues after the last block that ZooKeeper allocated, so that no id is reused.
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     translation.cluster.producer_ids.iter().map(|block| {
         ProducerIdsRecord {

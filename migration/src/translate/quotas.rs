@@ -1,4 +1,4 @@
-//! Client quotas.
+//! Translates client quotas.
 
 use kraft_bridge_metadata::records::{ClientQuotaRecord, MetadataRecord, QuotaEntityPart};
 

@@ -1,4 +1,4 @@
-//! SCRAM credentials.
+//! Translates SCRAM credentials.
 
 use kraft_bridge_metadata::records::{MetadataRecord, UserScramCredentialRecord};
 use kraft_bridge_protocol::wire::Blob;

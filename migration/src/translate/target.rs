@@ -1,41 +1,42 @@
-//! What a migration aims at.
+//! The Kafka release that a migration targets.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
 
-/// Topic configs that 4.0 removed, and drops when it reads the log.
+/// Topic configs that were removed in Kafka 4.0, which drops them when it replays the log.
 pub const REMOVED_TOPIC_CONFIGS: [&str; 3] = [
     "message.format.version",
     "message.downconversion.enable",
     "message.timestamp.difference.max.ms",
 ];
 
-/// The release that shall run on the log, and what only the brokers' configuration knows.
+/// The target release, plus settings that are only available from the broker configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
     /// The oldest release that will read the log.
     pub release: Release,
-    /// The brokers' static `min.insync.replicas`, if their configuration was given.
+    /// The brokers' static `min.insync.replicas`; `None` if no broker configuration provides it.
     pub min_insync_replicas: Option<u32>,
 }
 
 impl Target {
-    /// The level of `metadata.version`.
+    /// Returns the `metadata.version` level of the target release.
     pub fn metadata_version(&self) -> MetadataVersion {
         self.release.metadata_version()
     }
 
-    /// Whether in-sync replicas are written as eligible leader replicas.
+    /// Returns whether in-sync replicas are written as eligible leader replicas.
     ///
-    /// Controllers of 4.0 and newer take each broker out of every ISR at its first registration. An ISR written as it
-    /// is would leave partitions without leader until all of its brokers are back; as eligible leader replicas
-    /// each of them may lead as soon as it returns (KIP-966). 3.9 leaves the ISRs alone and does not know the feature.
+    /// Controllers of Kafka 4.0 and later remove each broker from every ISR when it first registers. An
+    /// unchanged ISR would leave a partition offline until all of its brokers are back, whereas any eligible
+    /// leader replica can become leader as soon as it returns (KIP-966). Kafka 3.9 keeps the ISRs and does
+    /// not support the feature.
     pub fn eligible_leader_replicas(&self) -> bool {
         self.metadata_version() >= MetadataVersion::ELIGIBLE_LEADER_REPLICAS
     }
 
-    /// Levels of the features besides `metadata.version`.
+    /// Returns the levels of all features except `metadata.version`.
     pub fn features(&self) -> BTreeMap<&'static str, i16> {
         let mut features = self.release.default_features();
         if self.eligible_leader_replicas() {
@@ -44,8 +45,8 @@ impl Target {
         features
     }
 
-    /// Whether the release knows the topic config.
-    pub fn knows_topic_config(&self, name: &str) -> bool {
+    /// Returns whether the target release supports the topic config.
+    pub fn supports_topic_config(&self, name: &str) -> bool {
         !(self.release.is_at_least_4() && REMOVED_TOPIC_CONFIGS.contains(&name))
     }
 }

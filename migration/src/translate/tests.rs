@@ -1,4 +1,4 @@
-//! What becomes of a small cluster, record by record.
+//! Tests of the records that a small cluster translates to.
 
 use kraft_bridge_metadata::records::{ConfigResource, PartitionRecord};
 use kraft_bridge_metadata::release::Release;
@@ -32,7 +32,7 @@ const ZNODES: &[(&str, &str)] = &[
         "/config/brokers/2",
         r#"{"config":{"min.insync.replicas":"2","log.cleaner.threads":"2"}}"#,
     ),
-    // What is left of a broker that was removed.
+    // Left behind by a removed broker.
     ("/config/brokers/7", r#"{"version":1,"config":{}}"#),
     (
         "/config/users/%3Cdefault%3E",
@@ -49,10 +49,10 @@ const ZNODES: &[(&str, &str)] = &[
 ];
 
 fn records(release: Release) -> Vec<MetadataRecord> {
-    records_of(ZNODES, release)
+    records_from(ZNODES, release)
 }
 
-fn cluster_of(znodes: &[(&str, &str)]) -> LegacyCluster {
+fn decode_cluster(znodes: &[(&str, &str)]) -> LegacyCluster {
     let mut decoder = Decoder::new();
     for (path, data) in znodes {
         let stat = Stat {
@@ -72,8 +72,8 @@ fn cluster_of(znodes: &[(&str, &str)]) -> LegacyCluster {
     cluster
 }
 
-fn records_of(znodes: &[(&str, &str)], release: Release) -> Vec<MetadataRecord> {
-    let cluster = cluster_of(znodes);
+fn records_from(znodes: &[(&str, &str)], release: Release) -> Vec<MetadataRecord> {
+    let cluster = decode_cluster(znodes);
     let target = Target {
         release,
         min_insync_replicas: Some(3),
@@ -86,8 +86,8 @@ fn records_of(znodes: &[(&str, &str)], release: Release) -> Vec<MetadataRecord> 
     translation.records().collect()
 }
 
-fn partitions_of(znodes: &[(&str, &str)], release: Release) -> Vec<PartitionRecord> {
-    let partitions = records_of(znodes, release).into_iter();
+fn partitions_from(znodes: &[(&str, &str)], release: Release) -> Vec<PartitionRecord> {
+    let partitions = records_from(znodes, release).into_iter();
     let partitions = partitions.filter_map(|record| match record {
         MetadataRecord::Partition(partition) => Some(partition),
         _ => None,
@@ -95,9 +95,9 @@ fn partitions_of(znodes: &[(&str, &str)], release: Release) -> Vec<PartitionReco
     partitions.collect()
 }
 
-/// The only partition of the only topic that lives on.
+/// Returns the only partition of the only migrated topic.
 fn partition(release: Release) -> PartitionRecord {
-    let mut partitions = partitions_of(ZNODES, release);
+    let mut partitions = partitions_from(ZNODES, release);
     assert_eq!(partitions.len(), 1);
     partitions.remove(0)
 }
@@ -122,15 +122,20 @@ fn configs(release: Release) -> Vec<(ConfigResource, String, String, String)> {
 
 fn config(
     resource: ConfigResource,
-    of: &str,
+    resource_name: &str,
     name: &str,
     value: &str,
 ) -> (ConfigResource, String, String, String) {
-    (resource, of.to_owned(), name.to_owned(), value.to_owned())
+    (
+        resource,
+        resource_name.to_owned(),
+        name.to_owned(),
+        value.to_owned(),
+    )
 }
 
 #[test]
-fn for_3_9_a_partition_keeps_its_isr_and_waits_for_a_leader() {
+fn partition_keeps_isr_and_has_no_leader_for_3_9() {
     let partition = partition(Release::V3_9);
     assert_eq!(partition.replicas, nodes(&[4, 2, 3, 1]));
     assert_eq!(
@@ -143,14 +148,14 @@ fn for_3_9_a_partition_keeps_its_isr_and_waits_for_a_leader() {
 }
 
 #[test]
-fn of_a_cluster_that_runs_each_leader_goes_on_and_brokers_register_by_themselves() {
+fn online_translation_keeps_leaders_and_omits_registrations() {
     let without_state = ("/brokers/topics/new", r#"{"version":1,"partitions":{"0":[3,1]}}"#);
-    let cluster = cluster_of(&[ZNODES, &[without_state]].concat());
+    let cluster = decode_cluster(&[ZNODES, &[without_state]].concat());
     let target = Target {
         release: Release::V3_9,
         min_insync_replicas: None,
     };
-    let records: Vec<_> = Translation::of_running(&cluster, "cluster", &target)
+    let records: Vec<_> = Translation::for_live_cluster(&cluster, "cluster", &target)
         .content()
         .collect();
     let leaders = records.iter().filter_map(|record| match record {
@@ -170,7 +175,7 @@ fn of_a_cluster_that_runs_each_leader_goes_on_and_brokers_register_by_themselves
 }
 
 #[test]
-fn for_4_x_the_in_sync_replicas_become_eligible_leader_replicas() {
+fn isr_becomes_elr_for_4_x() {
     for release in [Release::V4_0, Release::V4_3] {
         let partition = partition(release);
         assert_eq!(partition.isr, nodes(&[]));
@@ -179,13 +184,13 @@ fn for_4_x_the_in_sync_replicas_become_eligible_leader_replicas() {
 }
 
 #[test]
-fn for_4_x_one_in_sync_replica_may_lead_even_if_no_broker_survives_its_first_start() {
+fn last_known_elr_is_an_in_sync_replica_for_4_x() {
     let last_known = |state: &str| {
         let znodes = [
             ("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[1,2,3]}}"#),
             ("/brokers/topics/t/partitions/0/state", state),
         ];
-        partitions_of(&znodes, Release::V4_3)[0].last_known_elr.clone()
+        partitions_from(&znodes, Release::V4_3)[0].last_known_elr.clone()
     };
     assert_eq!(
         last_known(r#"{"leader":3,"leader_epoch":3,"isr":[2,3]}"#),
@@ -204,7 +209,7 @@ fn for_4_x_one_in_sync_replica_may_lead_even_if_no_broker_survives_its_first_sta
 }
 
 #[test]
-fn for_4_x_brokers_that_are_in_sync_get_a_placeholder_registration_and_no_others() {
+fn only_in_sync_brokers_get_placeholder_for_4_x() {
     let registered: Vec<_> = records(Release::V4_3)
         .into_iter()
         .filter_map(|record| match record {
@@ -223,7 +228,7 @@ fn for_4_x_brokers_that_are_in_sync_get_a_placeholder_registration_and_no_others
 }
 
 #[test]
-fn for_4_x_min_insync_replicas_is_the_clusters_and_removed_configs_are_left_out() {
+fn min_isr_is_cluster_wide_and_removed_configs_dropped_for_4_x() {
     use ConfigResource::{Broker, Topic};
     assert_eq!(
         configs(Release::V4_3),
@@ -245,19 +250,19 @@ fn for_4_x_min_insync_replicas_is_the_clusters_and_removed_configs_are_left_out(
 }
 
 #[test]
-fn a_topic_without_replicas_is_left_out_with_its_configs() {
+fn topic_without_replicas_is_omitted_with_its_configs() {
     let state = r#"{"leader":1,"leader_epoch":3,"isr":[1]}"#;
-    let left = [
+    let unassigned = [
         ("/brokers/topics/bare", r#"{"version":1,"partitions":{}}"#),
         ("/config/topics/bare", r#"{"config":{"retention.ms":"1"}}"#),
         ("/brokers/topics/states/partitions/0/state", state),
     ];
-    let with = records_of(&[ZNODES, &left].concat(), Release::V4_3);
-    assert_eq!(with, records(Release::V4_3));
+    let translated = records_from(&[ZNODES, &unassigned].concat(), Release::V4_3);
+    assert_eq!(translated, records(Release::V4_3));
 }
 
 #[test]
-fn t1_producer_ids_go_on_after_the_block_in_use() {
+fn producer_ids_continue_after_last_block() {
     let next = records(Release::V4_3)
         .into_iter()
         .find_map(|record| match record {
@@ -268,7 +273,7 @@ fn t1_producer_ids_go_on_after_the_block_in_use() {
 }
 
 #[test]
-fn t5_the_default_entity_has_no_name_and_a_user_called_default_has() {
+fn default_entity_differs_from_user_named_default() {
     let entities: Vec<_> = records(Release::V4_3)
         .into_iter()
         .filter_map(|record| match record {
@@ -285,27 +290,27 @@ fn t5_the_default_entity_has_no_name_and_a_user_called_default_has() {
 }
 
 #[test]
-fn t28_the_same_cluster_gives_the_same_records() {
+fn translation_is_deterministic() {
     assert_eq!(records(Release::V4_3), records(Release::V4_3));
 }
 
 #[test]
-fn t10_a_topic_with_a_deletion_marker_leaves_no_record() {
+fn topic_pending_deletion_is_omitted() {
     for record in records(Release::V4_3) {
         assert!(!format!("{record:?}").contains("doomed"), "{record:?}");
     }
 }
 
 #[test]
-fn t12_a_partition_without_a_state_is_in_sync_everywhere_in_epoch_0() {
+fn stateless_partition_has_full_isr_and_epoch_0() {
     let znodes = [("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[2,1]}}"#)];
-    let partition = &partitions_of(&znodes, Release::V3_9)[0];
+    let partition = &partitions_from(&znodes, Release::V3_9)[0];
     assert_eq!((&partition.isr, partition.leader), (&nodes(&[2, 1]), None));
     assert_eq!((partition.leader_epoch.0, partition.partition_epoch.0), (0, 0));
 }
 
 #[test]
-fn a_state_without_assignment_and_an_in_sync_broker_that_is_no_replica_are_left_out() {
+fn unassigned_state_and_non_replica_in_isr_are_omitted() {
     let znodes = [
         ("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[2,1]}}"#),
         (
@@ -317,13 +322,13 @@ fn a_state_without_assignment_and_an_in_sync_broker_that_is_no_replica_are_left_
             r#"{"leader":2,"leader_epoch":3,"isr":[2]}"#,
         ),
     ];
-    let partitions = partitions_of(&znodes, Release::V3_9);
+    let partitions = partitions_from(&znodes, Release::V3_9);
     assert_eq!(partitions.len(), 1);
     assert_eq!(partitions[0].isr, nodes(&[2]));
 }
 
 #[test]
-fn t18_records_are_written_at_the_version_of_the_level_and_no_higher() {
+fn record_version_matches_metadata_version() {
     for (release, version) in [(Release::V3_6, 0), (Release::V3_9, 1), (Release::V4_3, 2)] {
         let record = MetadataRecord::from(partition(release));
         let bytes = encode(release.metadata_version(), &record);
@@ -333,11 +338,11 @@ fn t18_records_are_written_at_the_version_of_the_level_and_no_higher() {
 }
 
 #[test]
-fn t20_every_replica_that_there_is_or_will_be_has_a_directory_yet_to_be_told() {
+fn every_replica_has_placeholder_directory() {
     for (release, directories) in [(Release::V3_6, 0), (Release::V3_9, 4), (Release::V4_3, 4)] {
-        let told = partition(release).directories;
+        let actual = partition(release).directories;
         assert_eq!(
-            told,
+            actual,
             vec![kraft_bridge_protocol::Uuid::ZERO; directories],
             "{release}"
         );
@@ -345,7 +350,7 @@ fn t20_every_replica_that_there_is_or_will_be_has_a_directory_yet_to_be_told() {
 }
 
 #[test]
-fn t21_a_partition_that_recovers_goes_on_recovering() {
+fn recovery_state_is_preserved() {
     use kraft_bridge_metadata::records::LeaderRecovery::{Recovered, Recovering};
     for (state, expected) in [
         (r#"{"leader":1,"leader_epoch":3,"isr":[1]}"#, Recovered),
@@ -358,13 +363,13 @@ fn t21_a_partition_that_recovers_goes_on_recovering() {
             ("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[1]}}"#),
             ("/brokers/topics/t/partitions/0/state", state),
         ];
-        let partition = &partitions_of(&znodes, Release::V4_3)[0];
+        let partition = &partitions_from(&znodes, Release::V4_3)[0];
         assert_eq!(partition.leader_recovery_state, expected);
     }
 }
 
 #[test]
-fn t8_t27_every_entry_of_every_resource_becomes_a_record_with_an_id_of_its_own() {
+fn every_acl_entry_gets_a_unique_id() {
     let acls = r#"{"version":1,"acls":[
         {"principal":"User:alice","permissionType":"Allow","operation":"Read","host":"*"},
         {"principal":"User:alice","permissionType":"Allow","operation":"Write","host":"*"},
@@ -374,7 +379,7 @@ fn t8_t27_every_entry_of_every_resource_becomes_a_record_with_an_id_of_its_own()
         ("/kafka-acl/Group/a", acls),
         ("/kafka-acl-extended/prefixed/Topic/a", acls),
     ];
-    let records = records_of(&znodes, Release::V4_3);
+    let records = records_from(&znodes, Release::V4_3);
     let ids: std::collections::BTreeSet<_> = records
         .iter()
         .filter_map(|record| match record {
@@ -386,10 +391,10 @@ fn t8_t27_every_entry_of_every_resource_becomes_a_record_with_an_id_of_its_own()
 }
 
 #[test]
-fn t7_t34_a_user_keeps_quotas_and_both_keys_of_each_credential() {
+fn user_keeps_quotas_and_credential_keys() {
     let user = r#"{"config":{"producer_byte_rate":"5","SCRAM-SHA-256":
         "salt=c2FsdA==,stored_key=c3RvcmVk,server_key=c2VydmVy,iterations=4096"}}"#;
-    let records = records_of(&[("/config/users/al%20ice", user)], Release::V3_9);
+    let records = records_from(&[("/config/users/al%20ice", user)], Release::V3_9);
     let credential = records.iter().find_map(|record| match record {
         MetadataRecord::UserScramCredential(credential) => Some(credential),
         _ => None,

@@ -1,5 +1,5 @@
-//! Delegation tokens, but for those that have expired: controllers remove these only if they have a secret key, which the
-//! cluster may have no more.
+//! Translates delegation tokens. Expired ones are omitted, because controllers remove them only if they have
+//! a secret key, which the cluster may no longer have.
 
 use kraft_bridge_metadata::records::{DelegationTokenRecord, MetadataRecord};
 
@@ -33,7 +33,7 @@ mod tests {
     use crate::translate::target::Target;
 
     #[test]
-    fn a_token_is_left_out_if_it_had_expired_when_the_source_was_written() {
+    fn token_expired_before_last_write_is_omitted() {
         let token = DelegationToken {
             owner: "User:a".to_owned(),
             requester: "User:a".to_owned(),
@@ -50,10 +50,10 @@ mod tests {
             release: Release::V3_9,
             min_insync_replicas: None,
         };
-        let carried = |written| {
+        let migrated = |written| {
             let translation = Translation::new(&cluster, "cluster", &target);
             records(&translation.without_expired(Timestamp(written))).count()
         };
-        assert_eq!((carried(2000), carried(2001)), (1, 0));
+        assert_eq!((migrated(2000), migrated(2001)), (1, 0));
     }
 }

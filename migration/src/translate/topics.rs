@@ -1,19 +1,19 @@
-//! Topics and their partitions.
+//! Translates topics and their partitions.
 
 use kraft_bridge_metadata::records::{LeaderRecovery, MetadataRecord, PartitionRecord, TopicRecord};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::{NodeIds, PartitionEpoch, PartitionId, Uuid};
 
-use super::{Brokers, Translation, ids};
+use super::{BrokerActivity, Translation, ids};
 use crate::legacy::{Partition, Topic};
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     let topics = translation.topics();
-    topics.flat_map(move |(name, topic)| of(translation, name, topic))
+    topics.flat_map(move |(name, topic)| for_topic(translation, name, topic))
 }
 
-/// A topic, with its partitions.
-pub(super) fn of<'a>(
+/// Returns the records of a topic and its partitions.
+pub(super) fn for_topic<'a>(
     translation: &'a Translation<'_>,
     name: &str,
     topic: &'a Topic,
@@ -32,8 +32,8 @@ pub(super) fn of<'a>(
     std::iter::once(record.into()).chain(partitions.map(MetadataRecord::from))
 }
 
-/// One partition. If the brokers have stopped it is without a leader: the first replica that may lead will, in the next
-/// leader epoch.
+/// Translates one partition. In an offline migration it has no leader; the first eligible replica to start is
+/// elected in the next leader epoch.
 fn partition_record(
     translation: &Translation<'_>,
     topic_id: Uuid,
@@ -51,19 +51,19 @@ fn partition_record(
         (in_sync, None)
     };
     let recovering = state.is_some_and(|state| state.recovering);
-    let reassigned = partition.reassigned.as_deref();
-    // Zero means that the replica exists and the controller does not know where: the broker tells.
+    let reassignment = partition.reassignment.as_deref();
+    // A zero id means that the replica exists in an unknown directory, which the broker will report.
     let with_directories = translation.target.metadata_version() >= MetadataVersion::DIRECTORIES;
     PartitionRecord {
         partition_id,
         topic_id,
         replicas: partition.replicas.clone(),
         isr,
-        removing_replicas: reassigned.map_or_else(NodeIds::default, |lists| lists.removing.clone()),
-        adding_replicas: reassigned.map_or_else(NodeIds::default, |lists| lists.adding.clone()),
+        removing_replicas: reassignment.map_or_else(NodeIds::default, |lists| lists.removing.clone()),
+        adding_replicas: reassignment.map_or_else(NodeIds::default, |lists| lists.adding.clone()),
         leader: match translation.brokers {
-            Brokers::Stopped => None,
-            Brokers::Running => {
+            BrokerActivity::Stopped => None,
+            BrokerActivity::Running => {
                 state.map_or_else(|| partition.replicas.first().copied(), |state| state.leader)
             }
         },
@@ -85,8 +85,8 @@ fn partition_record(
     }
 }
 
-/// Whom controllers elect once nobody is eligible any more: the last leader, or another replica that was in sync. A
-/// broker that ends in its first start, before it could lead, is not eligible when it comes back.
+/// Returns the replica to elect when none is eligible: the last leader, or another in-sync replica. A broker
+/// that stops during its first start, before it becomes leader, is not eligible when it returns.
 fn last_leader(partition: &Partition) -> NodeIds {
     let leader = partition.state.as_ref().and_then(|state| state.leader);
     let was_leader = partition.in_sync().find(|id| Some(*id) == leader);

@@ -1,37 +1,36 @@
-//! How many znodes a tree will have, guessed while it is read for the first time; for progress only.
+//! Estimates the total number of znodes during the first read, for progress reporting only.
 //!
-//! Nearly all znodes of a cluster stand below its topics, and topics are alike: those that have been read tell of
-//! those that have not.
+//! Nearly all znodes of a cluster belong to topics, so the estimate extrapolates from the topics read so far.
 
 /// The parent of all topics.
 const TOPICS: &str = "/brokers/topics";
 
-/// Counts what is delivered, in subtree order.
+/// Counts znodes as they are delivered in subtree order.
 #[derive(Debug, Default)]
-pub(crate) struct Estimate {
-    /// Znodes so far.
+pub(crate) struct SizeEstimator {
+    /// Number of znodes so far.
     znodes: u64,
-    /// Those before the first topic.
+    /// Number of znodes up to the first topic.
     before: u64,
-    /// Topics so far, the present one included.
-    begun: u64,
+    /// Number of topics so far, including the current one.
+    topics_started: u64,
 }
 
-impl Estimate {
-    /// Takes notice of a znode; a new guess whenever another topic begins, if the number of topics is known.
-    pub(crate) fn take(&mut self, path: &str, topics: Option<u64>) -> Option<u64> {
+impl SizeEstimator {
+    /// Counts a znode. Returns a new estimate at the start of each topic if the topic count is known.
+    pub(crate) fn observe(&mut self, path: &str, topics: Option<u64>) -> Option<u64> {
         self.znodes += 1;
         let name = path.strip_prefix(TOPICS)?.strip_prefix('/')?;
         if name.contains('/') {
             return None;
         }
-        if self.begun == 0 {
+        if self.topics_started == 0 {
             self.before = self.znodes;
         }
-        self.begun += 1;
-        let ended = self.begun - 1;
+        self.topics_started += 1;
+        let topics_done = self.topics_started - 1;
         let below = self.znodes - self.before;
-        let expected = self.before + below.checked_mul(topics?)?.checked_div(ended)?;
+        let expected = self.before + below.checked_mul(topics?)?.checked_div(topics_done)?;
         Some(expected.max(self.znodes))
     }
 }
@@ -41,9 +40,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_topics_read_so_far_tell_of_the_others() {
-        let mut estimate = Estimate::default();
-        let mut guesses = Vec::new();
+    fn estimate_extrapolates_from_topics_read() {
+        let mut estimate = SizeEstimator::default();
+        let mut estimates = Vec::new();
         for path in [
             "/",
             "/brokers",
@@ -55,16 +54,16 @@ mod tests {
             "/brokers/topics/b/partitions",
             "/brokers/topics/c",
         ] {
-            guesses.extend(estimate.take(path, Some(10)));
+            estimates.extend(estimate.observe(path, Some(10)));
         }
-        // Four above the first topic and with it; three znodes of one topic, then five of two.
-        assert_eq!(guesses, [4 + 30, 4 + 25]);
+        // Four znodes up to the first topic; then three znodes for one topic, and five for two.
+        assert_eq!(estimates, [4 + 30, 4 + 25]);
     }
 
     #[test]
-    fn without_the_number_of_topics_nothing_is_guessed() {
-        let mut estimate = Estimate::default();
-        assert_eq!(estimate.take("/brokers/topics/a", None), None);
-        assert_eq!(estimate.take("/brokers/topics/b", None), None);
+    fn no_estimate_without_topic_count() {
+        let mut estimate = SizeEstimator::default();
+        assert_eq!(estimate.observe("/brokers/topics/a", None), None);
+        assert_eq!(estimate.observe("/brokers/topics/b", None), None);
     }
 }

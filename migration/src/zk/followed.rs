@@ -1,56 +1,56 @@
-//! A live ensemble that stays open, for who waits for every answer.
+//! A blocking wrapper around a session that follows a live ensemble.
 
 use std::collections::BTreeSet;
 
 use tokio::runtime::Runtime;
 
-use super::follow::Follower;
+use super::follow::ZkFollower;
 use super::live::runtime;
 use super::options::ConnectOptions;
-use crate::capture::{CaptureError, Summary};
+use crate::capture::{CaptureError, CaptureSummary};
 use crate::znode::ZnodeSink;
 
-/// An ensemble whose changes are followed.
+/// A blocking client that follows an ensemble's changes.
 pub struct FollowedEnsemble {
     runtime: Runtime,
-    follower: Follower,
+    follower: ZkFollower,
 }
 
 impl FollowedEnsemble {
-    /// Opens a session. Must not be called from within an asynchronous runtime: it has its own.
+    /// Opens a session. Must not be called from an async runtime, because it creates its own.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when no server can be reached, or none lets us in.
+    /// [`CaptureError`] if no server is reachable or authentication fails.
     pub fn open(options: ConnectOptions) -> Result<FollowedEnsemble, CaptureError> {
         let runtime = runtime(&options)?;
-        let follower = runtime.block_on(Follower::open(options))?;
+        let follower = runtime.block_on(ZkFollower::open(options))?;
         Ok(FollowedEnsemble { runtime, follower })
     }
 
-    /// See [`Follower::read`].
+    /// See [`ZkFollower::read`].
     ///
     /// # Errors
     ///
-    /// As there.
-    pub fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+    /// Same as [`ZkFollower::read`].
+    pub fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
         self.runtime.block_on(self.follower.read(sink))
     }
 
-    /// See [`Follower::catch_up`].
+    /// See [`ZkFollower::catch_up`].
     ///
     /// # Errors
     ///
-    /// As there.
+    /// Same as [`ZkFollower::catch_up`].
     pub fn catch_up(
         &mut self,
-        again: &BTreeSet<String>,
+        reread: &BTreeSet<String>,
         sink: &mut dyn ZnodeSink,
-    ) -> Result<Summary, CaptureError> {
-        self.runtime.block_on(self.follower.catch_up(again, sink))
+    ) -> Result<CaptureSummary, CaptureError> {
+        self.runtime.block_on(self.follower.catch_up(reread, sink))
     }
 
-    /// Ends the session, so that the servers need not wait for it to expire.
+    /// Closes the session, so that the servers need not wait for it to expire.
     pub fn close(self) {
         self.runtime.block_on(self.follower.close());
     }

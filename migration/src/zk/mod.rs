@@ -1,7 +1,9 @@
-//! The live ensemble: how to reach it, how it is read, and how the controller of a migration writes to it.
+//! Access to a live ensemble: connecting, reading, and the migration controller's writes.
 //!
-//! Everything that needs a runtime, TLS or SASL is behind the feature `live`.
+//! Everything that needs an async runtime, TLS or SASL requires the `live` feature.
 
+#[cfg(any(feature = "live", test))]
+mod chunked_read;
 mod controller;
 #[cfg(any(feature = "live", test))]
 mod estimate;
@@ -18,8 +20,6 @@ mod outline;
 mod own_writes;
 #[cfg(any(feature = "live", test))]
 mod passes;
-#[cfg(any(feature = "live", test))]
-mod pieces;
 #[cfg(feature = "live")]
 mod probe;
 #[cfg(feature = "live")]
@@ -37,11 +37,11 @@ mod walk;
 #[cfg(feature = "live")]
 pub use controller::EnsembleClient;
 pub use controller::{
-    Claim, ControllerSession, Ensemble, Found, Leader, Outcome, Payload, Refusal, Unread, Why, Write,
-    WriteError,
+    ControllerSession, Ensemble, FailureCause, LeadershipClaim, MultiOp, MultiOutcome, QuorumLeader,
+    ReadFailure, VersionedData, WriteError, WriteFailure, ZnodeConflict,
 };
 #[cfg(feature = "live")]
-pub use follow::Follower;
+pub use follow::ZkFollower;
 #[cfg(feature = "live")]
 pub use followed::FollowedEnsemble;
 #[cfg(feature = "live")]

@@ -1,4 +1,4 @@
-//! How to reach an ensemble: what a connect string and a broker's `zookeeper.*` keys say.
+//! Connection options for an ensemble, from a connect string and a broker's `zookeeper.*` keys.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use kraft_bridge_config::keystore::KeyMaterial;
 use super::outage::Outage;
 use super::uri::EnsembleUri;
 
-/// Longest payload, or list of children, that Kafka's own client takes (KAFKA-13270).
+/// Maximum size in bytes of data or a child list that Kafka's client accepts (KAFKA-13270).
 pub const JUTE_MAXBUFFER: usize = 4 * 1024 * 1024;
 
-/// How long Kafka's client holds on to a session by default (`zookeeper.session.timeout.ms`).
+/// Kafka's default `zookeeper.session.timeout.ms`.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(18);
 
 /// Everything needed to open a session.
@@ -19,28 +19,28 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(18);
 pub struct ConnectOptions {
     /// `host1:2181,host2:2181`, without chroot.
     pub servers: String,
-    /// Chroot, normalized; `/` for none.
+    /// The normalized chroot; `/` if there is none.
     pub chroot: String,
-    /// Whether, and how, the connection is encrypted.
+    /// TLS settings, or `None` for plaintext.
     pub tls: Option<TlsOptions>,
-    /// SASL DIGEST-MD5 login, if any.
+    /// SASL DIGEST-MD5 credentials, if any.
     pub digest: Option<DigestCredentials>,
-    /// Longest time without a word from the server before another one is tried.
+    /// Maximum time without a response before another server is tried.
     pub session_timeout: Duration,
-    /// Longest time until the first server must have answered.
+    /// Maximum time to establish the first connection.
     pub connection_timeout: Duration,
-    /// Length that an answer should not exceed (`jute.maxbuffer`), in bytes: so much is asked for at once.
+    /// Target maximum response size in bytes (`jute.maxbuffer`), used to size batched reads.
     ///
-    /// A single payload or list of children that is longer is read all the same.
+    /// A single znode or child list that is larger is still read.
     pub jute_maxbuffer: usize,
-    /// Most znodes read in a second; no bound if `None`.
+    /// Maximum number of znodes read per second, or `None` for no limit.
     pub znodes_per_second: Option<u32>,
     /// Counter of the sessions that are failing to connect.
     pub outage: Outage,
 }
 
 impl ConnectOptions {
-    /// An ensemble without TLS and login, with Kafka's own timeouts.
+    /// Returns options without TLS or authentication, with Kafka's default timeouts.
     pub fn plain(ensemble: EnsembleUri) -> ConnectOptions {
         ConnectOptions {
             servers: ensemble.servers,
@@ -56,13 +56,13 @@ impl ConnectOptions {
     }
 }
 
-/// TLS towards ZooKeeper, as `zookeeper.ssl.*` describe it.
+/// TLS settings for ZooKeeper connections (`zookeeper.ssl.*`).
 #[derive(Clone, Debug)]
 pub struct TlsOptions {
-    /// Whom to trust (`zookeeper.ssl.truststore.*`); the system's authorities if `None`.
+    /// The trust store (`zookeeper.ssl.truststore.*`), or `None` for the system's CAs.
     pub trust: Option<KeyMaterial>,
-    /// Who we are (`zookeeper.ssl.keystore.*`), for mutual TLS.
+    /// The client certificate and key (`zookeeper.ssl.keystore.*`), for mutual TLS.
     pub identity: Option<KeyMaterial>,
-    /// Whether the server's certificate must name its host (`zookeeper.ssl.endpoint.identification.algorithm`).
+    /// Whether to verify the server's hostname (`zookeeper.ssl.endpoint.identification.algorithm`).
     pub verify_host_name: bool,
 }

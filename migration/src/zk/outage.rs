@@ -1,4 +1,5 @@
-//! Tracks whether sessions are failing to connect, long before `zookeeper.connection.timeout.ms` turns that into an error.
+//! Tracks whether sessions are failing to connect, long before `zookeeper.connection.timeout.ms` turns that
+//! into an error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,6 +1,7 @@
-//! What a pass saw, small enough to be kept for the next one: about 15 bytes per znode.
+//! A compact summary of one pass, kept for comparison with the next: about 15 bytes per znode.
 //!
-//! Names, depths and fingerprints lie in subtree order, from which the paths follow. Two passes are compared like two sorted lists, in one go, while the second is under way.
+//! Names, depths and fingerprints are stored in subtree order, which determines the paths. Two passes are
+//! compared like two sorted lists, while the second is running.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -8,16 +9,16 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use crate::znode::Stat;
 
-/// Stands for the version of a znode: another version has, with near certainty, another fingerprint.
+/// A hash of a znode's version. Different versions almost certainly have different fingerprints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Fingerprint(u64);
 
 impl Fingerprint {
-    /// Of a znode that could not be read.
+    /// The fingerprint of an unreadable znode.
     pub(crate) const UNREADABLE: Fingerprint = Fingerprint(0);
 
-    /// Of everything that a change of the znode, of its children's names or of its access control list changes.
-    pub(crate) fn of(stat: &Stat) -> Fingerprint {
+    /// Hashes every stat field that changes with the znode's data, children or ACL.
+    pub(crate) fn from_stat(stat: &Stat) -> Fingerprint {
         let mut hasher = DefaultHasher::new();
         (stat.czxid, stat.mzxid, stat.pzxid).hash(&mut hasher);
         (stat.version, stat.cversion, stat.aversion).hash(&mut hasher);
@@ -28,7 +29,7 @@ impl Fingerprint {
 /// The paths of one pass, in subtree order, each with its fingerprint.
 #[derive(Debug, Default)]
 pub(crate) struct Outline {
-    /// Each followed by a slash, which no name holds.
+    /// The names, each followed by a slash, which no name contains.
     names: String,
     depths: Vec<u16>,
     fingerprints: Vec<Fingerprint>,
@@ -36,7 +37,7 @@ pub(crate) struct Outline {
 }
 
 impl Outline {
-    /// Whether the znode could not be read. Another one in its place looks the same, unless that one can be.
+    /// Returns true if the znode was unreadable. A replacement looks the same unless it is readable.
     pub(crate) fn is_unreadable(&self, path: &str) -> bool {
         self.unreadable.contains(path)
     }
@@ -56,89 +57,89 @@ impl Outline {
     }
 }
 
-/// How a znode stands to the pass before.
+/// How a znode compares to the previous pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Change {
-    /// As it was.
+pub(crate) enum ZnodeDelta {
+    /// Unchanged.
     Same,
-    /// Another version.
+    /// The version differs.
     Changed,
-    /// It was not there.
+    /// The znode did not exist.
     New,
 }
 
-/// A pass under way, beside the one before.
+/// The comparison of the current pass with the previous one.
 #[derive(Debug, Default)]
-pub(crate) struct Comparison {
-    before: Reader,
-    now: Outline,
+pub(crate) struct PassComparison {
+    before: Cursor,
+    current: Outline,
 }
 
-impl Comparison {
-    /// A comparison with what an earlier pass saw.
-    pub(crate) fn with(before: Outline) -> Comparison {
-        Comparison {
-            before: Reader::new(before),
-            ..Comparison::default()
+impl PassComparison {
+    /// Starts a comparison with an earlier pass.
+    pub(crate) fn new(before: Outline) -> PassComparison {
+        PassComparison {
+            before: Cursor::new(before),
+            ..PassComparison::default()
         }
     }
 
-    /// Takes the next znode of this pass and hands what is gone before it to `gone`.
+    /// Compares the next znode of this pass. Calls `on_deleted` for each deleted znode that sorts before it.
     ///
     /// # Errors
     ///
-    /// Those of `gone`.
-    pub(crate) fn meet<E>(
+    /// Returns the error of `on_deleted`.
+    pub(crate) fn advance<E>(
         &mut self,
         path: &str,
         fingerprint: Fingerprint,
-        gone: impl FnMut(&str) -> Result<(), E>,
-    ) -> Result<Change, E> {
-        self.tell_gone(Some(path), gone)?;
-        self.now.push(path, fingerprint);
+        on_deleted: impl FnMut(&str) -> Result<(), E>,
+    ) -> Result<ZnodeDelta, E> {
+        self.report_deleted(Some(path), on_deleted)?;
+        self.current.push(path, fingerprint);
         match self.before.current {
             Some(before) if self.before.path == path => {
                 self.before.advance();
                 Ok(if before == fingerprint {
-                    Change::Same
+                    ZnodeDelta::Same
                 } else {
-                    Change::Changed
+                    ZnodeDelta::Changed
                 })
             }
-            _ => Ok(Change::New),
+            _ => Ok(ZnodeDelta::New),
         }
     }
 
-    /// Ends the pass: hands the rest of what is gone to `gone`, and returns what this pass saw.
+    /// Ends the pass: calls `on_deleted` for the remaining deleted znodes, and returns this pass's outline.
     ///
     /// # Errors
     ///
-    /// Those of `gone`.
-    pub(crate) fn end<E>(mut self, gone: impl FnMut(&str) -> Result<(), E>) -> Result<Outline, E> {
-        self.tell_gone(None, gone)?;
-        Ok(self.now)
+    /// Returns the error of `on_deleted`.
+    pub(crate) fn finish<E>(mut self, on_deleted: impl FnMut(&str) -> Result<(), E>) -> Result<Outline, E> {
+        self.report_deleted(None, on_deleted)?;
+        Ok(self.current)
     }
 
-    fn tell_gone<E>(
+    fn report_deleted<E>(
         &mut self,
         until: Option<&str>,
-        mut gone: impl FnMut(&str) -> Result<(), E>,
+        mut on_deleted: impl FnMut(&str) -> Result<(), E>,
     ) -> Result<(), E> {
         while self.before.current.is_some() {
             let path = self.before.path.as_str();
             if until.is_some_and(|until| compare(path, until) != Ordering::Less) {
                 break;
             }
-            gone(path)?;
+            on_deleted(path)?;
             self.before.advance();
         }
         Ok(())
     }
 }
 
-/// Reads an outline from front to end.
+/// A cursor over an outline.
 #[derive(Debug, Default)]
-struct Reader {
+struct Cursor {
     outline: Outline,
     next: usize,
     next_name: usize,
@@ -147,11 +148,11 @@ struct Reader {
     current: Option<Fingerprint>,
 }
 
-impl Reader {
-    fn new(outline: Outline) -> Reader {
-        let mut reader = Reader {
+impl Cursor {
+    fn new(outline: Outline) -> Cursor {
+        let mut reader = Cursor {
             outline,
-            ..Reader::default()
+            ..Cursor::default()
         };
         reader.advance();
         reader
@@ -175,7 +176,7 @@ impl Reader {
     }
 }
 
-/// Subtree order.
+/// Compares paths in subtree order.
 fn compare(a: &str, b: &str) -> Ordering {
     match (a, b) {
         _ if a == b => Ordering::Equal,
@@ -193,33 +194,36 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::diff::{Kind, Scope, Touched};
+    use crate::diff::{Kind, Scope, ScopeTracker};
     use crate::legacy::{Decoder, LegacyCluster};
     use crate::znode::{Znode, ZnodeSink};
 
     type Tree = BTreeMap<String, u64>;
 
-    /// What a pass over `now` tells when an earlier one saw `before`.
-    fn passes(before: &Tree, now: &Tree) -> (Vec<(String, Change)>, Vec<String>) {
-        let first = pass(Comparison::default(), before).2;
-        let (changes, gone, _) = pass(Comparison::with(first), now);
-        (changes, gone)
+    /// Returns the changes and deletions that a pass over `now` reports after one over `before`.
+    fn passes(before: &Tree, now: &Tree) -> (Vec<(String, ZnodeDelta)>, Vec<String>) {
+        let first = pass(PassComparison::default(), before).2;
+        let (changes, deleted, _) = pass(PassComparison::new(first), now);
+        (changes, deleted)
     }
 
-    fn pass(mut comparison: Comparison, tree: &Tree) -> (Vec<(String, Change)>, Vec<String>, Outline) {
-        let (mut changes, mut gone) = (Vec::new(), Vec::new());
-        let mut tell = |path: &str| -> Result<(), Infallible> {
-            gone.push(path.to_owned());
+    fn pass(
+        mut comparison: PassComparison,
+        tree: &Tree,
+    ) -> (Vec<(String, ZnodeDelta)>, Vec<String>, Outline) {
+        let (mut changes, mut deleted) = (Vec::new(), Vec::new());
+        let mut on_deleted = |path: &str| -> Result<(), Infallible> {
+            deleted.push(path.to_owned());
             Ok(())
         };
         let mut paths: Vec<_> = tree.iter().collect();
         paths.sort_by(|(a, _), (b, _)| compare(a, b));
         for (path, version) in paths {
-            let Ok(change) = comparison.meet(path, Fingerprint(*version), &mut tell);
+            let Ok(change) = comparison.advance(path, Fingerprint(*version), &mut on_deleted);
             changes.push((path.clone(), change));
         }
-        let Ok(outline) = comparison.end(&mut tell);
-        (changes, gone, outline)
+        let Ok(outline) = comparison.finish(&mut on_deleted);
+        (changes, deleted, outline)
     }
 
     fn tree(paths: &[(&str, u64)]) -> Tree {
@@ -230,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_came_and_went_is_told() {
+    fn changed_new_and_deleted_znodes_are_reported() {
         let before = tree(&[
             ("/", 1),
             ("/a", 2),
@@ -241,38 +245,38 @@ mod tests {
             ("/z", 7),
         ]);
         let now = tree(&[("/", 1), ("/a", 2), ("/a/b", 8), ("/a/n", 9), ("/a-", 4)]);
-        let (changes, gone) = passes(&before, &now);
+        let (changes, deleted) = passes(&before, &now);
         let expected = [
-            ("/", Change::Same),
-            ("/a", Change::Same),
-            ("/a/b", Change::Changed),
-            ("/a/n", Change::New),
-            ("/a-", Change::Same),
+            ("/", ZnodeDelta::Same),
+            ("/a", ZnodeDelta::Same),
+            ("/a/b", ZnodeDelta::Changed),
+            ("/a/n", ZnodeDelta::New),
+            ("/a-", ZnodeDelta::Same),
         ];
         assert_eq!(changes, expected.map(|(path, change)| (path.to_owned(), change)));
-        assert_eq!(gone, ["/c", "/c/d", "/z"]);
+        assert_eq!(deleted, ["/c", "/c/d", "/z"]);
     }
 
     #[test]
-    fn whoever_is_told_that_a_whole_subtree_is_gone_forgets_what_it_held_and_looks_there_again() {
+    fn deleted_subtree_is_removed_from_model_and_touched() {
         let acl = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read","host":"*"}]}"#;
-        let held = [
+        let znodes = [
             ("/brokers/topics/orders", r#"{"partitions":{"0":[1]}}"#),
             ("/kafka-acl/Topic/orders", acl),
         ];
-        let above = ["/brokers", "/brokers/topics", "/kafka-acl", "/kafka-acl/Topic"];
-        let paths = above.into_iter().chain(held.map(|(path, _)| path));
+        let parents = ["/brokers", "/brokers/topics", "/kafka-acl", "/kafka-acl/Topic"];
+        let paths = parents.into_iter().chain(znodes.map(|(path, _)| path));
         let before = paths.map(|path| (path.to_owned(), 1)).collect();
         let mut decoder = Decoder::new();
-        for (path, data) in held {
+        for (path, data) in znodes {
             let (data, stat) = (data.as_bytes(), Stat::default());
             decoder.znode(&Znode { path, data, stat }).unwrap();
         }
 
         let mut scopes = BTreeSet::new();
-        let mut touched = Touched::new(&mut decoder, &mut scopes);
-        let (_, gone) = passes(&before, &Tree::new());
-        gone.iter().for_each(|path| touched.gone(path).unwrap());
+        let mut touched = ScopeTracker::new(&mut decoder, &mut scopes);
+        let (_, deleted) = passes(&before, &Tree::new());
+        deleted.iter().for_each(|path| touched.deleted(path).unwrap());
 
         assert_eq!(*decoder.cluster(), LegacyCluster::default());
         let expected = [
@@ -284,14 +288,14 @@ mod tests {
     }
 
     #[test]
-    fn znodes_that_could_not_be_read_are_known_by_name() {
+    fn unreadable_znodes_are_known_by_path() {
         let Fingerprint(unreadable) = Fingerprint::UNREADABLE;
-        let (.., outline) = pass(Comparison::default(), &tree(&[("/a", unreadable), ("/b", 7)]));
+        let (.., outline) = pass(PassComparison::default(), &tree(&[("/a", unreadable), ("/b", 7)]));
         assert!(outline.is_unreadable("/a") && !outline.is_unreadable("/b") && !outline.is_unreadable("/c"));
     }
 
     #[test]
-    fn every_version_in_a_stat_counts() {
+    fn fingerprint_covers_every_version_field() {
         let stat = Stat::default();
         let mut changed = [stat; 6];
         changed[0].czxid.0 += 1;
@@ -301,7 +305,11 @@ mod tests {
         changed[4].cversion += 1;
         changed[5].aversion += 1;
         for changed in changed {
-            assert_ne!(Fingerprint::of(&changed), Fingerprint::of(&stat), "{changed:?}");
+            assert_ne!(
+                Fingerprint::from_stat(&changed),
+                Fingerprint::from_stat(&stat),
+                "{changed:?}"
+            );
         }
     }
 
@@ -321,22 +329,22 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_told_turns_the_earlier_tree_into_the_later(before in any_tree(), now in any_tree()) {
-            let (changes, gone) = passes(&before, &now);
-            let mut told = before.clone();
-            for path in &gone {
-                prop_assert!(told.remove(path).is_some(), "{} was told twice, or was never there", path);
+        fn reported_changes_turn_earlier_tree_into_later(before in any_tree(), now in any_tree()) {
+            let (changes, deleted) = passes(&before, &now);
+            let mut patched = before.clone();
+            for path in &deleted {
+                prop_assert!(patched.remove(path).is_some(), "{} was reported twice or never existed", path);
             }
             for (path, change) in changes {
                 let expected = match before.get(&path) {
-                    None => Change::New,
-                    Some(version) if *version == now[&path] => Change::Same,
-                    Some(_) => Change::Changed,
+                    None => ZnodeDelta::New,
+                    Some(version) if *version == now[&path] => ZnodeDelta::Same,
+                    Some(_) => ZnodeDelta::Changed,
                 };
                 prop_assert_eq!(change, expected);
-                told.insert(path.clone(), now[&path]);
+                patched.insert(path.clone(), now[&path]);
             }
-            prop_assert_eq!(told, now);
+            prop_assert_eq!(patched, now);
         }
     }
 }

@@ -1,46 +1,46 @@
-//! Which of the changes that a watch tells of are this process's own.
+//! Distinguishes this process's own writes from other changes in a watch's events.
 //!
-//! A watch tells of every change, and tells each once. So whoever knows how often it has written a znode itself knows whether
-//! somebody else has, too, and need not read back what it wrote.
+//! A watch reports every change exactly once. Counting the own writes to a znode therefore shows whether
+//! another client wrote it too, so own writes need not be read back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What this process has written since others' changes were looked for.
+/// This process's writes since the last check for changes by other clients.
 #[derive(Debug, Default)]
 pub struct OwnWrites {
-    /// A path for each write, in their order.
+    /// One path per write, in order.
     written: Vec<String>,
-    /// Whether some of that may not be told any more.
+    /// True if events for some of these writes may have been lost.
     has_missed: bool,
 }
 
 impl OwnWrites {
-    /// Notes a write that has succeeded.
-    pub fn wrote(&mut self, path: &str) {
+    /// Records a successful write.
+    pub fn record(&mut self, path: &str) {
         self.written.push(path.to_owned());
     }
 
-    /// Changes are told anew from here on: of what is written by then, nobody knows whether it will be told.
-    pub fn miss(&mut self) {
+    /// Records that the watch was reset, so events for writes up to the next check may be missing.
+    pub fn reset(&mut self) {
         self.written.clear();
         self.has_missed = true;
     }
 
-    /// The paths that somebody else may have changed, given those of all changes that were told since the last time.
-    pub fn others<'a>(&mut self, told: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
+    /// Returns the paths that other clients may have changed, given all events since the last call.
+    pub fn external_changes<'a>(&mut self, watched: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
         let mut written = std::mem::take(&mut self.written);
         if std::mem::take(&mut self.has_missed) {
             written.clear();
         }
-        let mut untold = written.iter().map(String::as_str).peekable();
-        // How much more often each was told than written. Changes are told in order, so that nearly all cancel out at once.
+        let mut unmatched = written.iter().map(String::as_str).peekable();
+        // Events minus writes per path. Events arrive in order, so nearly all cancel out immediately.
         let mut surplus: BTreeMap<&str, i64> = BTreeMap::new();
-        for path in told {
-            if untold.next_if_eq(&path).is_none() {
+        for path in watched {
+            if unmatched.next_if_eq(&path).is_none() {
                 *surplus.entry(path).or_default() += 1;
             }
         }
-        untold.for_each(|path| *surplus.entry(path).or_default() -= 1);
+        unmatched.for_each(|path| *surplus.entry(path).or_default() -= 1);
         surplus.retain(|_, surplus| *surplus != 0);
         surplus.into_keys().map(str::to_owned).collect()
     }
@@ -54,94 +54,96 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_only_this_process_has_written_need_not_be_read() {
+    fn own_writes_are_not_external_changes() {
         let mut own = OwnWrites::default();
-        own.wrote("/a");
-        own.wrote("/b");
+        own.record("/a");
+        own.record("/b");
         assert_eq!(
-            own.others(["/a", "/b", "/b"].into_iter()),
+            own.external_changes(["/a", "/b", "/b"].into_iter()),
             ["/b".to_owned()].into()
         );
     }
 
     #[test]
-    fn nothing_counts_as_own_that_may_have_been_written_before_changes_were_told() {
+    fn writes_after_watch_reset_are_treated_as_external() {
         let mut own = OwnWrites::default();
-        own.miss();
-        own.wrote("/a");
-        assert_eq!(own.others(["/a"].into_iter()), ["/a".to_owned()].into());
-        own.wrote("/a");
-        assert_eq!(own.others(["/a"].into_iter()), BTreeSet::new());
+        own.reset();
+        own.record("/a");
+        assert_eq!(own.external_changes(["/a"].into_iter()), ["/a".to_owned()].into());
+        own.record("/a");
+        assert_eq!(own.external_changes(["/a"].into_iter()), BTreeSet::new());
     }
 
     #[derive(Clone, Copy, Debug)]
     enum Event {
-        /// This process writes a znode, and has no answer yet.
+        /// This process writes a znode; the response is still outstanding.
         Write(usize),
-        /// It has all answers.
-        Answers,
-        /// Somebody else writes a znode.
+        /// All outstanding responses arrive.
+        Responses,
+        /// Another client writes a znode.
         Other(usize),
-        /// The next step of reading what has changed.
+        /// The read of changes advances by one step.
         Read,
-        /// All that has changed is read, and nothing else goes on.
+        /// All changes are read without concurrent activity.
         Check,
-        /// The connection is lost that changes are told on.
-        Cut,
+        /// The watch's connection is lost.
+        Disconnect,
     }
 
     fn events() -> impl Strategy<Value = Vec<Event>> {
         let event = prop_oneof![
             4 => (0..PATHS.len()).prop_map(Event::Write),
-            1 => Just(Event::Answers),
+            1 => Just(Event::Responses),
             3 => (0..PATHS.len()).prop_map(Event::Other),
             12 => Just(Event::Read),
             4 => Just(Event::Check),
-            1 => Just(Event::Cut),
+            1 => Just(Event::Disconnect),
         ];
         vec(event, 0..500)
     }
 
     const PATHS: [&str; 2] = ["/a", "/b"];
 
-    /// What reading has come to.
+    /// The state of the current read.
     #[derive(Default)]
-    enum Reading {
+    enum ReadState {
         #[default]
-        Rests,
-        Begun,
-        /// These are to be read.
-        Told(BTreeSet<String>),
-        /// This was read.
-        Has(BTreeMap<String, u32>),
+        Idle,
+        Started,
+        /// These paths must be read.
+        Listed(BTreeSet<String>),
+        /// The values that were read.
+        Loaded(BTreeMap<String, u32>),
     }
 
-    /// Somebody who writes znodes that others write, too, and knows what they hold. Each write makes a new number. Nothing is on its
-    /// way when reading begins, and when what was read is taken in.
+    /// A client that caches znodes that other clients also write. Each write stores a new number. No write is
+    /// in flight when a read starts or when its result is applied.
     #[derive(Default)]
-    struct World {
+    struct Model {
         writes: u32,
         znodes: BTreeMap<String, u32>,
         known: BTreeMap<String, u32>,
-        unanswered: Vec<(String, u32)>,
+        in_flight: Vec<(String, u32)>,
         written: Vec<String>,
-        in_doubt: BTreeSet<String>,
+        reread: BTreeSet<String>,
         /// `None` once the connection is lost.
-        told: Option<Vec<String>>,
+        watched: Option<Vec<String>>,
         own: OwnWrites,
-        reading: Reading,
+        reading: ReadState,
     }
 
-    impl World {
+    impl Model {
         fn write(&mut self, path: &str) -> u32 {
             self.writes += 1;
             self.znodes.insert(path.to_owned(), self.writes);
-            self.told.iter_mut().for_each(|told| told.push(path.to_owned()));
+            self.watched
+                .iter_mut()
+                .for_each(|watched| watched.push(path.to_owned()));
             self.writes
         }
 
-        fn answer(&mut self) {
-            for (path, write) in std::mem::take(&mut self.unanswered) {
+        fn receive_responses(&mut self) {
+            for (path, write) in std::mem::take(&mut self.in_flight) {
                 self.known.insert(path.clone(), write);
                 self.written.push(path);
             }
@@ -149,44 +151,44 @@ mod tests {
 
         fn read(&mut self) {
             self.reading = match std::mem::take(&mut self.reading) {
-                Reading::Rests => {
-                    self.answer();
+                ReadState::Idle => {
+                    self.receive_responses();
                     let written = std::mem::take(&mut self.written);
-                    written.iter().for_each(|path| self.own.wrote(path));
-                    Reading::Begun
+                    written.iter().for_each(|path| self.own.record(path));
+                    ReadState::Started
                 }
-                Reading::Begun => Reading::Told(match &mut self.told {
-                    Some(told) => {
-                        let told = std::mem::take(told);
-                        let others = self.own.others(told.iter().map(String::as_str));
-                        &others | &std::mem::take(&mut self.in_doubt)
+                ReadState::Started => ReadState::Listed(match &mut self.watched {
+                    Some(watched) => {
+                        let watched = std::mem::take(watched);
+                        let others = self.own.external_changes(watched.iter().map(String::as_str));
+                        &others | &std::mem::take(&mut self.reread)
                     }
                     None => {
-                        self.told = Some(Vec::new());
-                        self.own.miss();
+                        self.watched = Some(Vec::new());
+                        self.own.reset();
                         PATHS.map(str::to_owned).into()
                     }
                 }),
-                Reading::Told(paths) => {
+                ReadState::Listed(paths) => {
                     let read = |path: String| Some((path.clone(), *self.znodes.get(&path)?));
-                    Reading::Has(paths.into_iter().filter_map(read).collect())
+                    ReadState::Loaded(paths.into_iter().filter_map(read).collect())
                 }
-                Reading::Has(read) => {
-                    self.answer();
+                ReadState::Loaded(read) => {
+                    self.receive_responses();
                     for (path, write) in read {
                         if self.written.contains(&path) {
-                            self.in_doubt.insert(path);
+                            self.reread.insert(path);
                         } else {
                             self.known.insert(path, write);
                         }
                     }
-                    Reading::Rests
+                    ReadState::Idle
                 }
             };
         }
 
         fn finish(&mut self) {
-            while !matches!(self.reading, Reading::Rests) {
+            while !matches!(self.reading, ReadState::Idle) {
                 self.read();
             }
         }
@@ -201,22 +203,22 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_others_write_is_known_in_the_end(events in events()) {
-            let mut world = World::default();
+        fn external_writes_eventually_reach_cache(events in events()) {
+            let mut model = Model::default();
             for event in events {
                 match event {
                     Event::Write(at) => {
-                        let write = world.write(PATHS[at]);
-                        world.unanswered.push((PATHS[at].to_owned(), write));
+                        let write = model.write(PATHS[at]);
+                        model.in_flight.push((PATHS[at].to_owned(), write));
                     }
-                    Event::Answers => world.answer(),
-                    Event::Other(at) => drop(world.write(PATHS[at])),
-                    Event::Read => world.read(),
-                    Event::Check => world.check(),
-                    Event::Cut => world.told = None,
+                    Event::Responses => model.receive_responses(),
+                    Event::Other(at) => drop(model.write(PATHS[at])),
+                    Event::Read => model.read(),
+                    Event::Check => model.check(),
+                    Event::Disconnect => model.watched = None,
                 }
             }
-            world.check();
+            model.check();
         }
     }
 }

@@ -1,40 +1,40 @@
-//! A consistent capture of something that never stands still: walk until a walk sees nothing change.
+//! Takes a consistent capture of a changing tree by walking it until a pass sees no change.
 //!
 //! ```text
 //!  pass 1   delivers everything
-//!  pass 2…  delivers what is new or changed, takes back what is gone; until none is, or PASSES_MAX are through
+//!  pass 2…  delivers new, changed and deleted znodes, until there are none or PASSES_MAX is reached
 //! ```
 //!
-//! Why a pass that sees no change makes a consistent cut: let T be the moment at which it begins. Every znode has been
-//! read before T, and is read again after T with the same stat. A transaction that touches a znode, or the names of
-//! its children, leaves its own zxid or a higher version in the stat, and none takes it back. So between its two
-//! readings, and so at T, each znode was what was delivered; and as the list of children was read after the first stat
-//! and before T, it too is what it was at T. What is read only ever gets newer (`live.rs` syncs after each
-//! reconnect), so all this is one state of the ensemble: that of the newest transaction in any stat, as later
-//! ones before T touched nothing here.
+//! A pass without changes proves a consistent cut. Let T be the time at which it starts. Every znode was read
+//! before T and is read again after T with the same stat. A transaction that changes a znode or its list of
+//! children leaves its zxid or a higher version in the stat, and no transaction reverts that. So each znode
+//! had the delivered contents between its two reads, and therefore at T. The list of children was read after
+//! the first stat and before T, so it is also the list at T. Reads never go back in time (`live.rs` syncs
+//! after each reconnect), so the capture is one state of the ensemble: the state at the newest zxid in any
+//! stat, because later transactions before T changed nothing in the tree.
 //!
-//! All this is said of Kafka's znodes. Those of other programs that share the chroot are delivered as well, but may go on
-//! changing: they count neither as changes nor for the newest transaction.
+//! This applies to Kafka's znodes. Znodes of other programs in the same chroot are delivered too, but they
+//! count neither as changes nor toward the newest zxid.
 //!
-//! If the last pass did see a change, the capture still holds all transactions up to the newest one seen before that
-//! pass began, and some of those up to the newest one seen since; it says that it is no consistent cut.
+//! If the last pass does see a change, the capture contains all transactions up to the newest one seen before
+//! that pass, and some of the later ones. It is then marked as not being a consistent cut.
 
-use super::outline::{Change, Comparison, Fingerprint, Outline};
-use super::walk::{Seen, Step};
-use crate::capture::Summary;
+use super::outline::{Fingerprint, Outline, PassComparison, ZnodeDelta};
+use super::walk::{Visited, WalkStep};
+use crate::capture::CaptureSummary;
 use crate::legacy::is_foreign;
 use crate::znode::{SinkError, Znode, ZnodeSink, Zxid};
 
-/// After so many the capture is taken as it is.
+/// Maximum number of passes. After that, the capture is accepted even if it is inconsistent.
 pub(crate) const PASSES_MAX: u32 = 5;
 
 /// The passes of one capture.
 #[derive(Debug, Default)]
 pub(crate) struct Passes {
-    comparison: Comparison,
-    /// Passes that have ended.
-    ended: u32,
-    /// Newest transaction seen before the present pass began.
+    comparison: PassComparison,
+    /// Number of completed passes.
+    completed: u32,
+    /// The newest zxid seen before the current pass.
     before: Zxid,
     newest: Zxid,
     changes: u64,
@@ -44,21 +44,21 @@ pub(crate) struct Passes {
 }
 
 impl Passes {
-    /// Takes the next step of the present pass, and tells `sink` what it does not know yet.
+    /// Handles the next step of the current pass, and delivers any change to `sink`.
     ///
     /// # Errors
     ///
-    /// Those of `sink`.
-    pub(crate) fn take(&mut self, step: &Step, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
+    /// Returns the sink's error.
+    pub(crate) fn handle(&mut self, step: &WalkStep, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
         let path = step.path.as_str();
-        match &step.what {
-            Seen::Znode { data, stat } => {
-                if stat.newest() > self.newest && !is_foreign(path) {
-                    self.newest = stat.newest();
+        match &step.result {
+            Visited::Znode { data, stat } => {
+                if stat.last_zxid() > self.newest && !is_foreign(path) {
+                    self.newest = stat.last_zxid();
                 }
                 self.znodes += 1;
                 self.data_bytes += data.len() as u64;
-                if self.compare(path, Fingerprint::of(stat), sink)? {
+                if self.compare(path, Fingerprint::from_stat(stat), sink)? {
                     sink.znode(&Znode {
                         path,
                         data,
@@ -66,18 +66,18 @@ impl Passes {
                     })?;
                 }
             }
-            Seen::Unreadable(reason) => {
+            Visited::Unreadable(reason) => {
                 if self.compare(path, Fingerprint::UNREADABLE, sink)? {
                     sink.unreadable(path, reason)?;
                 }
             }
-            // It went after its parent was read; the next pass sees the parent without it.
-            Seen::Missing => self.changes += u64::from(!is_foreign(path)),
+            // Deleted after its parent was read. The next pass sees the parent without it.
+            Visited::Missing => self.changes += u64::from(!is_foreign(path)),
         }
         Ok(())
     }
 
-    /// Whether `sink` does not know this version.
+    /// Returns true if this version has not been delivered to `sink` yet.
     fn compare(
         &mut self,
         path: &str,
@@ -85,38 +85,38 @@ impl Passes {
         sink: &mut dyn ZnodeSink,
     ) -> Result<bool, SinkError> {
         let changes = &mut self.changes;
-        let change = self.comparison.meet(path, fingerprint, |path| {
+        let change = self.comparison.advance(path, fingerprint, |path| {
             *changes += u64::from(!is_foreign(path));
-            sink.gone(path)
+            sink.deleted(path)
         })?;
-        let is_news = change != Change::Same;
-        let has_changed = is_news && self.ended > 0;
+        let is_new = change != ZnodeDelta::Same;
+        let has_changed = is_new && self.completed > 0;
         self.changes += u64::from(has_changed && !is_foreign(path));
         self.reread += u64::from(has_changed);
-        Ok(is_news)
+        Ok(is_new)
     }
 
-    /// Ends the present pass; if another one is due, `None`, and it begins.
+    /// Ends the current pass. Returns `None` and starts the next pass if another is needed.
     ///
     /// # Errors
     ///
-    /// Those of `sink`.
+    /// Returns the sink's error.
     pub(crate) fn end_pass(
         &mut self,
         source: &str,
         chroot: &str,
         sink: &mut dyn ZnodeSink,
-    ) -> Result<Option<Summary>, SinkError> {
+    ) -> Result<Option<CaptureSummary>, SinkError> {
         let changes = &mut self.changes;
-        let seen: Outline = std::mem::take(&mut self.comparison).end(|path| {
+        let seen: Outline = std::mem::take(&mut self.comparison).finish(|path| {
             *changes += u64::from(!is_foreign(path));
-            sink.gone(path)
+            sink.deleted(path)
         })?;
-        self.ended += 1;
-        let is_first = self.ended == 1;
+        self.completed += 1;
+        let is_first = self.completed == 1;
         let is_consistent = !is_first && self.changes == 0;
-        if is_consistent || self.ended == PASSES_MAX {
-            return Ok(Some(Summary {
+        if is_consistent || self.completed == PASSES_MAX {
+            return Ok(Some(CaptureSummary {
                 source: source.to_owned(),
                 chroot: chroot.to_owned(),
                 first_zxid: self.before,
@@ -130,14 +130,17 @@ impl Passes {
         if is_first {
             tracing::info!(
                 znodes = self.znodes,
-                "all is read: reading again, to see whether it changed"
+                "Read all znodes; reading again to check for changes"
             );
         } else {
-            tracing::info!(changes = self.changes, "changed while it was read: reading again");
+            tracing::info!(
+                changes = self.changes,
+                "ZooKeeper changed during the read; reading again"
+            );
         }
         *self = Passes {
-            comparison: Comparison::with(seen),
-            ended: self.ended,
+            comparison: PassComparison::new(seen),
+            completed: self.completed,
             before: self.newest,
             newest: self.newest,
             reread: self.reread,
@@ -152,17 +155,17 @@ mod tests {
     use super::*;
     use crate::znode::Stat;
 
-    /// What a sink was told, one word and path each.
+    /// A sink that records each call as a verb and a path.
     #[derive(Default)]
-    struct Told(Vec<String>);
+    struct Recorder(Vec<String>);
 
-    impl ZnodeSink for Told {
+    impl ZnodeSink for Recorder {
         fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
             self.0.push(format!("znode {}", znode.path));
             Ok(())
         }
 
-        fn gone(&mut self, path: &str) -> Result<(), SinkError> {
+        fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
             self.0.push(format!("gone {path}"));
             Ok(())
         }
@@ -173,49 +176,49 @@ mod tests {
         }
     }
 
-    fn znode(path: &str, mzxid: i64) -> Step {
+    fn znode(path: &str, mzxid: i64) -> WalkStep {
         let stat = Stat {
             mzxid: Zxid(mzxid),
             ..Stat::default()
         };
-        Step {
+        WalkStep {
             path: path.to_owned(),
-            what: Seen::Znode {
+            result: Visited::Znode {
                 data: vec![0; 10],
                 stat,
             },
         }
     }
 
-    fn step(path: &str, what: Seen) -> Step {
-        Step {
+    fn step(path: &str, result: Visited) -> WalkStep {
+        WalkStep {
             path: path.to_owned(),
-            what,
+            result,
         }
     }
 
-    fn run(passes: &mut Passes, steps: &[Step]) -> (Vec<String>, Option<Summary>) {
-        let mut told = Told::default();
+    fn run(passes: &mut Passes, steps: &[WalkStep]) -> (Vec<String>, Option<CaptureSummary>) {
+        let mut calls = Recorder::default();
         steps
             .iter()
-            .for_each(|step| passes.take(step, &mut told).unwrap());
-        let summary = passes.end_pass("zk://x", "/", &mut told).unwrap();
-        (told.0, summary)
+            .for_each(|step| passes.handle(step, &mut calls).unwrap());
+        let summary = passes.end_pass("zk://x", "/", &mut calls).unwrap();
+        (calls.0, summary)
     }
 
     #[test]
-    fn a_second_pass_that_sees_nothing_change_is_a_consistent_cut() {
+    fn second_pass_without_changes_is_consistent_cut() {
         let mut passes = Passes::default();
         let steps = [
             znode("/", 3),
             znode("/brokers", 9),
-            step("/config", Seen::Unreadable("denied".to_owned())),
+            step("/config", Visited::Unreadable("denied".to_owned())),
         ];
-        let (told, summary) = run(&mut passes, &steps);
-        assert_eq!(told, ["znode /", "znode /brokers", "unreadable /config"]);
+        let (calls, summary) = run(&mut passes, &steps);
+        assert_eq!(calls, ["znode /", "znode /brokers", "unreadable /config"]);
         assert_eq!(summary, None);
-        let (told, summary) = run(&mut passes, &steps);
-        assert_eq!(told, Vec::<String>::new());
+        let (calls, summary) = run(&mut passes, &steps);
+        assert_eq!(calls, Vec::<String>::new());
         let summary = summary.unwrap();
         assert!(summary.consistent_cut);
         assert_eq!((summary.first_zxid, summary.last_zxid), (Zxid(9), Zxid(9)));
@@ -223,17 +226,17 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_is_delivered_anew_until_nothing_changes() {
+    fn changes_are_redelivered_until_a_pass_sees_none() {
         let mut passes = Passes::default();
         run(
             &mut passes,
             &[znode("/", 1), znode("/brokers", 2), znode("/config", 3)],
         );
-        let (told, summary) = run(&mut passes, &[znode("/", 5), znode("/config", 4)]);
-        assert_eq!(told, ["znode /", "gone /brokers", "znode /config"]);
+        let (calls, summary) = run(&mut passes, &[znode("/", 5), znode("/config", 4)]);
+        assert_eq!(calls, ["znode /", "gone /brokers", "znode /config"]);
         assert_eq!(summary, None);
-        let (told, summary) = run(&mut passes, &[znode("/", 5), znode("/config", 4)]);
-        assert_eq!(told, Vec::<String>::new());
+        let (calls, summary) = run(&mut passes, &[znode("/", 5), znode("/config", 4)]);
+        assert_eq!(calls, Vec::<String>::new());
         let summary = summary.unwrap();
         assert!(summary.consistent_cut);
         assert_eq!(
@@ -243,32 +246,32 @@ mod tests {
     }
 
     #[test]
-    fn a_znode_that_goes_between_its_parent_and_its_own_reading_is_a_change() {
+    fn znode_deleted_after_parent_was_read_is_a_change() {
         let mut passes = Passes::default();
         run(&mut passes, &[znode("/", 1)]);
-        let (_, summary) = run(&mut passes, &[znode("/", 1), step("/brokers", Seen::Missing)]);
+        let (_, summary) = run(&mut passes, &[znode("/", 1), step("/brokers", Visited::Missing)]);
         assert_eq!(summary, None);
     }
 
     #[test]
-    fn other_programs_may_go_on_beside_kafka() {
+    fn changes_by_other_programs_are_ignored() {
         let mut passes = Passes::default();
         run(
             &mut passes,
             &[znode("/", 1), znode("/config", 2), znode("/storm", 3)],
         );
-        let (told, summary) = run(
+        let (calls, summary) = run(
             &mut passes,
             &[znode("/", 1), znode("/config", 2), znode("/storm", 9)],
         );
-        assert_eq!(told, ["znode /storm"]);
+        assert_eq!(calls, ["znode /storm"]);
         let summary = summary.unwrap();
         assert!(summary.consistent_cut);
         assert_eq!(summary.last_zxid, Zxid(2));
     }
 
     #[test]
-    fn what_never_stands_still_is_no_consistent_cut_and_says_between_which_transactions_it_lies() {
+    fn constant_changes_yield_inconsistent_cut_with_zxid_range() {
         let mut passes = Passes::default();
         for pass in 1..i64::from(PASSES_MAX) {
             assert_eq!(run(&mut passes, &[znode("/", pass)]).1, None);

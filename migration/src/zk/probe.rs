@@ -1,13 +1,13 @@
-//! Why no session came about, as far as a plain connection can tell.
+//! Diagnoses a failure to open a session by trying plain TCP connections.
 
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
-/// Longest wait for one address.
-const WAIT: Duration = Duration::from_secs(1);
+/// Connect timeout per address.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// One sentence for each of `servers` (`host1:2181,host2:2181`). Blocks for some seconds at most.
-pub(crate) fn explain(servers: &str) -> String {
+/// Returns a diagnosis for each of `servers` (`host1:2181,host2:2181`). Blocks for a few seconds at most.
+pub(crate) fn diagnose(servers: &str) -> String {
     let probes: Vec<String> = servers
         .split(',')
         .map(|server| format!("{server} {}", probe(server)))
@@ -18,17 +18,18 @@ pub(crate) fn explain(servers: &str) -> String {
 fn probe(server: &str) -> String {
     let addresses = match server.to_socket_addrs() {
         Ok(addresses) => addresses,
-        Err(error) => return format!("can't be looked up ({error})"),
+        Err(error) => return format!("cannot be resolved ({error})"),
     };
     let mut problem = "has no address".to_owned();
     for address in addresses {
-        match TcpStream::connect_timeout(&address, WAIT) {
+        match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
             Ok(_) => {
-                return "takes connections, but opens no session: is TLS spoken on one side only, is its certificate \
-                        not trusted or for another host, ours not trusted there, or has it no quorum?"
+                return "accepts connections but opens no session; check that both sides use TLS or neither \
+                     does, that its certificate is trusted and matches the host, that it trusts the client \
+                     certificate, and that it has a quorum"
                     .to_owned();
             }
-            Err(error) => problem = format!("takes no connections ({error})"),
+            Err(error) => problem = format!("does not accept connections ({error})"),
         }
     }
     problem
@@ -41,22 +42,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_that_is_there_is_told_apart_from_one_that_is_not() {
+    fn diagnosis_distinguishes_open_and_closed_ports() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let there = listener.local_addr().unwrap().to_string();
-        let gone = TcpListener::bind("127.0.0.1:0")
+        let open = listener.local_addr().unwrap().to_string();
+        let closed = TcpListener::bind("127.0.0.1:0")
             .unwrap()
             .local_addr()
             .unwrap()
             .to_string();
-        let text = explain(&format!("{there},{gone}"));
+        let text = diagnose(&format!("{open},{closed}"));
         let (first, second) = text.split_once("; ").unwrap();
         assert!(
-            first.starts_with(&there) && first.contains("takes connections"),
+            first.starts_with(&open) && first.contains("accepts connections"),
             "{text}"
         );
         assert!(
-            second.starts_with(&gone) && second.contains("takes no connections"),
+            second.starts_with(&closed) && second.contains("does not accept connections"),
             "{text}"
         );
     }

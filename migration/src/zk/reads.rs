@@ -1,45 +1,45 @@
-//! What one batch is on the wire: a multi-read, or single reads for servers before 3.6.
+//! Sends a batch of reads as one multi-read, or as single reads to servers before 3.6.
 
 use zookeeper_client::{Client, Error, MultiReadResult};
 
-use super::walk::Answer;
+use super::walk::ReadResult;
 use crate::znode::{Stat, Zxid};
 
-/// Single operations of a batch in flight.
-const SINGLE_READS: usize = 32;
+/// Maximum number of single reads in flight per batch.
+const SINGLE_READS_MAX: usize = 32;
 
-/// What is read of a znode that is there.
+/// The parts of a znode to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Extent {
-    Payload,
-    PayloadAndChildren,
+    Data,
+    DataAndChildren,
 }
 
 /// Reads all paths in one request.
 ///
 /// # Errors
 ///
-/// Whatever is not about a single path: the answers did not come, or make no sense.
+/// Fails if the response is lost or malformed. Errors of a single path are part of the result.
 pub(super) async fn multi_read(
     client: &Client,
     paths: &[String],
     extent: Extent,
-) -> Result<Vec<Answer>, Error> {
+) -> Result<Vec<ReadResult>, Error> {
     let mut reader = client.new_multi_reader();
     for path in paths {
         reader.add_get_data(path)?;
-        if extent == Extent::PayloadAndChildren {
+        if extent == Extent::DataAndChildren {
             reader.add_get_children(path)?;
         }
     }
     let mut results = reader.commit().await?.into_iter();
-    let mut answers = Vec::with_capacity(paths.len());
+    let mut reads = Vec::with_capacity(paths.len());
     while let Some(data) = results.next() {
         let children = match extent {
-            Extent::Payload => None,
-            Extent::PayloadAndChildren => results.next(),
+            Extent::Data => None,
+            Extent::DataAndChildren => results.next(),
         };
-        answers.push(match (data, children) {
+        reads.push(match (data, children) {
             (MultiReadResult::Data { data, stat }, None) => read(data, stat, Vec::new()),
             (MultiReadResult::Data { data, stat }, Some(MultiReadResult::Children { children })) => {
                 read(data, stat, children)
@@ -47,49 +47,49 @@ pub(super) async fn multi_read(
             (MultiReadResult::Error { err }, _) | (_, Some(MultiReadResult::Error { err })) => failed(err)?,
             _ => {
                 return Err(Error::UnexpectedError(
-                    "answers in another order than asked".to_owned(),
+                    "multi-read results are not in request order".to_owned(),
                 ));
             }
         });
     }
-    Ok(answers)
+    Ok(reads)
 }
 
-/// Reads all paths, payloads first, each by a request of its own.
+/// Reads each path with its own requests, data first.
 ///
 /// # Errors
 ///
-/// As [`multi_read`].
+/// See [`multi_read`].
 pub(super) async fn single_reads(
     client: &Client,
     paths: &[String],
     extent: Extent,
-) -> Result<Vec<Answer>, Error> {
-    let mut answers = Vec::with_capacity(paths.len());
-    for paths in paths.chunks(SINGLE_READS) {
-        let asked: Vec<_> = paths.iter().map(|path| client.get_data(path)).collect();
-        let mut got = Vec::with_capacity(asked.len());
-        for (path, data) in paths.iter().zip(asked) {
+) -> Result<Vec<ReadResult>, Error> {
+    let mut reads = Vec::with_capacity(paths.len());
+    for paths in paths.chunks(SINGLE_READS_MAX) {
+        let requests: Vec<_> = paths.iter().map(|path| client.get_data(path)).collect();
+        let mut responses = Vec::with_capacity(requests.len());
+        for (path, data) in paths.iter().zip(requests) {
             let data = data.await;
             let has_children = data.as_ref().is_ok_and(|(_, stat)| stat.num_children > 0);
-            let asks = has_children && extent == Extent::PayloadAndChildren;
-            got.push((data, asks.then(|| client.get_children(path))));
+            let needs_children = has_children && extent == Extent::DataAndChildren;
+            responses.push((data, needs_children.then(|| client.get_children(path))));
         }
-        for (data, children) in got {
+        for (data, children) in responses {
             let children = match children {
                 Some(children) => children.await.map(|(names, _)| names),
                 None => Ok(Vec::new()),
             };
-            answers.push(match (data, children) {
+            reads.push(match (data, children) {
                 (Ok((data, stat)), Ok(children)) => read(data, stat, children),
                 (Err(error), _) | (_, Err(error)) => failed(error)?,
             });
         }
     }
-    Ok(answers)
+    Ok(reads)
 }
 
-fn read(data: Vec<u8>, stat: zookeeper_client::Stat, children: Vec<String>) -> Answer {
+fn read(data: Vec<u8>, stat: zookeeper_client::Stat, children: Vec<String>) -> ReadResult {
     let stat = Stat {
         czxid: Zxid(stat.czxid),
         mzxid: Zxid(stat.mzxid),
@@ -101,19 +101,21 @@ fn read(data: Vec<u8>, stat: zookeeper_client::Stat, children: Vec<String>) -> A
         aversion: stat.aversion,
         ephemeral_owner: stat.ephemeral_owner,
     };
-    Answer::Read { data, stat, children }
+    ReadResult::Read { data, stat, children }
 }
 
-/// What a server's refusal of one path means; an error that is not about the path is handed back.
-fn failed(error: Error) -> Result<Answer, Error> {
+/// Converts an error of one path to its result. Returns other errors unchanged.
+fn failed(error: Error) -> Result<ReadResult, Error> {
     match error {
-        Error::NoNode => Ok(Answer::Missing),
-        Error::NoAuth => Ok(Answer::Unreadable(
-            "access is denied, to it and all below it: log in as the brokers do (the Client section of their JAAS \
-             file, or their client certificate)"
+        Error::NoNode => Ok(ReadResult::Missing),
+        Error::NoAuth => Ok(ReadResult::Unreadable(
+            "access is denied to this znode and its descendants; authenticate with the brokers' credentials \
+             (the Client section of their JAAS file, or their client certificate)"
                 .to_owned(),
         )),
-        Error::BadArguments(problem) => Ok(Answer::Unreadable(format!("the client refuses the path: {problem}"))),
+        Error::BadArguments(problem) => Ok(ReadResult::Unreadable(format!(
+            "the ZooKeeper client rejects the path: {problem}"
+        ))),
         error => Err(error),
     }
 }

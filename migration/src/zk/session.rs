@@ -1,19 +1,18 @@
-//! One session with an ensemble, and what it is asked. The only file that opens one; it writes nothing itself.
+//! A session with an ensemble and its read requests. No other module opens sessions; this one never writes.
 //!
 //! ```text
 //!  Walk ─batch─▶ Session ─multi-read (3.6 and later) or single reads─▶ server
 //!    ▲                │
-//!    └────answers─────┘  lost: wait for the session, or open a new one; sync; go on
+//!    └────results─────┘  on loss: reconnect or open a new session; sync; continue
 //! ```
 //!
-//! A session may end at any time (expired, or refused at a reconnect): no reading depends on one living on. After
-//! every loss a `sync` brings whatever server answers now up to what was committed before, so that what is read only
-//! ever gets newer. A session that stays away is given up: its client would wait ever longer before it looks for a server
-//! again.
+//! A session can end at any time (it expires or a reconnect is rejected), and no read depends on it. After
+//! every loss, a `sync` brings the new server up to date, so reads never go back in time. A session that
+//! stays disconnected is replaced, because its client would back off for longer and longer.
 //!
-//! The client takes an answer of any length, and servers send any: `jute.maxbuffer` limits what a server takes in.
-//! [`ConnectOptions::jute_maxbuffer`] bounds how much is asked for at once; a single znode beyond it is read
-//! all the same.
+//! Neither the client nor the servers limit the size of a response: `jute.maxbuffer` limits only what a
+//! server receives. [`ConnectOptions::jute_maxbuffer`] bounds the size of a batch; a single larger znode is
+//! still read.
 
 use std::time::Duration;
 
@@ -23,112 +22,116 @@ use zookeeper_client::{
     AddWatchMode, Client, Connector, Error, PersistentWatcher, SaslOptions, SessionState,
 };
 
-use super::estimate::Estimate;
+use super::chunked_read::ChunkedRead;
+use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
-use super::pieces::Pieces;
 use super::reads::{Extent, multi_read, single_reads};
 use super::throttle::Throttle;
-use super::walk::{Answer, Batch, Limits, Lost, Seen, Step, Walk};
+use super::walk::{Batch, BatchLost, Limits, ReadResult, Visited, Walk, WalkStep};
 use super::{probe, tls};
 use crate::capture::CaptureError;
 use crate::znode::{SinkError, ZnodeSink};
 
-/// Batches in flight, and paths of a multi-read: enough that a server always has one to answer, and so few that what its other
-/// clients ask for waits for milliseconds only.
-const BATCHES: usize = 3;
+/// Batches in flight, and paths per multi-read: enough to keep a server busy, but few enough to delay its
+/// other clients by only milliseconds.
+const BATCHES_MAX: usize = 3;
 const MULTI_READ_PATHS: usize = 128;
-/// Servers refuse requests above 1 MiB by default, and each path stands in one twice.
+/// Servers reject requests above 1 MiB by default, and each path appears twice in a request.
 const REQUEST_BYTES: usize = 128 * 1024;
-/// Payloads held while one before them is still to come.
-const HELD_BYTES: usize = 64 * 1024 * 1024;
-/// How long a session may be without a connection before another one is opened.
-const AWAY: Duration = Duration::from_millis(500);
-/// Longest attempt to open a session until one has taken longer; then the next may take twice as long. Servers that are just
-/// starting take requests that they never answer.
-const FIRST_ATTEMPT: Duration = Duration::from_millis(500);
-/// Pause between two attempts to open a session.
-const PAUSE: Duration = Duration::from_millis(100);
-/// Longest wait for the end of a session.
-const CLOSING: Duration = Duration::from_secs(1);
+/// Maximum bytes of data buffered while an earlier znode is still outstanding.
+const BUFFERED_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// How long a session may be disconnected before a new one is opened.
+const DISCONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Initial timeout for opening a session; it doubles after each timeout. A starting server accepts requests
+/// that it never responds to.
+const INITIAL_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Backoff between attempts to open a session.
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
+/// Timeout for closing a session.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) fn refused(options: &ConnectOptions, problem: String) -> CaptureError {
+pub(super) fn ensemble_error(options: &ConnectOptions, problem: String) -> CaptureError {
     CaptureError::Ensemble {
         servers: options.servers.clone(),
         problem,
     }
 }
 
-/// The present session, and what it is asked.
+/// The current session and its reads in flight.
 pub(super) struct Session {
     options: ConnectOptions,
     connector: Connector,
     client: Client,
-    /// Whether the servers know multi-reads, once that is known.
-    is_multi: Option<bool>,
-    reads: JoinSet<(Batch, Result<Vec<Answer>, Error>)>,
+    /// Whether the servers support multi-reads; `None` until that is known.
+    has_multi_read: Option<bool>,
+    reads: JoinSet<(Batch, Result<Vec<ReadResult>, Error>)>,
     throttle: Throttle,
 }
 
 impl Session {
     pub(super) async fn open(options: ConnectOptions) -> Result<Session, CaptureError> {
         let connector = connector(&options)?;
-        let client = within(&options, connect(&options, &connector)).await?;
+        let client = with_connection_timeout(&options, connect(&options, &connector)).await?;
         let mut session = Session {
             throttle: Throttle::new(options.znodes_per_second),
             options,
             connector,
             client,
-            is_multi: None,
+            has_multi_read: None,
             reads: JoinSet::new(),
         };
         session.recover().await?;
         Ok(session)
     }
 
-    /// Reads at most so many znodes in a second from now on; no bound if `None`.
-    pub(super) fn pace(&mut self, znodes_per_second: Option<u32>) {
+    /// Limits reads to `znodes_per_second`, or removes the limit if it is `None`.
+    pub(super) fn set_rate_limit(&mut self, znodes_per_second: Option<u32>) {
         self.throttle = Throttle::new(znodes_per_second);
     }
 
-    /// What requests are sent with, until the next [`Session::recover`].
+    /// Returns the client, which is valid until the next [`Session::recover`].
     pub(super) fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Ends the session, so that the servers need not wait for it to expire.
+    /// Closes the session, so that the servers need not wait for it to expire.
     pub(super) async fn close(self) {
         let mut states = self.client.state_watcher();
-        // The last client takes the session with it, and those of reads in flight count.
+        // The session closes when the last client is dropped, including those of reads in flight.
         drop(self);
         let closed = async { while !states.changed().await.is_terminated() {} };
-        if timeout(CLOSING, closed).await.is_err() {
-            tracing::debug!("the session is left to expire");
+        if timeout(CLOSE_TIMEOUT, closed).await.is_err() {
+            tracing::debug!("Timed out closing the ZooKeeper session; leaving it to expire");
         }
     }
 
-    /// Goes through the whole tree once.
+    /// Walks the whole tree once.
     ///
-    /// `take` gets each step in subtree order; with an `estimate` the sink is told how many znodes to expect.
+    /// Calls `visit` for each step in subtree order. With an `estimate`, also reports the expected number of
+    /// znodes to the sink.
     pub(super) async fn walk(
         &mut self,
-        mut estimate: Option<Estimate>,
+        mut estimate: Option<SizeEstimator>,
         sink: &mut dyn ZnodeSink,
-        mut take: impl FnMut(&Step, &mut dyn ZnodeSink) -> Result<(), SinkError>,
+        mut visit: impl FnMut(&WalkStep, &mut dyn ZnodeSink) -> Result<(), SinkError>,
     ) -> Result<(), CaptureError> {
         let mut walk = Walk::new(self.limits(), self.skipped_child());
         while !walk.is_done() {
             self.advance(&mut walk).await?;
             while let Some(step) = walk.next_step() {
                 let topics = walk.topics();
-                if let Some(znodes) = estimate.as_mut().and_then(|guess| guess.take(&step.path, topics)) {
-                    sink.expect(znodes);
+                if let Some(znodes) = estimate
+                    .as_mut()
+                    .and_then(|estimator| estimator.observe(&step.path, topics))
+                {
+                    sink.size_hint(znodes);
                 }
-                match &step.what {
-                    Seen::Missing if step.path == "/" => return Err(self.no_chroot()),
-                    Seen::Unreadable(reason) if step.path == "/" => {
+                match &step.result {
+                    Visited::Missing if step.path == "/" => return Err(self.no_chroot()),
+                    Visited::Unreadable(reason) if step.path == "/" => {
                         return Err(self.unreadable_chroot(reason));
                     }
-                    _ => take(&step, sink)?,
+                    _ => visit(&step, sink)?,
                 }
             }
         }
@@ -138,7 +141,8 @@ impl Session {
     fn no_chroot(&self) -> CaptureError {
         CaptureError::Chroot {
             problem: format!(
-                "{}: the chroot {} does not exist: it is what follows the servers in the brokers' zookeeper.connect",
+                "{}: the chroot {} does not exist; use the path that follows the servers in the brokers' \
+                 zookeeper.connect",
                 self.options.servers, self.options.chroot
             ),
         }
@@ -146,164 +150,175 @@ impl Session {
 
     fn unreadable_chroot(&self, reason: &str) -> CaptureError {
         let chroot = &self.options.chroot;
-        refused(&self.options, format!("{chroot} can't be read: {reason}"))
+        ensemble_error(&self.options, format!("cannot read {chroot}: {reason}"))
     }
 
-    /// ZooKeeper's own subtree is not Kafka's.
+    /// Returns the root's child to skip: ZooKeeper's own subtree.
     fn skipped_child(&self) -> Option<&'static str> {
         (self.options.chroot == "/").then_some("zookeeper")
     }
 
     fn limits(&self) -> Limits {
         Limits {
-            batches: BATCHES,
+            batches: BATCHES_MAX,
             batch_paths: self.throttle.batch_paths(MULTI_READ_PATHS),
             request_bytes: REQUEST_BYTES,
-            answer_bytes: self.options.jute_maxbuffer / 4,
-            held_bytes: HELD_BYTES,
+            response_bytes: self.options.jute_maxbuffer / 4,
+            buffered_bytes: BUFFERED_BYTES_MAX,
         }
     }
 
-    /// Sends what may be sent, and waits for one answer.
+    /// Sends as many batches as allowed and waits for one response.
     async fn advance(&mut self, walk: &mut Walk) -> Result<(), CaptureError> {
         while let Some(batch) = walk.next_batch() {
             self.throttle.admit(batch.paths.len()).await;
             self.send(batch);
         }
-        let is_lost = self.take_answers(walk).await? == Some(false);
+        let is_lost = self.receive_batch(walk).await? == Some(false);
         if is_lost {
-            while self.take_answers(walk).await?.is_some() {}
+            while self.receive_batch(walk).await?.is_some() {}
             self.recover().await?;
         }
         Ok(())
     }
 
-    /// Waits for the answers to one of the batches in flight, if there is one: whether they came.
-    async fn take_answers(&mut self, walk: &mut Walk) -> Result<Option<bool>, CaptureError> {
+    /// Waits for one batch and returns whether it succeeded, or `None` if no batch is in flight.
+    async fn receive_batch(&mut self, walk: &mut Walk) -> Result<Option<bool>, CaptureError> {
         let Some(read) = self.reads.join_next().await else {
             return Ok(None);
         };
-        let (batch, answers) =
-            read.map_err(|error| refused(&self.options, format!("a read broke off: {error}")))?;
-        if let Err(error) = &answers {
-            tracing::debug!(servers = self.options.servers, %error, "a batch is lost");
+        let (batch, results) =
+            read.map_err(|error| ensemble_error(&self.options, format!("a read task failed: {error}")))?;
+        if let Err(error) = &results {
+            tracing::debug!(servers = self.options.servers, %error, "Read batch failed");
             if *error == Error::Unimplemented {
-                self.is_multi = None;
+                self.has_multi_read = None;
             }
         }
-        let has_come = answers.is_ok();
-        walk.answered(batch, answers.map_err(|error| Lost(error.to_string())));
-        Ok(Some(has_come))
+        let succeeded = results.is_ok();
+        walk.handle_results(batch, results.map_err(|error| BatchLost(error.to_string())));
+        Ok(Some(succeeded))
     }
 
     fn send(&mut self, batch: Batch) {
         let client = self.client.clone();
-        let is_multi = self.is_multi == Some(true);
+        let has_multi_read = self.has_multi_read == Some(true);
         self.reads.spawn(async move {
-            let answers = read_at_once(&client, is_multi, &batch.paths, Extent::PayloadAndChildren).await;
-            (batch, answers)
+            let results = read_paths(&client, has_multi_read, &batch.paths, Extent::DataAndChildren).await;
+            (batch, results)
         });
     }
 
-    /// Comes back with a session whose server knows all that was committed until now.
+    /// Reconnects if necessary, and syncs the server with everything committed so far.
     pub(super) async fn recover(&mut self) -> Result<(), CaptureError> {
         let options = self.options.clone();
-        within(&options, async {
+        with_connection_timeout(&options, async {
             loop {
                 self.reconnect().await?;
-                if self.is_multi.is_none() {
-                    self.is_multi = self.find_out_multi().await;
+                if self.has_multi_read.is_none() {
+                    self.has_multi_read = self.probe_multi_read().await;
                 }
-                // A server that does not know multi-reads has hung up on them by now, and is tried again.
-                if self.is_multi.is_some() && answered(&self.client, self.client.sync("/")).await.is_ok() {
+                // A server without multi-reads has closed the connection by now, so retry.
+                if self.has_multi_read.is_some()
+                    && await_response(&self.client, self.client.sync("/")).await.is_ok()
+                {
                     return Ok(());
                 }
-                sleep(PAUSE).await;
+                sleep(RECONNECT_BACKOFF).await;
             }
         })
         .await
     }
 
-    /// Waits for the session, or opens another one if that is sooner.
+    /// Waits for the session to reconnect or for a new one to open, whichever is first.
     async fn reconnect(&mut self) -> Result<(), CaptureError> {
-        if timeout(AWAY, self.is_connected()).await == Ok(true) {
+        if timeout(DISCONNECT_TIMEOUT, self.is_connected()).await == Ok(true) {
             return Ok(());
         }
-        // By the stores as they are now: the certificate that this session began with may have ended.
+        // Reload the key stores, because the session's certificate may have expired.
         match connector(&self.options) {
             Ok(connector) => self.connector = connector,
-            Err(error) => tracing::warn!(%error, "another session is opened as the last one was"),
+            Err(error) => {
+                tracing::warn!(%error, "Cannot reload TLS settings; reconnecting with the previous ones")
+            }
         }
-        let is_back = async {
+        let reconnected = async {
             if !self.is_connected().await {
                 std::future::pending().await
             }
         };
         tokio::select! {
-            () = is_back => {}
-            another = connect(&self.options, &self.connector) => self.client = another?,
+            () = reconnected => {}
+            new_client = connect(&self.options, &self.connector) => self.client = new_client?,
         }
         Ok(())
     }
 
-    /// Reads the payloads of these paths, however often the connection is lost; the answers stand in their order, and name no
-    /// children.
-    pub(super) async fn read(&mut self, paths: &[String]) -> Result<Vec<Answer>, CaptureError> {
-        let mut answers = Vec::with_capacity(paths.len());
+    /// Reads the data of these paths, retrying after connection losses. The results are in path order and
+    /// contain no children.
+    pub(super) async fn read(&mut self, paths: &[String]) -> Result<Vec<ReadResult>, CaptureError> {
+        let mut results = Vec::with_capacity(paths.len());
         for paths in paths.chunks(self.throttle.batch_paths(MULTI_READ_PATHS)) {
             self.throttle.admit(paths.len()).await;
-            answers.extend(self.read_batch(paths).await?);
+            results.extend(self.read_batch(paths).await?);
         }
-        Ok(answers)
+        Ok(results)
     }
 
-    async fn read_batch(&mut self, paths: &[String]) -> Result<Vec<Answer>, CaptureError> {
-        let mut pieces = Pieces::new(paths);
-        while let Some(piece) = pieces.next() {
-            match read_at_once(&self.client, self.is_multi == Some(true), piece, Extent::Payload).await {
-                Ok(answers) => pieces.answered(answers),
+    async fn read_batch(&mut self, paths: &[String]) -> Result<Vec<ReadResult>, CaptureError> {
+        let mut chunks = ChunkedRead::new(paths);
+        while let Some(chunk) = chunks.next() {
+            match read_paths(
+                &self.client,
+                self.has_multi_read == Some(true),
+                chunk,
+                Extent::Data,
+            )
+            .await
+            {
+                Ok(results) => chunks.handle_results(results),
                 Err(error) => {
-                    tracing::debug!(servers = self.options.servers, %error, "a batch is lost");
+                    tracing::debug!(servers = self.options.servers, %error, "Read batch failed");
                     if error == Error::Unimplemented {
-                        self.is_multi = None;
+                        self.has_multi_read = None;
                     }
-                    pieces.lost(&error.to_string());
+                    chunks.handle_loss(&error.to_string());
                     self.recover().await?;
                 }
             }
         }
-        Ok(pieces.finish())
+        Ok(chunks.finish())
     }
 
-    /// Watches everything below the chroot (ZooKeeper 3.6 and later); `None` for servers that can't.
+    /// Sets a recursive watch on the chroot. Returns `None` for servers before ZooKeeper 3.6.
     pub(super) async fn watch_all(&mut self) -> Result<Option<PersistentWatcher>, CaptureError> {
-        if self.is_multi != Some(true) {
-            // Both came with the same release, and older servers hang up on what they do not know.
+        if self.has_multi_read != Some(true) {
+            // Both features came with 3.6, and older servers close the connection on unknown requests.
             return Ok(None);
         }
         loop {
             let watching = self.client.watch("/", AddWatchMode::PersistentRecursive);
-            match answered(&self.client, watching).await {
+            match await_response(&self.client, watching).await {
                 Ok(watcher) => return Ok(Some(watcher)),
                 Err(Error::Unimplemented) => return Ok(None),
                 Err(error) => {
-                    tracing::debug!(servers = self.options.servers, %error, "no watch yet");
+                    tracing::debug!(servers = self.options.servers, %error, "Failed to set the recursive watch; retrying");
                     self.recover().await?;
                 }
             }
         }
     }
 
-    /// Waits until the server knows all that was committed until now; `false` if the connection was lost meanwhile.
+    /// Syncs the server with everything committed so far. Returns false if the connection was lost.
     pub(super) async fn sync(&mut self) -> Result<bool, CaptureError> {
-        let synced = answered(&self.client, self.client.sync("/")).await.is_ok();
+        let synced = await_response(&self.client, self.client.sync("/")).await.is_ok();
         if !synced {
             self.recover().await?;
         }
         Ok(synced)
     }
 
-    /// Waits until the session is connected (`true`) or over.
+    /// Waits until the session is connected (true) or terminated (false).
     async fn is_connected(&self) -> bool {
         let mut states = self.client.state_watcher();
         let mut state = self.client.state();
@@ -316,11 +331,11 @@ impl Session {
         }
     }
 
-    /// Whether the server knows multi-reads; `None` if it did not tell.
-    async fn find_out_multi(&self) -> Option<bool> {
+    /// Returns whether the server supports multi-reads, or `None` if the request failed.
+    async fn probe_multi_read(&self) -> Option<bool> {
         let mut reader = self.client.new_multi_reader();
         reader.add_get_data("/").ok()?;
-        match answered(&self.client, reader.commit()).await {
+        match await_response(&self.client, reader.commit()).await {
             Ok(_) => Some(true),
             Err(Error::Unimplemented) => Some(false),
             Err(_) => None,
@@ -328,54 +343,54 @@ impl Session {
     }
 }
 
-/// Waits for an answer, unless the session stays without a connection: then nobody knows what became of the request.
-pub(super) async fn answered<T, E: From<Error>>(
+/// Awaits a response. Fails if the session stays disconnected; the request's outcome is then unknown.
+pub(super) async fn await_response<T, E: From<Error>>(
     client: &Client,
-    answer: impl Future<Output = Result<T, E>>,
+    response: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
     tokio::select! {
         biased;
-        answer = answer => answer,
-        () = stays_away(client) => Err(Error::ConnectionLoss.into()),
+        response = response => response,
+        () = wait_for_disconnect_timeout(client) => Err(Error::ConnectionLoss.into()),
     }
 }
 
-async fn stays_away(client: &Client) {
+async fn wait_for_disconnect_timeout(client: &Client) {
     let mut states = client.state_watcher();
     let mut state = client.state();
     loop {
         state = match state {
-            SessionState::Disconnected => match timeout(AWAY, states.changed()).await {
+            SessionState::Disconnected => match timeout(DISCONNECT_TIMEOUT, states.changed()).await {
                 Ok(state) => state,
                 Err(_) => return,
             },
-            // The answers tell of it.
+            // The pending responses report the termination.
             state if state.is_terminated() => std::future::pending().await,
             _ => states.changed().await,
         }
     }
 }
 
-/// Reads what one batch holds, in the way that the server knows.
-async fn read_at_once(
+/// Reads one batch with the request type that the server supports.
+async fn read_paths(
     client: &Client,
-    is_multi: bool,
+    has_multi_read: bool,
     paths: &[String],
     extent: Extent,
-) -> Result<Vec<Answer>, Error> {
-    match is_multi {
-        true => answered(client, multi_read(client, paths, extent)).await,
-        false => answered(client, single_reads(client, paths, extent)).await,
+) -> Result<Vec<ReadResult>, Error> {
+    match has_multi_read {
+        true => await_response(client, multi_read(client, paths, extent)).await,
+        false => await_response(client, single_reads(client, paths, extent)).await,
     }
 }
 
-/// Opens a session, however often it must be tried.
+/// Opens a session, retrying indefinitely.
 ///
 /// # Errors
 ///
-/// [`CaptureError::Ensemble`] if the login is refused; everything else is tried again.
+/// [`CaptureError::Ensemble`] if authentication fails. Other errors are retried.
 async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Client, CaptureError> {
-    let mut patience = FIRST_ATTEMPT;
+    let mut attempt_timeout = INITIAL_CONNECT_TIMEOUT;
     let mut outage = None;
     loop {
         let connecting = async {
@@ -385,8 +400,8 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
                 None => connector.connect(&options.servers).await,
             }
         };
-        let connected = timeout(patience, connecting).await.unwrap_or_else(|_| {
-            patience *= 2;
+        let connected = timeout(attempt_timeout, connecting).await.unwrap_or_else(|_| {
+            attempt_timeout *= 2;
             Err(Error::Timeout)
         });
         match connected {
@@ -394,27 +409,32 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
                 return client
                     .chroot(options.chroot.as_str())
                     .map_err(|_| CaptureError::Chroot {
-                        problem: format!("{}: {:?} is no chroot", options.servers, options.chroot),
+                        problem: format!("{}: {:?} is not a valid chroot", options.servers, options.chroot),
                     });
             }
-            Err(Error::AuthFailed) => return Err(refused(options, login_refused(options))),
-            Err(Error::BadArguments(problem)) => return Err(refused(options, (*problem).to_owned())),
-            Err(error) => tracing::debug!(servers = options.servers, %error, "no session yet"),
+            Err(Error::AuthFailed) => return Err(ensemble_error(options, auth_failure_message(options))),
+            Err(Error::BadArguments(problem)) => return Err(ensemble_error(options, (*problem).to_owned())),
+            Err(error) => {
+                tracing::debug!(servers = options.servers, %error, "Failed to open a ZooKeeper session; retrying")
+            }
         }
         outage.get_or_insert_with(|| options.outage.begin());
-        sleep(PAUSE).await;
+        sleep(RECONNECT_BACKOFF).await;
     }
 }
 
-fn login_refused(options: &ConnectOptions) -> String {
+fn auth_failure_message(options: &ConnectOptions) -> String {
     match &options.digest {
         Some(digest) => format!(
-            "the servers refuse the login of {:?}: give user and password as in the Client section of the \
-             brokers' JAAS file",
+            "authentication failed for user {:?}; use the username and password from the Client section of \
+             the brokers' JAAS file",
             digest.user
         ),
-        None => "the servers want a login: give user and password as in the Client section of the brokers' JAAS file"
-            .to_owned(),
+        None => {
+            "the servers require authentication; use the username and password from the Client section of \
+             the brokers' JAAS file"
+                .to_owned()
+        }
     }
 }
 
@@ -423,30 +443,30 @@ fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {
         .with_session_timeout(options.session_timeout)
         .with_fail_eagerly();
     if let Some(digest) = &options.digest {
-        let login = SaslOptions::digest_md5(digest.user.clone(), digest.password.0.clone());
-        connector = connector.with_sasl(login);
+        let sasl = SaslOptions::digest_md5(digest.user.clone(), digest.password.0.clone());
+        connector = connector.with_sasl(sasl);
     }
     if let Some(tls) = &options.tls {
-        let tls = tls::client_options(tls).map_err(|error| refused(options, error.to_string()))?;
+        let tls = tls::client_options(tls).map_err(|error| ensemble_error(options, error.to_string()))?;
         connector = connector.with_tls(tls);
     }
     Ok(connector)
 }
 
-/// Gives `reaching` the connection timeout.
-async fn within<T>(
+/// Applies the connection timeout to `connecting`.
+async fn with_connection_timeout<T>(
     options: &ConnectOptions,
-    reaching: impl Future<Output = Result<T, CaptureError>>,
+    connecting: impl Future<Output = Result<T, CaptureError>>,
 ) -> Result<T, CaptureError> {
-    match timeout(options.connection_timeout, reaching).await {
-        Ok(reached) => reached,
+    match timeout(options.connection_timeout, connecting).await {
+        Ok(result) => result,
         Err(_) => {
             let servers = options.servers.clone();
-            let reasons = spawn_blocking(move || probe::explain(&servers))
+            let reasons = spawn_blocking(move || probe::diagnose(&servers))
                 .await
                 .unwrap_or_default();
             let waited = options.connection_timeout;
-            Err(refused(
+            Err(ensemble_error(
                 options,
                 format!("no server could be reached within {waited:?}: {reasons}"),
             ))

@@ -1,17 +1,17 @@
-//! How fast an ensemble that serves others is read.
+//! Rate-limits reads from an ensemble that has other clients.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-/// Spreads the reads over time.
+/// A rate limiter that spreads reads over time.
 pub(super) struct Throttle {
     per_second: Option<u32>,
     next: Instant,
 }
 
 impl Throttle {
-    /// At most `per_second` znodes in a second, if that is bounded.
+    /// Creates a limit of `per_second` znodes per second, or no limit if it is `None`.
     pub(super) fn new(per_second: Option<u32>) -> Throttle {
         Throttle {
             per_second,
@@ -19,7 +19,7 @@ impl Throttle {
         }
     }
 
-    /// Paths that may be asked for at once, so that a tenth of a second is the coarsest step.
+    /// Returns the maximum batch size, which is at most a tenth of a second's quota.
     pub(super) fn batch_paths(&self, paths_max: usize) -> usize {
         match self.per_second {
             Some(rate) => usize::try_from(rate / 10)
@@ -29,7 +29,7 @@ impl Throttle {
         }
     }
 
-    /// Waits until `paths` more may be read.
+    /// Waits until `paths` more znodes may be read.
     pub(super) async fn admit(&mut self, paths: usize) {
         let Some(rate) = self.per_second else { return };
         sleep_until(self.next).await;

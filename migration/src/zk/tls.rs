@@ -1,32 +1,37 @@
-//! TLS towards ZooKeeper: the brokers' own key material, as the client takes it.
+//! Converts the brokers' key material to the ZooKeeper client's TLS options.
 
-use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialError, own, system_authorities, trusted};
+use kraft_bridge_config::keystore::{
+    KeyMaterial, KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates,
+};
 
 use super::options::TlsOptions;
 
-/// Why the connection can't be encrypted as the configuration wants it. Never says a password.
+/// An invalid TLS configuration. The messages never contain a password.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TlsError {
-    /// A key store or trust store can't be opened.
+    /// A key store or trust store cannot be loaded.
     #[error(transparent)]
     Material(#[from] KeyMaterialError),
-    /// No trust store is named, and the system has none.
-    #[error("no trust store is named, and this host has no certificate authorities of its own: name one")]
-    NoAuthorities,
-    /// The connection would not be safe.
+    /// No trust store is configured, and the system has no CA certificates.
     #[error(
-        "the configuration switches host name verification off (zookeeper.ssl.endpoint.identification.algorithm), \
-         which this program does not do: name the servers as their certificates do, in /etc/hosts if need be, and \
-         switch it on in the configuration given here"
+        "no trust store is configured and this host has no CA certificates; set \
+         zookeeper.ssl.truststore.location"
+    )]
+    NoAuthorities,
+    /// Hostname verification is disabled, which is insecure.
+    #[error(
+        "disabling hostname verification (zookeeper.ssl.endpoint.identification.algorithm) is not \
+         supported; enable it in this configuration file and use the hostnames in the servers' \
+         certificates, adding them to /etc/hosts if necessary"
     )]
     NoHostNameVerification,
 }
 
-/// The client's TLS options for ours.
+/// Builds the client's TLS options.
 ///
 /// # Errors
 ///
-/// [`TlsError`] naming the file.
+/// [`TlsError`], with the path of the unusable file.
 pub(crate) fn client_options(tls: &TlsOptions) -> Result<zookeeper_client::TlsOptions, TlsError> {
     if !tls.verify_host_name {
         return Err(TlsError::NoHostNameVerification);
@@ -34,15 +39,15 @@ pub(crate) fn client_options(tls: &TlsOptions) -> Result<zookeeper_client::TlsOp
     let options = zookeeper_client::TlsOptions::new();
     let options = match &tls.trust {
         Some(trust) => options
-            .with_pem_ca(&trusted(trust)?)
+            .with_pem_ca(&load_trust_store(trust)?)
             .map_err(|error| unusable(trust, format!("not usable as a trust store: {error}")))?,
         None => options
-            .with_pem_ca(&system_authorities())
+            .with_pem_ca(&system_ca_certificates())
             .map_err(|_| TlsError::NoAuthorities)?,
     };
     match &tls.identity {
         Some(identity) => {
-            let (certificates, key) = own(identity)?;
+            let (certificates, key) = load_key_store(identity)?;
             options
                 .with_pem_identity(&certificates, &key)
                 .map_err(|error| unusable(identity, format!("not usable as a key store: {error}")))

@@ -1,34 +1,34 @@
-//! Where a live ensemble is, in one line: `zk://host1:2181,host2:2181/chroot`.
+//! The address of a live ensemble: `zk://host1:2181,host2:2181/chroot`.
 //!
-//! What follows `zk://` is what a broker has in `zookeeper.connect`, and may be given without it as well.
+//! The part after `zk://` has the format of a broker's `zookeeper.connect`. The scheme is optional.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::capture::chroot;
 
-/// How a URI of an ensemble begins.
+/// The scheme prefix of an ensemble URI.
 pub const SCHEME: &str = "zk://";
 
-/// The port of a server that names none.
+/// The port used if a server has none.
 const DEFAULT_PORT: u16 = 2181;
 
-/// Servers and chroot.
+/// The servers and chroot of an ensemble.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnsembleUri {
     /// `host1:2181,host2:2181`: each with its port, in the order given.
     pub servers: String,
-    /// Chroot, normalized; `/` for none.
+    /// The normalized chroot; `/` if there is none.
     pub chroot: String,
 }
 
-/// Why a text names no ensemble.
+/// A malformed ensemble URI.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} names no ensemble: {problem}; expected zk://host1:2181,host2:2181/chroot")]
+#[error("invalid ZooKeeper address {text:?}: {problem}; expected zk://host1:2181,host2:2181/chroot")]
 pub struct EnsembleUriError {
-    /// The text.
+    /// The rejected input.
     pub text: String,
-    /// What is wrong.
+    /// The reason it was rejected.
     pub problem: &'static str,
 }
 
@@ -43,10 +43,10 @@ impl FromStr for EnsembleUri {
         let rest = text.trim();
         let rest = rest.strip_prefix(SCHEME).unwrap_or(rest);
         if rest.contains('@') {
-            // What stands before it would be a password in a process list.
+            // Credentials in the URI would be visible in the process list.
             return Err(EnsembleUriError {
                 text: format!("{SCHEME}[redacted]"),
-                problem: "a login is given in a broker's JAAS file, not here",
+                problem: "credentials belong in a broker's JAAS file, not in the address",
             });
         }
         let (servers, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
@@ -54,7 +54,7 @@ impl FromStr for EnsembleUri {
             servers.split(',').map(|server| endpoint(server.trim())).collect();
         let chroot = chroot::normalize(path);
         if chroot.contains("//") {
-            return Err(error("the chroot has an empty part"));
+            return Err(error("the chroot has an empty segment"));
         }
         Ok(EnsembleUri {
             servers: servers.map_err(error)?.join(","),
@@ -70,7 +70,7 @@ impl fmt::Display for EnsembleUri {
     }
 }
 
-/// `host:port` of one server; an IPv6 address stands in brackets.
+/// Normalizes one server to `host:port`. An IPv6 address must be in brackets.
 fn endpoint(server: &str) -> Result<String, &'static str> {
     let (host, port) = match server.rfind(':') {
         Some(colon) if !server.ends_with(']') => (&server[..colon], Some(&server[colon + 1..])),
@@ -80,11 +80,11 @@ fn endpoint(server: &str) -> Result<String, &'static str> {
         return Err("a server has no host");
     }
     if host.contains(':') && !(host.starts_with('[') && host.ends_with(']')) {
-        return Err("an IPv6 address stands in brackets");
+        return Err("an IPv6 address must be in brackets");
     }
     match port.map_or(Ok(DEFAULT_PORT), str::parse::<u16>) {
         Ok(port) if port > 0 => Ok(format!("{host}:{port}")),
-        _ => Err("a server's port is no number from 1 to 65535"),
+        _ => Err("a port is not a number from 1 to 65535"),
     }
 }
 
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn servers_and_chroot_are_told_apart() {
+    fn servers_and_chroot_are_parsed() {
         let cases = [
             ("zk://a:2181,b:2182/kafka/main", "a:2181,b:2182", "/kafka/main"),
             ("zk://a", "a:2181", "/"),
@@ -114,15 +114,15 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_one_is_refused() {
+    fn malformed_uri_is_rejected() {
         let cases = [
             ("zk://", "a server has no host"),
             ("zk://a,,b", "a server has no host"),
             ("zk://:2181", "a server has no host"),
-            ("zk://a:port", "a server's port is no number from 1 to 65535"),
-            ("zk://a:0", "a server's port is no number from 1 to 65535"),
-            ("zk://::1", "an IPv6 address stands in brackets"),
-            ("zk://a/k//l", "the chroot has an empty part"),
+            ("zk://a:port", "a port is not a number from 1 to 65535"),
+            ("zk://a:0", "a port is not a number from 1 to 65535"),
+            ("zk://::1", "an IPv6 address must be in brackets"),
+            ("zk://a/k//l", "the chroot has an empty segment"),
         ];
         for (text, problem) in cases {
             assert_eq!(parse(text), Err(problem), "{text}");
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_in_it_is_refused_and_not_repeated() {
+    fn password_is_rejected_and_not_echoed() {
         let error = "zk://super:open-sesame@a:2181"
             .parse::<EnsembleUri>()
             .unwrap_err();
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn it_prints_as_it_is_read() {
+    fn display_round_trips() {
         for text in ["zk://a:2181,b:2182/kafka", "zk://a:2181"] {
             assert_eq!(text.parse::<EnsembleUri>().unwrap().to_string(), text);
         }

@@ -1,9 +1,9 @@
 //! Kafka's top-level znodes.
 
-/// Znodes that Kafka's controllers create at the top, each after its parent.
+/// The top-level znodes that Kafka's controllers create, each after its parent.
 ///
-/// `/latest_producer_id_block` is theirs too, but the client writes empty payloads where brokers would need none at all
-/// to hand out producer ids. They create it themselves when they start.
+/// `/latest_producer_id_block` is omitted: the client writes empty data, but brokers need null data to
+/// allocate producer ids. They create it themselves at startup.
 pub(crate) const TOP_LEVEL: [&str; 16] = [
     "/consumers",
     "/brokers",

@@ -1,4 +1,4 @@
-//! One znode as every source delivers it.
+//! The znode representation shared by all capture sources.
 
 pub(crate) mod layout;
 mod operation;
@@ -10,11 +10,11 @@ mod time;
 use std::fmt;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
-pub use operation::{Operation, Unit};
+pub use operation::{ZkTransaction, ZnodeOp};
 pub use sink::{SinkError, ZnodeSink};
 pub use time::rfc3339;
 
-/// ZooKeeper transaction id: orders every change of the ensemble.
+/// ZooKeeper transaction id. Totally orders all changes in an ensemble.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
 )]
@@ -26,41 +26,41 @@ impl fmt::Display for Zxid {
     }
 }
 
-/// What ZooKeeper itself keeps about a znode (jute `StatPersisted`).
+/// Metadata that ZooKeeper stores for each znode (jute `StatPersisted`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Stat {
-    /// Transaction that created the znode. In ZooKeeper mode a broker's epoch.
+    /// Transaction that created the znode. Used as the broker epoch in ZooKeeper mode.
     pub czxid: Zxid,
     /// Transaction that last set its data.
     pub mzxid: Zxid,
     /// Transaction that last added or removed a child.
     pub pzxid: Zxid,
-    /// Creation time, milliseconds since 1970.
+    /// Creation time, in milliseconds since the Unix epoch.
     pub ctime: i64,
-    /// Time of the last write of its data, milliseconds since 1970.
+    /// Time of the last data write, in milliseconds since the Unix epoch.
     pub mtime: i64,
-    /// Data version: 0 at creation, one more with each write. A partition's epoch.
+    /// Data version: 0 at creation, incremented by each write. Used as the partition epoch.
     pub version: i32,
-    /// Number of changes of its children.
+    /// Number of changes to its children.
     pub cversion: i32,
-    /// Number of changes of its access control list.
+    /// Number of changes to its ACL.
     pub aversion: i32,
     /// Session that owns an ephemeral znode, 0 for a persistent one.
     pub ephemeral_owner: i64,
 }
 
 impl Stat {
-    /// The last transaction that touched the znode or the names of its children.
-    pub fn newest(&self) -> Zxid {
+    /// Returns the last transaction that changed the znode's data or its list of children.
+    pub fn last_zxid(&self) -> Zxid {
         self.czxid.max(self.mzxid).max(self.pzxid)
     }
 }
 
-/// A znode on its way from a capture to whoever reads it.
+/// A znode as passed from a capture source to a sink.
 ///
-/// ZooKeeper's null data and zero-length data are the same here: one of the sources cannot tell them
-/// apart, and every reader of Kafka's treats them alike.
+/// Null data and empty data are not distinguished: one of the sources cannot tell them apart, and Kafka
+/// treats them alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Znode<'a> {
     /// Absolute path below the chroot: `/brokers/topics/orders`. The chroot itself is `/`.
@@ -71,8 +71,8 @@ pub struct Znode<'a> {
     pub stat: Stat,
 }
 
-/// Whether ZooKeeper takes this for the path of a znode.
-pub fn is_path(path: &str) -> bool {
+/// Returns whether `path` is a valid znode path.
+pub fn is_valid_path(path: &str) -> bool {
     path.strip_prefix('/')
         .is_some_and(|names| names.split('/').all(is_znode_name))
 }
@@ -82,10 +82,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_begins_at_the_root_and_is_all_names() {
-        assert!(is_path("/config/users/a"));
+    fn valid_path_is_absolute_with_valid_segments() {
+        assert!(is_valid_path("/config/users/a"));
         for path in ["config", "/config/users/", "/config/users/.", "/config//a"] {
-            assert!(!is_path(path), "{path:?}");
+            assert!(!is_valid_path(path), "{path:?}");
         }
     }
 }

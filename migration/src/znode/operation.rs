@@ -1,76 +1,73 @@
-//! One write of a znode, and those that must be seen together.
+//! Znode write operations and transactions.
 
 use std::fmt;
 
-/// A write of one znode. Paths are below Kafka's chroot.
+/// A write to one znode. Paths are relative to Kafka's chroot.
 #[derive(Clone, PartialEq, Eq)]
-pub enum Operation {
-    /// Makes a persistent znode, whose parent must be there; it must not.
+pub enum ZnodeOp {
+    /// Creates a persistent znode. The parent must exist and the znode must not.
     Create {
-        /// Where.
+        /// The znode's path.
         path: String,
-        /// Payload; empty for none.
+        /// The data, possibly empty.
         data: Vec<u8>,
     },
-    /// Replaces the payload of a znode, which must be there.
+    /// Replaces the data of an existing znode.
     Set {
-        /// Where.
+        /// The znode's path.
         path: String,
-        /// Payload; empty for none.
+        /// The data, possibly empty.
         data: Vec<u8>,
     },
-    /// Removes a znode, which must be there and have no children.
+    /// Deletes an existing znode that has no children.
     Delete {
-        /// Where.
+        /// The znode's path.
         path: String,
     },
-    /// Makes a persistent znode whose name the server completes with the next number: brokers that watch the parent
-    /// learn that something has changed.
+    /// Creates a persistent sequential znode, which notifies the brokers that watch its parent.
     Notify {
-        /// What the name begins with: `/config/changes/config_change_`.
+        /// The path without the sequence number, such as `/config/changes/config_change_`.
         prefix: String,
-        /// Payload: what has changed.
+        /// The data, which identifies the changed entity.
         data: Vec<u8>,
     },
 }
 
-/// Writes that appear together or not at all.
-pub type Unit = Vec<Operation>;
+/// Writes that are applied atomically.
+pub type ZkTransaction = Vec<ZnodeOp>;
 
-impl Operation {
-    /// The znode, or what the name of a new one begins with.
+impl ZnodeOp {
+    /// Returns the znode's path, or the prefix of a sequential znode.
     pub fn path(&self) -> &str {
         match self {
-            Operation::Create { path, .. } | Operation::Set { path, .. } | Operation::Delete { path } => path,
-            Operation::Notify { prefix, .. } => prefix,
+            ZnodeOp::Create { path, .. } | ZnodeOp::Set { path, .. } | ZnodeOp::Delete { path } => path,
+            ZnodeOp::Notify { prefix, .. } => prefix,
         }
     }
 
-    /// The payload, if it writes one.
+    /// Returns the data to write; empty for a deletion.
     pub fn data(&self) -> &[u8] {
         match self {
-            Operation::Create { data, .. } | Operation::Set { data, .. } | Operation::Notify { data, .. } => {
-                data
-            }
-            Operation::Delete { .. } => b"",
+            ZnodeOp::Create { data, .. } | ZnodeOp::Set { data, .. } | ZnodeOp::Notify { data, .. } => data,
+            ZnodeOp::Delete { .. } => b"",
         }
     }
 }
 
-/// Without the payload, which may hold secrets.
-impl fmt::Display for Operation {
+/// Omits the data, which may contain secrets.
+impl fmt::Display for ZnodeOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verb = match self {
-            Operation::Create { .. } => "create",
-            Operation::Set { .. } => "set",
-            Operation::Delete { .. } => "delete",
-            Operation::Notify { .. } => "notify",
+            ZnodeOp::Create { .. } => "create",
+            ZnodeOp::Set { .. } => "set",
+            ZnodeOp::Delete { .. } => "delete",
+            ZnodeOp::Notify { .. } => "notify",
         };
         write!(f, "{verb} {}", self.path())
     }
 }
 
-impl fmt::Debug for Operation {
+impl fmt::Debug for ZnodeOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")
     }

@@ -1,4 +1,4 @@
-//! What stands in a capture where a secret was left out.
+//! The placeholder for redacted secrets in a capture.
 
-/// Replaces a secret value in a capture made without secrets. No secret that Kafka stores can look like this.
-pub const LEFT_OUT: &str = "[left out of this capture]";
+/// Replaces each secret in a redacted capture. No secret that Kafka stores can have this value.
+pub const REDACTED_SECRET: &str = "[left out of this capture]";

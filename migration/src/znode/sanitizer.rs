@@ -1,25 +1,25 @@
-//! Entity names in znode paths: form-URL-encoding with `%20` for a blank and `%2A` for an asterisk.
+//! Escaping of entity names in znode paths: form URL encoding, with `%20` for space and `%2A` for `*`.
 //!
-//! Left as they are: `A–Z a–z 0–9 . - _`. Everything else is the `%XX` of its UTF-8 bytes.
+//! `A–Z a–z 0–9 . - _` are not escaped. Every other UTF-8 byte is written as `%XX`.
 //!
 //! Source: `org.apache.kafka.common.utils.Sanitizer`, as described by KIP-55 and KIP-152.
 
 use std::fmt::Write;
 
-/// The name as it stands in a path.
+/// Escapes an entity name for use in a znode path.
 pub fn encode(name: &str) -> String {
     let mut text = String::with_capacity(name.len());
     for byte in name.bytes() {
         if byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_') {
             text.push(char::from(byte));
         } else {
-            write!(text, "%{byte:02X}").expect("writing to a string");
+            write!(text, "%{byte:02X}").expect("writing to a String cannot fail");
         }
     }
     text
 }
 
-/// The name that a path stands for; `None` when its escapes are broken or give no UTF-8.
+/// Unescapes an entity name. Returns `None` for a malformed escape or invalid UTF-8.
 pub fn decode(text: &str) -> Option<String> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.bytes();
@@ -30,7 +30,7 @@ pub fn decode(text: &str) -> Option<String> {
                 let low = char::from(rest.next()?).to_digit(16)?;
                 u8::try_from(high * 16 + low).ok()?
             }
-            // Never written so, but that is how URL decoding reads it.
+            // The encoder never writes `+`, but URL decoding reads it as a space.
             b'+' => b' ',
             other => other,
         });
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_escaped_as_kafka_does() {
+    fn encoding_matches_kafka() {
         for (name, path) in [
             ("CN=app 1,O=Acme", "CN%3Dapp%201%2CO%3DAcme"),
             ("a*b", "a%2Ab"),
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn broken_escapes_are_no_name() {
+    fn decode_rejects_malformed_escapes() {
         for path in ["%", "%4", "%zz", "%E6%97"] {
             assert_eq!(decode(path), None, "{path}");
         }
@@ -71,7 +71,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn decoding_undoes_encoding(name: String) {
+        fn encoding_round_trips(name: String) {
             prop_assert_eq!(decode(&encode(&name)), Some(name));
         }
     }

@@ -2,34 +2,35 @@
 
 use super::Znode;
 
-/// Receives what a [`Capture`] reads.
+/// Receiver of the znodes that a [`Capture`] reads.
 pub trait ZnodeSink {
-    /// A znode, for the first time or anew after it changed (the later one counts).
+    /// Handles a new or changed znode. A later delivery replaces an earlier one.
     ///
     /// # Errors
     ///
-    /// Only when the sink itself can't go on (a full disk, say); an odd payload is a finding, not an error.
+    /// Only if the sink itself fails, for example on a full disk. A malformed payload is a finding, not an
+    /// error.
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError>;
 
-    /// A znode delivered earlier, and all below it, has been deleted since. What was below is told, too.
+    /// Handles the deletion of a previously delivered znode and its subtree. Descendants are reported too.
     ///
     /// # Errors
     ///
-    /// As [`ZnodeSink::znode`].
-    fn gone(&mut self, path: &str) -> Result<(), SinkError>;
+    /// Same as [`ZnodeSink::znode`].
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError>;
 
-    /// About so many znodes will come, as far as the source can know beforehand; for progress only.
-    fn expect(&mut self, _znodes: u64) {}
+    /// Receives an estimate of the number of znodes. Used only for progress reporting.
+    fn size_hint(&mut self, _znodes: u64) {}
 
-    /// A znode exists but could not be read; `reason` says why and what the operator can do.
+    /// Handles a znode that exists but could not be read. `reason` gives the cause and the remedy.
     ///
     /// # Errors
     ///
-    /// As [`ZnodeSink::znode`].
+    /// Same as [`ZnodeSink::znode`].
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError>;
 }
 
-/// The sink cannot take any more.
+/// A fatal error in a [`ZnodeSink`].
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct SinkError(#[from] pub Box<dyn std::error::Error + Send + Sync>);

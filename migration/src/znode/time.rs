@@ -2,7 +2,7 @@
 
 use kraft_bridge_protocol::Timestamp;
 
-/// A time as reports write it; one that no calendar has, as its milliseconds.
+/// Formats a time as RFC 3339, or as milliseconds if it is out of range.
 pub fn rfc3339(time: Timestamp) -> String {
     jiff::Timestamp::from_millisecond(time.0).map_or_else(|_| time.to_string(), |time| time.to_string())
 }

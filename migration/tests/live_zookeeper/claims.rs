@@ -1,25 +1,25 @@
-//! The ZooKeeper controller role: taken, kept, lost and given back.
+//! Claiming, keeping, losing and releasing ZooKeeper controller leadership.
 
 use kraft_bridge_harness::{Product, ZookeeperOptions};
-use kraft_bridge_migration::zk::{Claim, WriteError};
+use kraft_bridge_migration::zk::{LeadershipClaim, WriteError};
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use crate::common::{Writer, start};
-use crate::controlling::{Controller, elect, log_end, on_each_server, text, topic, znodes};
+use crate::controller::{Controller, elect, log_end, on_each_server, text, topic, znodes};
 
 #[test]
-fn the_role_is_taken_from_a_broker_and_outlives_its_session_and_ours() {
+fn claim_replaces_broker_and_outlives_both_sessions() {
     on_each_server(|server, _| {
-        let mut ours = Controller::open(&server.zookeeper.address, 17);
-        let claim = ours.claim().unwrap();
+        let mut controller = Controller::open(&server.zookeeper.address, 17);
+        let claim = controller.claim().unwrap();
         assert_eq!(
             claim,
-            Claim {
+            LeadershipClaim {
                 controller_epoch: 8,
                 log_end: None
             }
         );
-        drop(ours);
+        drop(controller);
         let znodes = znodes(server);
         assert_eq!(
             text(&znodes, "/controller"),
@@ -35,16 +35,18 @@ fn the_role_is_taken_from_a_broker_and_outlives_its_session_and_ours() {
 }
 
 #[test]
-fn a_second_claim_of_the_same_leader_changes_nothing_but_goes_on_from_what_is_there() {
+fn second_claim_by_same_leader_keeps_progress() {
     on_each_server(|server, _| {
-        let mut ours = Controller::open(&server.zookeeper.address, 17);
-        ours.claim().unwrap();
-        ours.apply(&[topic("orders")], Some(log_end(17, 900))).unwrap();
+        let mut controller = Controller::open(&server.zookeeper.address, 17);
+        controller.claim().unwrap();
+        controller
+            .apply(&[topic("orders")], Some(log_end(17, 900)))
+            .unwrap();
         let before = znodes(server);
-        let claim = ours.claim().unwrap();
+        let claim = controller.claim().unwrap();
         assert_eq!(
             claim,
-            Claim {
+            LeadershipClaim {
                 controller_epoch: 8,
                 log_end: Some(log_end(17, 900))
             }
@@ -53,12 +55,12 @@ fn a_second_claim_of_the_same_leader_changes_nothing_but_goes_on_from_what_is_th
         for path in ["/controller", "/migration"] {
             assert_eq!(before[path], after[path]);
         }
-        ours.apply(&[topic("audit")], None).unwrap();
+        controller.apply(&[topic("audit")], None).unwrap();
     });
 }
 
 #[test]
-fn a_deposed_controller_writes_nothing_more_and_does_not_get_the_role_back() {
+fn deposed_controller_is_fenced_and_cannot_reclaim() {
     on_each_server(|server, _| {
         let mut old = Controller::open(&server.zookeeper.address, 17);
         old.claim().unwrap();
@@ -77,7 +79,7 @@ fn a_deposed_controller_writes_nothing_more_and_does_not_get_the_role_back() {
         assert!(
             matches!(
                 claimed,
-                Err(WriteError::Outranked {
+                Err(WriteError::Superseded {
                     node: NodeId(3018),
                     epoch: Epoch(18)
                 })
@@ -86,7 +88,7 @@ fn a_deposed_controller_writes_nothing_more_and_does_not_get_the_role_back() {
         );
         let written = old.apply(&[], Some(log_end(17, 950)));
         assert!(matches!(written, Err(WriteError::Fenced)), "{written:?}");
-        assert!(matches!(old.release(true), Err(WriteError::Outranked { .. })));
+        assert!(matches!(old.release(true), Err(WriteError::Superseded { .. })));
 
         assert_eq!(before, znodes(server));
         new.apply(&[topic("audit")], Some(log_end(18, 951))).unwrap();
@@ -94,80 +96,80 @@ fn a_deposed_controller_writes_nothing_more_and_does_not_get_the_role_back() {
 }
 
 #[test]
-fn whoever_is_deposed_in_the_middle_has_written_the_first_units_and_none_behind_a_gap() {
+fn fenced_writer_leaves_a_prefix_of_its_transactions() {
     on_each_server(|server, _| {
         let mut old = Controller::open(&server.zookeeper.address, 17);
         old.claim().unwrap();
         let mut new = Controller::open(&server.zookeeper.address, 18);
-        let (tenth, is_under_way) = std::sync::mpsc::channel();
+        let (started_tx, started) = std::sync::mpsc::channel();
         let writing = std::thread::spawn(move || {
             let mut written = 0;
             while old.apply(&[topic(&format!("t{written}"))], None).is_ok() {
                 written += 1;
                 if written == 10 {
-                    tenth.send(()).unwrap();
+                    started_tx.send(()).unwrap();
                 }
             }
-            let units: Vec<_> = (0..10)
-                .map(|topic_at| topic(&format!("late{topic_at}")))
-                .collect();
-            (written, old.apply(&units, None))
+            let txns: Vec<_> = (0..10).map(|index| topic(&format!("late{index}"))).collect();
+            (written, old.apply(&txns, None))
         });
-        is_under_way.recv().unwrap();
+        started.recv().unwrap();
         new.claim().unwrap();
-        let at_once = znodes(server);
+        let after_claim = znodes(server);
         let (written, late) = writing.join().unwrap();
         assert!(matches!(late, Err(WriteError::Fenced)), "{late:?}");
-        assert_eq!(at_once, znodes(server), "nothing comes in after the claim");
+        assert_eq!(after_claim, znodes(server), "no write is applied after the claim");
         let states = |path: &&String| path.ends_with("/state");
-        assert_eq!(at_once.keys().filter(states).count(), written);
+        assert_eq!(after_claim.keys().filter(states).count(), written);
     });
 }
 
 #[test]
-fn a_role_that_is_released_goes_back_to_the_brokers_and_takes_the_progress_along_if_asked() {
+fn release_returns_leadership_and_optionally_deletes_marker() {
     on_each_server(|server, broker| {
-        let mut ours = Controller::open(&server.zookeeper.address, 17);
-        ours.claim().unwrap();
-        ours.release(false).unwrap();
+        let mut controller = Controller::open(&server.zookeeper.address, 17);
+        controller.claim().unwrap();
+        controller.release(false).unwrap();
         let released = znodes(server);
         assert!(!released.contains_key("/controller") && released.contains_key("/migration"));
-        let written = ours.apply(&[topic("orders")], None);
+        let written = controller.apply(&[topic("orders")], None);
         assert!(matches!(written, Err(WriteError::Fenced)), "{written:?}");
 
         broker.delete("/controller_epoch");
         elect(broker);
-        ours.release(true).unwrap();
-        let forgotten = znodes(server);
-        assert!(forgotten.contains_key("/controller") && !forgotten.contains_key("/migration"));
+        controller.release(true).unwrap();
+        let cleaned = znodes(server);
+        assert!(cleaned.contains_key("/controller") && !cleaned.contains_key("/migration"));
 
         let resumed = Controller::open(&server.zookeeper.address, 18).resume();
-        assert!(matches!(resumed, Err(WriteError::GivenBack)), "{resumed:?}");
-        assert_eq!(forgotten, znodes(server), "the brokers keep it");
+        assert!(matches!(resumed, Err(WriteError::RolledBack)), "{resumed:?}");
+        assert_eq!(cleaned, znodes(server), "a broker stays the controller");
     });
 }
 
 #[test]
-fn a_cluster_is_given_back_once_all_of_it_is_there_which_is_told_until_somebody_forgets_it() {
+fn rollback_requires_full_sync_and_is_marked_until_cleanup() {
     on_each_server(|server, _| {
-        let mut ours = Controller::open(&server.zookeeper.address, 17);
-        ours.claim().unwrap();
-        let early = ours.give_back(log_end(17, 900));
+        let mut controller = Controller::open(&server.zookeeper.address, 17);
+        controller.claim().unwrap();
+        let early = controller.roll_back(log_end(17, 900));
         assert!(matches!(early, Err(WriteError::Fenced)), "{early:?}");
-        ours.claim().unwrap();
-        ours.apply(&[topic("orders")], Some(log_end(17, 900))).unwrap();
-        ours.give_back(log_end(17, 900)).unwrap();
+        controller.claim().unwrap();
+        controller
+            .apply(&[topic("orders")], Some(log_end(17, 900)))
+            .unwrap();
+        controller.roll_back(log_end(17, 900)).unwrap();
         assert!(!znodes(server).contains_key("/controller"));
         let mut next = Controller::open(&server.zookeeper.address, 18);
         let resumed = next.resume();
-        assert!(matches!(resumed, Err(WriteError::GivenBack)), "{resumed:?}");
-        next.reclaim().unwrap();
+        assert!(matches!(resumed, Err(WriteError::RolledBack)), "{resumed:?}");
+        next.release_stale().unwrap();
         assert!(!znodes(server).contains_key("/migration"));
     });
 }
 
 #[test]
-fn without_a_broker_that_was_ever_controller_there_is_no_role_to_take() {
+fn claim_fails_without_controller_epoch() {
     let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
     let claimed = Controller::open(&server.zookeeper.address, 17).claim();
     assert!(
@@ -177,7 +179,7 @@ fn without_a_broker_that_was_ever_controller_there_is_no_role_to_take() {
 }
 
 #[test]
-fn zookeeper_3_4_which_takes_no_such_requests_is_refused_and_left_as_it_is() {
+fn zookeeper_3_4_is_rejected_and_left_unchanged() {
     let server = start(Product::Zookeeper, "3.4.14", &ZookeeperOptions::default());
     let broker = Writer::open(&server.zookeeper.address);
     elect(&broker);
@@ -187,7 +189,7 @@ fn zookeeper_3_4_which_takes_no_such_requests_is_refused_and_left_as_it_is() {
         .unwrap_err()
         .to_string();
     assert!(
-        claimed.contains("before ZooKeeper 3.5: upgrade them"),
+        claimed.contains("ZooKeeper 3.5 or later is required"),
         "{claimed}"
     );
     assert_eq!(before, znodes(&server));

@@ -1,28 +1,28 @@
-//! What the tests share: a sink that keeps everything, a way in, and a client that writes.
+//! Shared test helpers: a recording sink, connection options and a writing client.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
-use kraft_bridge_migration::capture::{Capture, CaptureError, Summary};
+use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureSummary};
 use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, LiveEnsemble, Outage};
 use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
 use tokio::runtime::Runtime;
 use zookeeper_client::{Acls, Client, CreateMode, Error};
 
-/// Payloads and stats by path.
+/// Data and stats by path.
 pub(crate) type Tree = BTreeMap<String, (Vec<u8>, Stat)>;
 
-/// Everything a sink got: by path as it was in the end, and in order as it came.
+/// A sink that records the final state by path, and the order of delivery.
 #[derive(Debug, Default)]
-pub(crate) struct Got {
+pub(crate) struct RecordingSink {
     pub(crate) order: Vec<String>,
     pub(crate) znodes: Tree,
     pub(crate) unreadable: BTreeMap<String, String>,
-    pub(crate) gone: Vec<String>,
+    pub(crate) deleted: Vec<String>,
 }
 
-impl ZnodeSink for Got {
+impl ZnodeSink for RecordingSink {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
         self.order.push(znode.path.to_owned());
         let known = (znode.data.to_vec(), znode.stat);
@@ -30,8 +30,8 @@ impl ZnodeSink for Got {
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.gone.push(path.to_owned());
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.deleted.push(path.to_owned());
         let below = format!("{path}/");
         self.znodes
             .retain(|other, _| other != path && !other.starts_with(&below));
@@ -44,7 +44,7 @@ impl ZnodeSink for Got {
     }
 }
 
-/// The plainest way to `servers`.
+/// Returns plaintext connection options for `servers`.
 pub(crate) fn options(servers: &str) -> ConnectOptions {
     ConnectOptions {
         servers: servers.to_owned(),
@@ -59,65 +59,65 @@ pub(crate) fn options(servers: &str) -> ConnectOptions {
     }
 }
 
-pub(crate) fn capture(options: ConnectOptions) -> Result<(Got, Summary), CaptureError> {
-    let mut got = Got::default();
-    let summary = LiveEnsemble::new(options).read(&mut got)?;
-    Ok((got, summary))
+pub(crate) fn capture(options: ConnectOptions) -> Result<(RecordingSink, CaptureSummary), CaptureError> {
+    let mut captured = RecordingSink::default();
+    let summary = LiveEnsemble::new(options).read(&mut captured)?;
+    Ok((captured, summary))
 }
 
-/// Captures, and does `what` when the first `znodes` have been delivered.
+/// Captures the tree, and runs `action` once `znodes` znodes have been delivered.
 pub(crate) fn capture_while(
     options: ConnectOptions,
     znodes: usize,
-    what: impl FnOnce() + Send,
-) -> Result<(Got, Summary), CaptureError> {
-    read_while(znodes, what, |sink| LiveEnsemble::new(options).read(sink))
+    action: impl FnOnce() + Send,
+) -> Result<(RecordingSink, CaptureSummary), CaptureError> {
+    read_while(znodes, action, |sink| LiveEnsemble::new(options).read(sink))
 }
 
-/// Reads, and does `what` when the first `znodes` have been delivered.
+/// Runs `read`, and runs `action` once `znodes` znodes have been delivered.
 pub(crate) fn read_while(
     znodes: usize,
-    what: impl FnOnce() + Send,
-    read: impl FnOnce(&mut dyn ZnodeSink) -> Result<Summary, CaptureError>,
-) -> Result<(Got, Summary), CaptureError> {
-    let mut during = During {
-        got: Got::default(),
-        left: znodes,
-        what: Some(what),
+    action: impl FnOnce() + Send,
+    read: impl FnOnce(&mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError>,
+) -> Result<(RecordingSink, CaptureSummary), CaptureError> {
+    let mut sink = InterruptingSink {
+        captured: RecordingSink::default(),
+        remaining: znodes,
+        action: Some(action),
     };
-    let summary = read(&mut during)?;
-    assert!(during.what.is_none(), "fewer than {znodes} znodes");
-    Ok((during.got, summary))
+    let summary = read(&mut sink)?;
+    assert!(sink.action.is_none(), "fewer than {znodes} znodes");
+    Ok((sink.captured, summary))
 }
 
-struct During<F> {
-    got: Got,
-    left: usize,
-    what: Option<F>,
+struct InterruptingSink<F> {
+    captured: RecordingSink,
+    remaining: usize,
+    action: Option<F>,
 }
 
-impl<F: FnOnce() + Send> ZnodeSink for During<F> {
+impl<F: FnOnce() + Send> ZnodeSink for InterruptingSink<F> {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        self.left = self.left.saturating_sub(1);
-        if self.left == 0
-            && let Some(what) = self.what.take()
+        self.remaining = self.remaining.saturating_sub(1);
+        if self.remaining == 0
+            && let Some(action) = self.action.take()
         {
-            // On a thread of its own: this one belongs to the capture's runtime.
-            std::thread::scope(|scope| scope.spawn(what).join()).unwrap();
+            // Use another thread, because this one belongs to the capture's runtime.
+            std::thread::scope(|scope| scope.spawn(action).join()).unwrap();
         }
-        self.got.znode(znode)
+        self.captured.znode(znode)
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.got.gone(path)
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.captured.deleted(path)
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        self.got.unreadable(path, reason)
+        self.captured.unreadable(path, reason)
     }
 }
 
-/// A server with its files in a directory that goes with it.
+/// A server with a temporary directory that is deleted on drop.
 pub(crate) struct Server {
     pub(crate) zookeeper: Zookeeper,
     pub(crate) dir: tempfile::TempDir,
@@ -129,12 +129,12 @@ pub(crate) fn start(product: Product, version: &str, options: &ZookeeperOptions)
     Server { zookeeper, dir }
 }
 
-/// The newest server.
+/// Starts a server of the newest version.
 pub(crate) fn start_newest() -> Server {
     start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default())
 }
 
-/// A client that writes, with a runtime of its own.
+/// A blocking client for test writes.
 pub(crate) struct Writer {
     runtime: Runtime,
     pub(crate) client: Client,
@@ -148,7 +148,7 @@ impl Writer {
         Writer { runtime, client }
     }
 
-    /// Creates persistent znodes, each parent before its children.
+    /// Creates persistent znodes. List each parent before its children.
     pub(crate) fn create<'a>(&self, znodes: impl IntoIterator<Item = (&'a str, &'a [u8])>) {
         self.create_with(CreateMode::Persistent, Acls::anyone_all(), znodes);
     }
@@ -179,7 +179,7 @@ impl Writer {
         self.runtime.block_on(self.client.set_data(path, data, None))
     }
 
-    /// How often a znode has been written.
+    /// Returns a znode's data version.
     pub(crate) fn version(&self, path: &str) -> i32 {
         let stat = self.runtime.block_on(self.client.check_stat(path));
         stat.unwrap().unwrap().version
@@ -189,14 +189,14 @@ impl Writer {
         self.runtime.block_on(self.client.delete(path, None)).unwrap();
     }
 
-    /// An ephemeral znode, which goes with this client.
+    /// Creates an ephemeral broker znode owned by this client.
     pub(crate) fn register_broker(&self, chroot: &str) {
         let broker = format!("{chroot}/brokers/ids/1");
         let znode = (broker.as_str(), b"{}".as_slice());
         self.create_with(CreateMode::Ephemeral, Acls::anyone_all(), [znode]);
     }
 
-    /// Something like a small Kafka cluster below `chroot` (empty for none).
+    /// Creates a tree like that of a small Kafka cluster under `chroot` (empty for none).
     pub(crate) fn fill(&self, chroot: &str, topics: usize) {
         let parents = [
             "/brokers",
@@ -237,18 +237,18 @@ impl Writer {
     }
 }
 
-/// The same paths, payloads and stats; tells the difference alone, for trees are large.
-pub(crate) fn assert_same(ours: &Tree, theirs: &Tree) {
-    let different: Vec<&String> = ours
+/// Asserts equal paths, data and stats. Prints only the differing paths, because trees are large.
+pub(crate) fn assert_same(actual: &Tree, expected: &Tree) {
+    let different: Vec<&String> = actual
         .keys()
-        .chain(theirs.keys())
-        .filter(|path| ours.get(*path) != theirs.get(*path))
+        .chain(expected.keys())
+        .filter(|path| actual.get(*path) != expected.get(*path))
         .take(5)
         .collect();
     assert!(different.is_empty(), "{different:?} differ");
 }
 
-/// Whether the paths came in subtree order, each once.
+/// Asserts that the paths are in subtree order, without duplicates.
 pub(crate) fn assert_in_order(order: &[String]) {
     let names = |path: &str| path.split('/').map(str::to_owned).collect::<Vec<_>>();
     for pair in order.windows(2) {

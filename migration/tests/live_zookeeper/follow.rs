@@ -1,34 +1,34 @@
-//! A cluster that is followed: after each catching up it is known as somebody who reads it afresh sees it.
+//! Following a cluster: after each catch-up, the sink must equal a fresh read.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
-use kraft_bridge_migration::capture::{Follow, Summary};
-use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, Follower};
+use kraft_bridge_migration::capture::{CaptureSummary, IncrementalCapture};
+use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, ZkFollower};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use tokio::runtime::Runtime;
 
-use crate::common::{Got, Server, Writer, assert_same, options, read_while, start};
+use crate::common::{RecordingSink, Server, Writer, assert_same, options, read_while, start};
 use crate::witness;
 
-/// What changes at random lies below it.
+/// The root of the randomly changed subtree.
 const TOP: &str = "/random";
-/// More than any client takes in at once without waiting.
+/// More events than a client buffers without blocking.
 const MANY: usize = 300;
-/// A server lets a session expire after two to twenty of its ticks, which last half a second.
+/// A server allows session timeouts of 2 to 20 ticks, and a tick is 500 ms.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug)]
 enum Change {
     Create(Index, &'static str),
     Set(Index, u8),
-    /// With all below it.
+    /// Deletes a subtree.
     Delete(Index),
-    /// Deleted with all below it, and created anew.
+    /// Deletes a subtree and recreates its root.
     Replace(Index),
 }
 
@@ -42,7 +42,7 @@ fn any_change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// Changes a tree at random, always in the same way.
+/// Applies a deterministic sequence of random changes to a tree.
 struct Changes {
     writer: Writer,
     paths: BTreeSet<String>,
@@ -50,7 +50,7 @@ struct Changes {
 }
 
 impl Changes {
-    fn below(server: &Server) -> Changes {
+    fn new(server: &Server) -> Changes {
         let writer = Writer::open(&server.zookeeper.address);
         writer.fill("", 100);
         writer.create([(TOP, b"".as_slice())]);
@@ -93,23 +93,23 @@ impl Changes {
 
     fn delete(&mut self, path: &str) {
         let below = format!("{path}/");
-        let doomed: Vec<String> = self
+        let subtree: Vec<String> = self
             .paths
             .iter()
             .filter(|other| *other == path || other.starts_with(&below))
             .cloned()
             .collect();
-        for path in doomed.iter().rev() {
+        for path in subtree.iter().rev() {
             self.writer.delete(path);
             self.paths.remove(path);
         }
     }
 }
 
-fn assert_known(got: &Got, summary: &Summary, server: &Server) {
+fn assert_up_to_date(captured: &RecordingSink, summary: &CaptureSummary, server: &Server) {
     let fresh = witness::dump(&server.zookeeper.address);
-    assert_same(&got.znodes, &fresh);
-    assert!(got.unreadable.is_empty());
+    assert_same(&captured.znodes, &fresh);
+    assert!(captured.unreadable.is_empty());
     let transactions = fresh.values().map(|(_, stat)| stat.mzxid.max(stat.pzxid));
     assert_eq!(summary.last_zxid, transactions.max().unwrap());
 }
@@ -122,23 +122,23 @@ fn through(proxy: &Proxy) -> ConnectOptions {
 }
 
 #[expect(clippy::disallowed_methods, reason = "sessions expire by time")]
-fn outlast_the_session() {
+fn wait_for_session_expiry() {
     std::thread::sleep(SESSION_TIMEOUT * 2);
 }
 
 fn follow(version: &str) {
     let server = start(Product::Zookeeper, version, &ZookeeperOptions::default());
-    let mut changes = Changes::below(&server);
-    let proxy = Proxy::to(&server.zookeeper.address).unwrap();
+    let mut changes = Changes::new(&server);
+    let proxy = Proxy::start(&server.zookeeper.address).unwrap();
     let mut followed = FollowedEnsemble::open(through(&proxy)).unwrap();
-    let nothing = BTreeSet::new();
+    let no_paths = BTreeSet::new();
 
     let during = || {
         changes.make(20);
         proxy.cut();
     };
-    let (mut got, summary) = read_while(200, during, |sink| followed.read(sink)).unwrap();
-    assert_known(&got, &summary, &server);
+    let (mut captured, summary) = read_while(200, during, |sink| followed.read(sink)).unwrap();
+    assert_up_to_date(&captured, &summary, &server);
 
     for round in 0..12 {
         changes.make(15);
@@ -148,71 +148,79 @@ fn follow(version: &str) {
             _ => {}
         }
         changes.make(15);
-        let summary = followed.catch_up(&nothing, &mut got).unwrap();
-        assert_known(&got, &summary, &server);
+        let summary = followed.catch_up(&no_paths, &mut captured).unwrap();
+        assert_up_to_date(&captured, &summary, &server);
     }
 
     proxy.close();
     changes.make(30);
-    outlast_the_session();
+    wait_for_session_expiry();
     changes.make(30);
     proxy.open();
-    let summary = followed.catch_up(&nothing, &mut got).unwrap();
-    assert_known(&got, &summary, &server);
+    let summary = followed.catch_up(&no_paths, &mut captured).unwrap();
+    assert_up_to_date(&captured, &summary, &server);
 
     changes.make(30);
-    let summary = followed.catch_up(&nothing, &mut got).unwrap();
-    assert_known(&got, &summary, &server);
+    let summary = followed.catch_up(&no_paths, &mut captured).unwrap();
+    assert_up_to_date(&captured, &summary, &server);
     followed.close();
 }
 
 #[test]
-fn a_cluster_is_followed_through_changes_cuts_and_an_expired_session() {
+fn follower_survives_disconnects_and_session_expiry() {
     follow("3.9.4");
 }
 
 #[test]
-fn servers_that_know_no_recursive_watch_are_followed_as_well() {
+fn follower_works_without_recursive_watch() {
     follow("3.4.14");
 }
 
 #[test]
-fn what_was_only_written_and_never_read_is_told_to_be_gone_though_the_watch_was_lost() {
+fn deletion_of_own_unread_write_is_seen_after_lost_watch() {
     let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
-    let proxy = Proxy::to(&server.zookeeper.address).unwrap();
+    let proxy = Proxy::start(&server.zookeeper.address).unwrap();
     let runtime = Runtime::new().unwrap();
-    let mut followed = runtime.block_on(Follower::open(through(&proxy))).unwrap();
-    let mut got = Got::default();
-    runtime.block_on(followed.read(&mut got)).unwrap();
+    let mut followed = runtime.block_on(ZkFollower::open(through(&proxy))).unwrap();
+    let mut captured = RecordingSink::default();
+    runtime.block_on(followed.read(&mut captured)).unwrap();
 
     writer.create([("/written", b"".as_slice())]);
-    followed.wrote("/written");
+    followed.record_write("/written");
     proxy.cut();
     writer.delete("/written");
-    let nothing = BTreeSet::new();
-    runtime.block_on(followed.catch_up(&nothing, &mut got)).unwrap();
-    assert!(got.gone.contains(&"/written".to_owned()), "{:?}", got.gone);
+    let no_paths = BTreeSet::new();
+    runtime
+        .block_on(followed.catch_up(&no_paths, &mut captured))
+        .unwrap();
+    assert!(
+        captured.deleted.contains(&"/written".to_owned()),
+        "{:?}",
+        captured.deleted
+    );
     runtime.block_on(followed.close());
 }
 
 #[test]
-fn what_was_written_is_read_back_only_where_others_have_written_too() {
+fn own_writes_are_reread_only_if_others_wrote_too() {
     let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
     let runtime = Runtime::new().unwrap();
     let mut followed = runtime
-        .block_on(Follower::open(options(&server.zookeeper.address)))
+        .block_on(ZkFollower::open(options(&server.zookeeper.address)))
         .unwrap();
     let mut catch_up = |written: &[&str]| {
-        written.iter().for_each(|path| followed.wrote(path));
-        let mut got = Got::default();
-        let nothing = BTreeSet::new();
-        runtime.block_on(followed.catch_up(&nothing, &mut got)).unwrap();
-        got
+        written.iter().for_each(|path| followed.record_write(path));
+        let mut captured = RecordingSink::default();
+        let no_paths = BTreeSet::new();
+        runtime
+            .block_on(followed.catch_up(&no_paths, &mut captured))
+            .unwrap();
+        captured
     };
     catch_up(&[]);
-    // What comes now was told under the watch.
+    // Later changes are reported by the watch.
     catch_up(&[]);
 
     for path in ["/own", "/gone", "/shared"] {
@@ -221,7 +229,7 @@ fn what_was_written_is_read_back_only_where_others_have_written_too() {
     }
     writer.delete("/gone");
     writer.set("/shared", b"3");
-    let got = catch_up(&["/own", "/own", "/gone", "/gone", "/gone", "/shared", "/shared"]);
-    assert!(got.gone.is_empty(), "{:?}", got.gone);
-    assert_eq!(got.znodes.keys().collect::<Vec<_>>(), ["/", "/shared"]);
+    let captured = catch_up(&["/own", "/own", "/gone", "/gone", "/gone", "/shared", "/shared"]);
+    assert!(captured.deleted.is_empty(), "{:?}", captured.deleted);
+    assert_eq!(captured.znodes.keys().collect::<Vec<_>>(), ["/", "/shared"]);
 }

@@ -1,25 +1,25 @@
-//! Servers that go while they are read.
+//! Servers that fail during a read.
 
 use std::time::Duration;
 
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
 
-use crate::common::{Got, Writer, assert_in_order, assert_same, capture_while, options, start};
+use crate::common::{RecordingSink, Writer, assert_in_order, assert_same, capture_while, options, start};
 use crate::witness;
 
-/// The one that a session is open with, beside those of `writer`.
+/// Returns the index of the server that has a client session.
 fn index_of_server_in_use(servers: &[Zookeeper]) -> usize {
     let has_session = |server: &Zookeeper| server.four_letter_word("cons").unwrap().contains("sid=");
     servers.iter().position(has_session).expect("a session is open")
 }
 
-fn first_delivery_in_order(got: &Got, znodes: usize) -> &[String] {
-    &got.order[..znodes]
+fn first_delivery_in_order(captured: &RecordingSink, znodes: usize) -> &[String] {
+    &captured.order[..znodes]
 }
 
 #[test]
-fn the_loss_of_a_server_in_the_middle_is_survived() {
+fn capture_survives_loss_of_a_server() {
     let dir = tempfile::tempdir().unwrap();
     let mut servers = Zookeeper::start_ensemble(
         Product::Kafka,
@@ -33,20 +33,20 @@ fn the_loss_of_a_server_in_the_middle_is_survived() {
     Writer::open(&connect).fill("", 1000);
     let mut options = options(&connect);
     options.znodes_per_second = Some(10_000);
-    let (got, summary) = capture_while(options, 2000, || {
+    let (captured, summary) = capture_while(options, 2000, || {
         let index = index_of_server_in_use(&servers);
         servers.remove(index).kill().unwrap();
     })
     .unwrap();
     assert_eq!(servers.len(), 2);
-    assert!(got.unreadable.is_empty() && summary.znodes > 8000);
-    assert_in_order(first_delivery_in_order(&got, 8000));
-    assert_same(&got.znodes, &witness::dump(&servers[0].address));
+    assert!(captured.unreadable.is_empty() && summary.znodes > 8000);
+    assert_in_order(first_delivery_in_order(&captured, 8000));
+    assert_same(&captured.znodes, &witness::dump(&servers[0].address));
     assert!(summary.consistent_cut);
 }
 
 #[test]
-fn an_expired_session_is_followed_by_a_new_one() {
+fn expired_session_is_replaced() {
     let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
     Writer::open(&server.zookeeper.address).fill("", 300);
     let dir = server.dir;
@@ -58,7 +58,7 @@ fn an_expired_session_is_followed_by_a_new_one() {
         .unwrap()
         .parse()
         .unwrap();
-    let again = ZookeeperOptions {
+    let same_port = ZookeeperOptions {
         port: Some(port),
         ..ZookeeperOptions::default()
     };
@@ -66,20 +66,20 @@ fn an_expired_session_is_followed_by_a_new_one() {
     options.session_timeout = Duration::from_secs(1);
     options.znodes_per_second = Some(5000);
     let mut restarted = None;
-    let (got, summary) = capture_while(options, 500, || {
+    let (captured, summary) = capture_while(options, 500, || {
         server.zookeeper.kill().unwrap();
-        // Longer than the session lasts without a server.
+        // Sleep past the session timeout.
         #[expect(clippy::disallowed_methods, reason = "sessions expire by time")]
         std::thread::sleep(Duration::from_secs(3));
-        restarted = Some(Zookeeper::start(Product::Zookeeper, "3.9.4", dir.path(), &again).unwrap());
+        restarted = Some(Zookeeper::start(Product::Zookeeper, "3.9.4", dir.path(), &same_port).unwrap());
     })
     .unwrap();
-    assert!(got.unreadable.is_empty() && summary.consistent_cut);
-    assert_same(&got.znodes, &witness::dump(&restarted.unwrap().address));
+    assert!(captured.unreadable.is_empty() && summary.consistent_cut);
+    assert_same(&captured.znodes, &witness::dump(&restarted.unwrap().address));
 }
 
 #[test]
-fn servers_that_never_come_back_end_the_capture_and_are_named() {
+fn capture_fails_and_names_servers_that_stay_down() {
     let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
     let address = server.zookeeper.address.clone();
     Writer::open(&address).fill("", 300);

@@ -1,18 +1,18 @@
-//! Real ZooKeeper servers, from the oldest that Kafka still meets to the newest: captured, and written to.
+//! Capture and write tests against real ZooKeeper servers, from the oldest used with Kafka to the newest.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod changes;
 mod claims;
 mod common;
-mod controlling;
+mod consistency;
+mod controller;
+mod errors;
 mod follow;
 mod limits;
-mod logins;
 mod losses;
-mod lost_answers;
-mod refused;
-mod same;
+mod lost_responses;
+mod sasl;
 mod tls;
 mod unwatched;
 mod witness;

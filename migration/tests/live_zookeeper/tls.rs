@@ -1,4 +1,4 @@
-//! TLS with the brokers' own key stores.
+//! TLS connections with the brokers' key stores.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -12,11 +12,11 @@ use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, TlsOptions};
 use kraft_bridge_protocol::Secret;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
-use crate::common::{Got, Server, Writer, capture, options, start};
+use crate::common::{RecordingSink, Server, Writer, capture, options, start};
 
 const PASSWORD: &str = "made-up-secret";
 
-/// A server that takes TLS on one port and clear text on another, which the tests write through.
+/// Starts a server with a TLS port, and a plaintext port that the tests write through.
 fn start_tls(
     client_auth: &str,
     kind: &str,
@@ -76,7 +76,7 @@ fn assert_unreachable(mut options: ConnectOptions) {
     }
 }
 
-/// Key and trust stores in PEM, signed by an authority of their own.
+/// PEM key and trust stores, signed by their own CA.
 struct Pem {
     dir: tempfile::TempDir,
 }
@@ -86,15 +86,15 @@ impl Pem {
         let pem = Pem {
             dir: tempfile::tempdir().unwrap(),
         };
-        let mut authority = CertificateParams::new(Vec::new()).unwrap();
-        authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().unwrap()).unwrap();
-        std::fs::write(pem.file("authority.pem"), authority.pem()).unwrap();
+        let mut ca = CertificateParams::new(Vec::new()).unwrap();
+        ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate().unwrap()).unwrap();
+        std::fs::write(pem.file("authority.pem"), ca.pem()).unwrap();
         for (owner, name) in [("server", server_name), ("client", "client")] {
             let key = KeyPair::generate().unwrap();
             let certificate = CertificateParams::new(vec![name.to_owned()])
                 .unwrap()
-                .signed_by(&key, &authority)
+                .signed_by(&key, &ca)
                 .unwrap();
             let text = key.serialize_pem() + &certificate.pem();
             std::fs::write(pem.file(&format!("{owner}.pem")), text).unwrap();
@@ -121,12 +121,12 @@ impl Pem {
 }
 
 #[test]
-fn a_server_is_verified_against_the_trust_store() {
+fn server_is_verified_against_trust_store() {
     let (pem, other) = (Pem::new("127.0.0.1"), Pem::new("127.0.0.1"));
     let (_server, mut options) = pem.start("none");
     options.tls = tls(pem.material("authority.pem"), None);
-    let (got, _) = capture(options.clone()).unwrap();
-    assert!(got.znodes.contains_key("/brokers/topics/topic-19"));
+    let (captured, _) = capture(options.clone()).unwrap();
+    assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 
     options.tls = tls(other.material("authority.pem"), None);
     assert_unreachable(options.clone());
@@ -136,7 +136,7 @@ fn a_server_is_verified_against_the_trust_store() {
 }
 
 #[test]
-fn a_server_whose_certificate_names_another_host_is_refused() {
+fn certificate_for_another_host_is_rejected() {
     let pem = Pem::new("zookeeper.example");
     let (_server, mut options) = pem.start("none");
     options.tls = tls(pem.material("authority.pem"), None);
@@ -144,33 +144,33 @@ fn a_server_whose_certificate_names_another_host_is_refused() {
 }
 
 #[test]
-fn both_sides_are_verified_with_pem_key_stores() {
+fn mutual_tls_works_with_pem_stores() {
     let pem = Pem::new("127.0.0.1");
     let (_server, mut options) = pem.start("need");
     options.tls = tls(pem.material("authority.pem"), pem.material("client.pem"));
-    let (got, _) = capture(options.clone()).unwrap();
-    assert!(got.znodes.contains_key("/brokers/topics/topic-19"));
+    let (captured, _) = capture(options.clone()).unwrap();
+    assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 
     options.tls = tls(pem.material("authority.pem"), None);
     assert_unreachable(options);
 }
 
 #[test]
-fn a_session_that_is_opened_anew_is_by_the_stores_as_they_are_then() {
+fn new_session_reloads_key_stores() {
     let (pem, renewed) = (Pem::new("127.0.0.1"), Pem::new("127.0.0.1"));
     let (mut server, mut options) = pem.start("need");
     options.tls = tls(pem.material("authority.pem"), pem.material("client.pem"));
     let mut followed = FollowedEnsemble::open(options).unwrap();
-    let mut got = Got::default();
-    followed.read(&mut got).unwrap();
+    let mut captured = RecordingSink::default();
+    followed.read(&mut captured).unwrap();
 
     for store in ["authority.pem", "server.pem", "client.pem"] {
         std::fs::copy(renewed.file(store), pem.file(store)).unwrap();
     }
-    Zookeeper::revive(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
+    Zookeeper::kill_and_restart(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
     Writer::open(&server.zookeeper.address).create([("/new", b"".as_slice())]);
-    followed.catch_up(&BTreeSet::new(), &mut got).unwrap();
-    assert!(got.znodes.contains_key("/new"));
+    followed.catch_up(&BTreeSet::new(), &mut captured).unwrap();
+    assert!(captured.znodes.contains_key("/new"));
     followed.close();
 }
 
@@ -198,13 +198,13 @@ fn keytool(dir: &Path, store: &str, arguments: &[&str]) {
 }
 
 #[test]
-fn both_sides_are_verified_with_pkcs12_key_stores() {
+fn mutual_tls_works_with_pkcs12_stores() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();
     for (owner, trusted_by) in [("server", "client-trust.p12"), ("client", "server-trust.p12")] {
         let store = format!("{owner}.p12");
         let name = format!("CN={owner}");
-        let make = [
+        let generate = [
             "-genkeypair",
             "-keyalg",
             "EC",
@@ -215,7 +215,7 @@ fn both_sides_are_verified_with_pkcs12_key_stores() {
             "-alias",
             owner,
         ];
-        keytool(dir, &store, &make);
+        keytool(dir, &store, &generate);
         keytool(
             dir,
             &store,
@@ -235,8 +235,8 @@ fn both_sides_are_verified_with_pkcs12_key_stores() {
     );
     let store = |name: &str, password| material(&dir.join(name), KeyMaterialKind::Pkcs12, Some(password));
     options.tls = tls(store("client-trust.p12", PASSWORD), store("client.p12", PASSWORD));
-    let (got, _) = capture(options.clone()).unwrap();
-    assert!(got.znodes.contains_key("/brokers/topics/topic-19"));
+    let (captured, _) = capture(options.clone()).unwrap();
+    assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 
     options.tls = tls(store("client-trust.p12", "open-sesame"), None);
     let error = capture(options).unwrap_err().to_string();

@@ -1,8 +1,8 @@
 //! An independent client's view of a live tree.
 //!
-//! `zookeeper-async` is good for that, and for no more: it pairs replies with requests by the order in which they
-//! arrive, replaces an expired session silently, and knows neither multi-reads nor sync, TLS or SASL. So every dump has a
-//! connection of its own and one request in flight.
+//! `zookeeper-async` is suitable only for this: it matches responses to requests by arrival order, silently
+//! replaces an expired session, and supports no multi-reads, sync, TLS or SASL. Each dump therefore uses its
+//! own connection with one request in flight.
 
 use std::time::Duration;
 
@@ -11,16 +11,16 @@ use zookeeper_async::{WatchedEvent, Watcher, ZooKeeper};
 
 use crate::common::Tree;
 
-struct Deaf;
+struct NoopWatcher;
 
-impl Watcher for Deaf {
+impl Watcher for NoopWatcher {
     fn handle(&self, _: WatchedEvent) {}
 }
 
-/// Everything but ZooKeeper's own, read one by one over a fresh connection.
+/// Reads the whole tree except `/zookeeper`, one znode at a time over a new connection.
 pub(crate) fn dump(server: &str) -> Tree {
     tokio::runtime::Runtime::new().unwrap().block_on(async {
-        let client = ZooKeeper::connect(server, Duration::from_secs(10), Deaf)
+        let client = ZooKeeper::connect(server, Duration::from_secs(10), NoopWatcher)
             .await
             .unwrap();
         let (mut znodes, mut next) = (Tree::new(), vec!["/".to_owned()]);

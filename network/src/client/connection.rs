@@ -1,11 +1,11 @@
-//! One connection to one server: encrypted and logged in as configured, one request at a time.
+//! A connection to one server, with TLS and SASL as configured and one request in flight.
 //!
 //! ```text
 //!  TCP ─▶ [TLS] ─▶ ApiVersions ─▶ [SaslHandshake, SaslAuthenticate …] ─▶ requests
 //! ```
 //!
-//! Nothing here has a limit in time but the attempt to reach an address: who asks sets it, by [`within`], and gives up the
-//! connection when it has passed.
+//! Only the TCP connect has a built-in timeout. The caller applies all others with [`with_timeout`] and drops
+//! the connection when one expires.
 //!
 //! Source: the protocol guide; KIP-511 (ApiVersions and its fallback).
 
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kraft_bridge_config::{ClientConfig, ClientTls, Login};
+use kraft_bridge_config::{ClientConfig, ClientTls, SaslCredentials};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::{
@@ -25,122 +25,131 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 
-use super::sasl::log_in;
+use super::sasl::authenticate;
 use crate::error::ConnectionError;
 use crate::stream::{BoxedStream, open_stream, read_frame};
-use crate::tls::{TlsError, connector, renewed_connector};
+use crate::tls::{TlsError, connector, reloading_connector};
 
-/// Version in which a server is asked first what it speaks. Only this one shows features whose lowest level is 0.
-const API_VERSIONS_FIRST: i16 = 4;
-/// What is asked again with, at least: every release with a quorum knows it.
-const API_VERSIONS_LOWEST: i16 = 3;
+/// ApiVersions version that is tried first. Only version 4 lists features whose minimum level is 0.
+const API_VERSIONS_MAX: i16 = 4;
+/// Lowest ApiVersions version to fall back to. Every release with KRaft supports it.
+const API_VERSIONS_MIN: i16 = 3;
 const API_VERSIONS_KEY: i16 = 18;
-/// Longest wait for a TCP connection: that of a JVM's clients (`socket.connection.setup.timeout.ms`). A host that was away and is
-/// back would hear only of the next attempt.
-const CONNECTING_MAX: Duration = Duration::from_secs(10);
-/// How much of a login's time is used: a request that is on its way when the time is over is not answered.
-const LOGIN_USED_PERCENT: u32 = 85;
+/// TCP connect timeout, as in the Java client (`socket.connection.setup.timeout.ms`). A host that was down
+/// only sees the next attempt.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Share of the SASL session lifetime after which to reconnect. A request in flight at expiry gets no
+/// response.
+const SESSION_USAGE_PERCENT: u32 = 85;
 
-/// How connections are opened.
+/// Settings for opening connections.
 #[derive(Clone)]
-pub struct Settings {
+pub struct ConnectionSettings {
     pub(super) client_id: String,
+    /// `request.timeout.ms`: how long to wait for a response.
     pub request_timeout: Duration,
-    /// Whether a server that is no controller is one that was named by mistake.
-    pub wants_controllers: bool,
+    /// Whether to reject a server that is not a controller.
+    pub requires_controller: bool,
     tls: Option<watch::Receiver<TlsConnector>>,
-    login: Option<Login>,
+    credentials: Option<SaslCredentials>,
 }
 
-impl Settings {
-    /// Reads the stores that the configuration names.
+impl ConnectionSettings {
+    /// Loads the configured key store and trust store.
     ///
     /// # Errors
     ///
-    /// [`TlsError`] naming the store that is of no use.
-    pub fn new(config: &ClientConfig) -> Result<Settings, TlsError> {
-        Settings::with(config, |tls| Ok(watch::channel(connector(tls)?).1))
+    /// [`TlsError`] naming the invalid store.
+    pub fn new(config: &ClientConfig) -> Result<ConnectionSettings, TlsError> {
+        ConnectionSettings::with_connector(config, |tls| Ok(watch::channel(connector(tls)?).1))
     }
 
-    /// Reads them again whenever they are replaced, for who runs for long. Must be called on a tokio runtime, if there are any.
+    /// Like [`ConnectionSettings::new`], but reloads the stores when they change. With TLS, must be called on
+    /// a tokio runtime.
     ///
     /// # Errors
     ///
-    /// As [`Settings::new`].
-    pub(super) fn renewed(config: &ClientConfig) -> Result<Settings, TlsError> {
-        Settings::with(config, renewed_connector)
+    /// Same as [`ConnectionSettings::new`].
+    pub(super) fn reloading(config: &ClientConfig) -> Result<ConnectionSettings, TlsError> {
+        ConnectionSettings::with_connector(config, reloading_connector)
     }
 
-    fn with(
+    fn with_connector(
         config: &ClientConfig,
         connector: impl Fn(&ClientTls) -> Result<watch::Receiver<TlsConnector>, TlsError>,
-    ) -> Result<Settings, TlsError> {
-        Ok(Settings {
+    ) -> Result<ConnectionSettings, TlsError> {
+        Ok(ConnectionSettings {
             client_id: config.client_id.clone(),
             request_timeout: config.request_timeout,
-            wants_controllers: true,
+            requires_controller: true,
             tls: config.tls.as_ref().map(connector).transpose()?,
-            login: config.login.clone(),
+            credentials: config.credentials.clone(),
         })
     }
 }
 
-/// A connection that requests can be sent on.
-pub struct Connection {
+/// An open connection that is ready for requests.
+pub struct ClientConnection {
     stream: BoxedStream,
     client_id: String,
     correlation_id: i32,
-    /// What the server said of itself when the connection was opened.
-    spoken: ApiVersionsResponse,
-    /// Lowest and highest version of each API that the server speaks.
+    /// The ApiVersions response received when the connection was opened.
+    api_versions: ApiVersionsResponse,
+    /// Minimum and maximum version that the server supports, by API key.
     versions: BTreeMap<i16, (i16, i16)>,
-    /// When another login is due, if the server wants that (`connections.max.reauth.ms`).
-    renewal: Option<Instant>,
+    /// When to authenticate again, or `None` if sessions do not expire (`connections.max.reauth.ms`).
+    reauth_deadline: Option<Instant>,
 }
 
-impl Connection {
-    /// Opens a connection, finds out what the server speaks, and logs in.
+impl ClientConnection {
+    /// Connects, negotiates API versions and authenticates.
     ///
     /// # Errors
     ///
-    /// [`ConnectionError`], which says what to do about it.
-    pub async fn open(server: &Endpoint, settings: &Settings) -> Result<Connection, ConnectionError> {
-        let limit = settings.request_timeout.min(CONNECTING_MAX);
+    /// [`ConnectionError`] if any of these steps fails.
+    pub async fn open(
+        server: &Endpoint,
+        settings: &ConnectionSettings,
+    ) -> Result<ClientConnection, ConnectionError> {
+        let limit = settings.request_timeout.min(CONNECT_TIMEOUT);
         let connector = settings.tls.as_ref().map(|tls| tls.borrow().clone());
-        let mut connection = Connection {
+        let mut connection = ClientConnection {
             stream: open_stream(server, connector.as_ref(), limit).await?,
             client_id: settings.client_id.clone(),
             correlation_id: 0,
-            spoken: ApiVersionsResponse::default(),
+            api_versions: ApiVersionsResponse::default(),
             versions: BTreeMap::new(),
-            renewal: None,
+            reauth_deadline: None,
         };
-        connection.ask_for_versions().await?;
-        if let Some(login) = &settings.login {
-            let lifetime = log_in(&mut connection, login).await?;
-            connection.renewal = lifetime.map(|time| Instant::now() + time * LOGIN_USED_PERCENT / 100);
+        connection.negotiate_versions().await?;
+        if let Some(credentials) = &settings.credentials {
+            let lifetime = authenticate(&mut connection, credentials).await?;
+            connection.reauth_deadline =
+                lifetime.map(|time| Instant::now() + time * SESSION_USAGE_PERCENT / 100);
         }
         let is_controller = connection.versions.contains_key(&key::<FetchSnapshotRequest>());
-        if settings.wants_controllers && !is_controller {
-            return Err(ConnectionError::NoController);
+        if settings.requires_controller && !is_controller {
+            return Err(ConnectionError::NotAController);
         }
         Ok(connection)
     }
 
-    /// What the server said of itself when the connection was opened: its APIs and features.
-    pub(super) fn spoken(&self) -> &ApiVersionsResponse {
-        &self.spoken
+    /// Returns the APIs and features that the server reported when the connection was opened.
+    pub(super) fn api_versions(&self) -> &ApiVersionsResponse {
+        &self.api_versions
     }
 
-    /// Whether the login is about to end: the server hangs up on the next request after that.
-    pub fn is_to_be_renewed(&self) -> bool {
-        self.renewal.is_some_and(|renewal| renewal <= Instant::now())
+    /// Returns whether the SASL session is about to expire. After expiry, the server disconnects on the next
+    /// request.
+    pub fn is_expiring(&self) -> bool {
+        self.reauth_deadline
+            .is_some_and(|reauth_deadline| reauth_deadline <= Instant::now())
     }
 
-    async fn ask_for_versions(&mut self) -> Result<(), ConnectionError> {
-        let response = match self.versions_in(API_VERSIONS_FIRST).await? {
+    async fn negotiate_versions(&mut self) -> Result<(), ConnectionError> {
+        let response = match self.send_api_versions(API_VERSIONS_MAX).await? {
             response if response.error_code == ErrorCode::UnsupportedVersion => {
-                self.versions_in(fallback(&response)?).await?
+                self.send_api_versions(fallback_version(&response)?).await?
             }
             response => response,
         };
@@ -152,11 +161,11 @@ impl Connection {
             .iter()
             .map(|api| (api.api_key, (api.min_version, api.max_version)))
             .collect();
-        self.spoken = response;
+        self.api_versions = response;
         Ok(())
     }
 
-    async fn versions_in(&mut self, version: i16) -> Result<ApiVersionsResponse, ConnectionError> {
+    async fn send_api_versions(&mut self, version: i16) -> Result<ApiVersionsResponse, ConnectionError> {
         let request = ApiVersionsRequest {
             client_software_name: env!("CARGO_PKG_NAME").to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -164,77 +173,80 @@ impl Connection {
         };
         let id = self.next_id();
         let frame = request_frame(&request, version, id, Some(&self.client_id))?;
-        let content = self.exchange(&frame).await?;
-        // A server that does not know the version says so in version 0, whatever it was asked in.
-        match decode_response::<ApiVersionsRequest>(&content, 0, id) {
+        let payload = self.exchange(&frame).await?;
+        // A server that does not support the request version responds in version 0.
+        match decode_response::<ApiVersionsRequest>(&payload, 0, id) {
             Ok(response) if response.error_code == ErrorCode::UnsupportedVersion => Ok(response),
-            _ => Ok(decode_response::<ApiVersionsRequest>(&content, version, id)?),
+            _ => Ok(decode_response::<ApiVersionsRequest>(&payload, version, id)?),
         }
     }
 
-    /// Sends a request in the highest version that both sides know, and waits for its answer.
+    /// Sends a request in the highest common version and waits for the response.
     ///
     /// # Errors
     ///
-    /// [`ConnectionError`]; unless it [was not sent](ConnectionError::was_not_sent), the connection is of no use
-    /// afterwards. It is of no use either when the answer is not waited for.
-    pub async fn ask<R: Request>(&mut self, request: &R) -> Result<R::Response, ConnectionError> {
+    /// [`ConnectionError`]. The connection is unusable afterwards unless the request [was not
+    /// sent](ConnectionError::was_not_sent). Dropping the future also leaves it unusable.
+    pub async fn send<R: Request>(&mut self, request: &R) -> Result<R::Response, ConnectionError> {
         let version = self.version(R::NAME, key::<R>(), R::VERSIONS.into_inner())?;
         let id = self.next_id();
         let frame = request_frame(request, version, id, Some(&self.client_id))
-            .map_err(|error| self.not_encoded(R::NAME, key::<R>(), error))?;
-        let content = self.exchange(&frame).await?;
-        Ok(decode_response::<R>(&content, version, id)?)
+            .map_err(|error| self.encode_error(R::NAME, key::<R>(), error))?;
+        let payload = self.exchange(&frame).await?;
+        Ok(decode_response::<R>(&payload, version, id)?)
     }
 
-    /// As [`Connection::ask`], whatever the request.
+    /// Like [`ClientConnection::send`], for a request whose type is only known at run time.
     ///
     /// # Errors
     ///
-    /// As [`Connection::ask`].
-    pub(super) async fn ask_any(&mut self, request: &AnyRequest) -> Result<AnyResponse, ConnectionError> {
+    /// Same as [`ClientConnection::send`].
+    pub(super) async fn send_any(&mut self, request: &AnyRequest) -> Result<AnyResponse, ConnectionError> {
         let api = request.api();
-        let key = i16::try_from(api.key).expect("keys of APIs are small");
-        let known = api.known.clone().expect("whatever can be built is known");
+        let key = i16::try_from(api.key).expect("API keys fit into i16");
+        let known = api
+            .known
+            .clone()
+            .expect("every constructible request has supported versions");
         let version = self.version(api.name, key, known.into_inner())?;
         let id = self.next_id();
         let frame = request
             .frame(version, id, Some(&self.client_id))
-            .map_err(|error| self.not_encoded(api.name, key, error))?;
-        let content = self.exchange(&frame).await?;
-        Ok(request.decode_response(&content, version, id)?)
+            .map_err(|error| self.encode_error(api.name, key, error))?;
+        let payload = self.exchange(&frame).await?;
+        Ok(request.decode_response(&payload, version, id)?)
     }
 
-    /// Highest version of an API that both sides know.
-    fn version(&self, api: &'static str, key: i16, ours: (i16, i16)) -> Result<i16, ConnectionError> {
-        let none = || ConnectionError::NoCommonVersion {
+    /// Returns the highest version of an API that both client and server support.
+    fn version(&self, api: &'static str, key: i16, supported: (i16, i16)) -> Result<i16, ConnectionError> {
+        let unsupported = || ConnectionError::NoCommonVersion {
             api,
-            theirs: self.range(key),
-            lacks: None,
+            server_versions: self.version_range(key),
+            missing_field: None,
         };
-        let (lowest, highest) = self.versions.get(&key).ok_or_else(none)?;
-        let version = *highest.min(&ours.1);
-        match version >= *lowest.max(&ours.0) {
+        let (lowest, highest) = self.versions.get(&key).ok_or_else(unsupported)?;
+        let version = *highest.min(&supported.1);
+        match version >= *lowest.max(&supported.0) {
             true => Ok(version),
-            false => Err(none()),
+            false => Err(unsupported()),
         }
     }
 
-    /// The versions of an API that the server speaks, in words.
-    fn range(&self, key: i16) -> String {
+    /// Formats the server's version range for an API.
+    fn version_range(&self, key: i16) -> String {
         match self.versions.get(&key) {
             None => "(none)".to_owned(),
             Some((lowest, highest)) => format!("{lowest} to {highest}"),
         }
     }
 
-    /// A field that may not be left out has no place in the version: it would take a newer one.
-    fn not_encoded(&self, api: &'static str, key: i16, error: EncodeError) -> ConnectionError {
+    /// Converts an encoding error. A required field that the version lacks means that the server is too old.
+    fn encode_error(&self, api: &'static str, key: i16, error: EncodeError) -> ConnectionError {
         match error {
             EncodeError::FieldNotInVersion { field, .. } => ConnectionError::NoCommonVersion {
                 api,
-                theirs: self.range(key),
-                lacks: Some(field),
+                server_versions: self.version_range(key),
+                missing_field: Some(field),
             },
             error => ConnectionError::Request(error),
         }
@@ -251,39 +263,39 @@ impl Connection {
         Ok(read_frame(&mut self.stream).await?.into())
     }
 
-    /// Waits, while nothing is asked, until the connection breaks, and says how. May be given up at any moment.
-    pub(super) async fn broken(&mut self) -> ConnectionError {
+    /// Waits until an idle connection fails and returns the cause. Cancel safe.
+    pub(super) async fn closed(&mut self) -> ConnectionError {
         let mut byte = [0];
         match self.stream.read(&mut byte).await {
-            Ok(0) => ConnectionError::HungUp,
-            Ok(_) => ConnectionError::Unasked,
+            Ok(0) => ConnectionError::Closed,
+            Ok(_) => ConnectionError::UnsolicitedData,
             Err(error) => error.into(),
         }
     }
 }
 
 fn key<R: Request>() -> i16 {
-    i16::try_from(R::KEY).expect("keys of APIs are small")
+    i16::try_from(R::KEY).expect("API keys fit into i16")
 }
 
-/// The version to ask again with, of those that a server listed which did not know the first.
-fn fallback(response: &ApiVersionsResponse) -> Result<i16, ConnectionError> {
-    let theirs = response
+/// Returns the ApiVersions version to retry with after the server rejected the first one.
+fn fallback_version(response: &ApiVersionsResponse) -> Result<i16, ConnectionError> {
+    let server_range = response
         .api_keys
         .iter()
         .find(|api| api.api_key == API_VERSIONS_KEY);
-    let version = theirs.map(|api| api.max_version.min(API_VERSIONS_FIRST));
+    let version = server_range.map(|api| api.max_version.min(API_VERSIONS_MAX));
     version
-        .filter(|version| (API_VERSIONS_LOWEST..API_VERSIONS_FIRST).contains(version))
+        .filter(|version| (API_VERSIONS_MIN..API_VERSIONS_MAX).contains(version))
         .ok_or(ConnectionError::Versions(ErrorCode::UnsupportedVersion))
 }
 
-/// What `work` comes to, if it does so in time.
+/// Runs `work` with a timeout.
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Timeout`], or that of `work`.
-pub async fn within<T>(
+/// [`ConnectionError::Timeout`], or the error of `work`.
+pub async fn with_timeout<T>(
     limit: Duration,
     work: impl Future<Output = Result<T, ConnectionError>>,
 ) -> Result<T, ConnectionError> {

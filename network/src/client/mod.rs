@@ -1,22 +1,22 @@
-//! A client of a live quorum: it logs in as Kafka's own clients do, and asks.
+//! Kafka protocol clients, which connect and authenticate like Apache Kafka's clients.
 //!
 //! ```text
-//!  QuorumUri, ClientConfig ─▶ LiveQuorum ─┐  a reader: raft's Observer says whom to ask what
-//!  QuorumUri, ClientConfig ─▶ describe ───┤  a visitor: asks the leader how the quorum fares
-//!  QuorumUri, ClientConfig ─▶ migration ──┤  an operator: how a migration stands, and its end
-//!  ClientConfig ────────────▶ BrokerClient┤  the data check: offsets of partitions and groups
-//!  KafkaConfig::peers ──────▶ Peers ──────┤  a node: its quorum's machine says so
-//!  KafkaConfig::brokers ────▶ Peers ──────┤  a controller that leads brokers in ZooKeeper mode
-//!                                         └─▶ Connection: TCP, TLS, ApiVersions, SASL, then request after request
+//!  QuorumUri, ClientConfig ─▶ LiveQuorum ─┐  reads the metadata log, driven by raft's Observer
+//!  QuorumUri, ClientConfig ─▶ describe ───┤  gets the quorum status from the leader
+//!  QuorumUri, ClientConfig ─▶ migration ──┤  describes, finalizes or rolls back a migration
+//!  ClientConfig ────────────▶ BrokerClient┤  reads partition and group offsets for the data check
+//!  KafkaConfig::peers ──────▶ PeerPool ───┤  sends Raft requests to other controllers
+//!  KafkaConfig::brokers ────▶ PeerPool ───┤  sends control requests to brokers in ZooKeeper mode
+//!                                         └─▶ Connection: TCP, TLS, ApiVersions, SASL, then requests
 //! ```
 //!
-//! Only here does the program open a connection to Kafka. Nothing is written but by a node that serves, or by an operator
-//! who ends a migration: of all requests,
-//! a [`LiveQuorum`] knows those that log in and those that fetch, and [`describe_quorum`] those that ask.
+//! All connections to Kafka are opened here. Only a running controller and the commands that finalize or roll
+//! back a migration modify state: [`LiveQuorum`] only authenticates and fetches, and [`describe_quorum`] only
+//! describes.
 
 mod connection;
 mod pool;
 mod sasl;
 
-pub use connection::{Connection, Settings, within};
-pub use pool::{ConnectionLost, Lane, Peers};
+pub use connection::{ClientConnection, ConnectionSettings, with_timeout};
+pub use pool::{ConnectionLost, Lane, PeerPool};

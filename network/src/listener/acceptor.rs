@@ -1,4 +1,4 @@
-//! Takes connections, each into a task of its own.
+//! Accepts connections and spawns a task for each.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -12,93 +12,96 @@ use tokio::net::{TcpListener, TcpStream, lookup_host};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::connection::{Shared, serve};
-use super::connection_quotas::{Place, Places};
-use super::log::Log;
-use super::memory_pool::Budget;
-use super::{Handler, ServerError, versions};
+use super::connection::{ListenerState, serve};
+use super::connection_quotas::{ConnectionQuotas, ConnectionSlot};
+use super::log::ListenerLog;
+use super::memory_pool::MemoryPool;
+use super::{ListenerError, RequestHandler, versions};
 use crate::tls::server;
 
-/// How long to wait after the system would not give a connection, for lack of file descriptors say.
-const PAUSE: Duration = Duration::from_millis(100);
+/// Backoff after a failed accept, for example when file descriptors run out.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// A listener that is open until this is dropped, and its connections with it.
+/// An open listener. Dropping it closes the listener and its connections.
 #[derive(Debug)]
-pub struct Server {
+pub struct SocketServer {
     address: SocketAddr,
     _accepting: JoinSet<()>,
 }
 
-impl Server {
-    /// Opens a listener. Must be called from within an asynchronous runtime.
+impl SocketServer {
+    /// Opens a listener. Must be called on a tokio runtime.
     ///
     /// # Errors
     ///
-    /// [`ServerError`] when the address is taken, or a store is of no use.
-    pub async fn bind<H: Handler>(config: ListenerConfig, handler: Arc<H>) -> Result<Server, ServerError> {
-        let acceptor = |tls| server::renewed_acceptor(&config.name, tls);
-        let tls = config.tls.as_ref().map(acceptor).transpose();
-        let tls = tls.map_err(|source| ServerError::Store {
+    /// [`ListenerError`] if the address cannot be bound or a store is invalid.
+    pub async fn bind<H: RequestHandler>(
+        config: ListenerConfig,
+        handler: Arc<H>,
+    ) -> Result<SocketServer, ListenerError> {
+        let tls_acceptor = |tls| server::reloading_acceptor(&config.name, tls);
+        let tls = config.tls.as_ref().map(tls_acceptor).transpose();
+        let tls = tls.map_err(|source| ListenerError::Store {
             listener: config.name.clone(),
             source,
         })?;
-        let (address, listeners) = listen(&config).await.map_err(|source| ServerError::Bind {
+        let (address, listeners) = listen(&config).await.map_err(|source| ListenerError::Bind {
             listener: config.name.clone(),
             address: format!("{}:{}", config.host.as_deref().unwrap_or(""), config.port),
             source,
         })?;
         let served = versions::served(handler.apis());
-        let shared = Shared {
-            log: Arc::new(Log::new(&config.name)),
-            budget: Budget::new(config.limits.requests_bytes_max),
+        let shared = ListenerState {
+            log: Arc::new(ListenerLog::new(&config.name)),
+            memory_pool: MemoryPool::new(config.limits.queued_bytes_max),
             config,
             tls,
             handler,
             served,
         };
         let mut accepting = JoinSet::new();
-        let door = Arc::new(Door::new(shared));
+        let acceptor = Arc::new(Acceptor::new(shared));
         for listener in listeners {
-            accepting.spawn(Arc::clone(&door).accept(listener));
+            accepting.spawn(Arc::clone(&acceptor).accept(listener));
         }
-        Ok(Server {
+        Ok(SocketServer {
             address,
             _accepting: accepting,
         })
     }
 
-    /// Where it listens; one of the addresses if its host has several.
+    /// Returns the bound address, or the first one if the host has several.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 }
 
-/// How many connections the system lets one of so many listeners have, and leave half the process's files to the log.
-fn connections_by_files(listeners: usize) -> usize {
-    usize::try_from(take_files() / 2).unwrap_or(usize::MAX) / listeners
+/// Returns each listener's share of half the open file limit. The other half is reserved for the log.
+fn connections_max_from_file_limit(listeners: usize) -> usize {
+    usize::try_from(raise_file_limit() / 2).unwrap_or(usize::MAX) / listeners
 }
 
-/// How many files this process may open: as JVMs do, it takes all that it can have. What it is given at first, often 1024, is
-/// little for a hundred brokers, each of which has several connections.
-fn take_files() -> u64 {
+/// Raises the open file limit to the hard limit, as the JVM does, and returns it. The usual soft limit of
+/// 1024 is too low for a hundred brokers with several connections each.
+fn raise_file_limit() -> u64 {
     let limit = getrlimit(Resource::Nofile);
-    let all = Rlimit {
+    let raised = Rlimit {
         current: limit.maximum,
         ..limit
     };
-    let files = match setrlimit(Resource::Nofile, all) {
+    let files = match setrlimit(Resource::Nofile, raised) {
         Ok(()) => limit.maximum,
         Err(_) => limit.current,
     };
     files.unwrap_or(u64::MAX)
 }
 
-/// Listens at every address of the host, since brokers try those of one kind only: of a host with both, those of IPv4.
+/// Binds every address of the host, since brokers try only one address family (IPv4 if both exist).
 async fn listen(config: &ListenerConfig) -> io::Result<(SocketAddr, Vec<TcpListener>)> {
     let addresses = addresses(config).await?;
     let mut port = config.port;
     let mut listeners = Vec::new();
-    let mut problem = None;
+    let mut last_error = None;
     for mut address in addresses {
         address.set_port(port);
         match TcpListener::bind(address).await {
@@ -109,48 +112,54 @@ async fn listen(config: &ListenerConfig) -> io::Result<(SocketAddr, Vec<TcpListe
                 listeners.push((address, listener));
             }
             Err(error) => {
-                tracing::debug!(listener = config.name, %address, %error, "not listening there");
-                problem = Some(error);
+                tracing::debug!(listener = config.name, %address, %error, "Failed to bind address");
+                last_error = Some(error);
             }
         }
     }
     let (addresses, listeners): (Vec<_>, Vec<_>) = listeners.into_iter().unzip();
-    match (addresses.first(), problem) {
+    match (addresses.first(), last_error) {
         (Some(first), _) => Ok((*first, listeners)),
-        (None, Some(problem)) => Err(problem),
-        (None, None) => Err(io::Error::new(io::ErrorKind::NotFound, "the host has no address")),
+        (None, Some(last_error)) => Err(last_error),
+        (None, None) => Err(io::Error::new(
+            io::ErrorKind::NotFound,
+            "the host name resolves to no address",
+        )),
     }
 }
 
-/// All interfaces are one address where the system has IPv6 take in IPv4 as well, and two where it does not.
+/// Resolves the addresses to bind. A wildcard yields both families, since not every system has dual-stack
+/// sockets.
 async fn addresses(config: &ListenerConfig) -> io::Result<Vec<SocketAddr>> {
-    let all = [
+    let wildcards = [
         SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)),
         (Ipv4Addr::UNSPECIFIED, 0).into(),
     ];
     let Some(host) = &config.host else {
-        return Ok(all.into());
+        return Ok(wildcards.into());
     };
     let addresses: BTreeSet<_> = lookup_host((host.as_str(), config.port)).await?.collect();
     match addresses.iter().any(|address| address.ip().is_unspecified()) {
-        true => Ok(all.into()),
+        true => Ok(wildcards.into()),
         false => Ok(addresses.into_iter().collect()),
     }
 }
 
-/// What a task that takes connections knows.
-struct Door<H> {
-    shared: Arc<Shared<H>>,
-    places: Arc<Places>,
+/// State of the tasks that accept connections.
+struct Acceptor<H> {
+    shared: Arc<ListenerState<H>>,
+    quotas: Arc<ConnectionQuotas>,
 }
 
-impl<H: Handler> Door<H> {
-    fn new(shared: Shared<H>) -> Door<H> {
+impl<H: RequestHandler> Acceptor<H> {
+    fn new(shared: ListenerState<H>) -> Acceptor<H> {
         let limits = shared.config.limits;
-        Door {
+        Acceptor {
             shared: Arc::new(shared),
-            places: Places::new(
-                limits.connections_max.min(connections_by_files(limits.listeners)),
+            quotas: ConnectionQuotas::new(
+                limits
+                    .connections_max
+                    .min(connections_max_from_file_limit(limits.listener_count)),
                 limits.connections_per_address_max,
             ),
         }
@@ -164,30 +173,35 @@ impl<H: Handler> Door<H> {
                     Ok((socket, peer)) => self.admit(&mut connections, socket, peer),
                     Err(error) => {
                         let log = &self.shared.log;
-                        log.complain(log.nobody(), &format!("can't be taken in: {error}"));
-                        sleep(PAUSE).await;
+                        log.warn(log.unknown_peer(), &format!("failed to accept a connection: {error}"));
+                        sleep(ACCEPT_BACKOFF).await;
                     }
                 },
-                Some(ended) = connections.join_next() => if let Err(error) = ended {
-                    tracing::error!(listener = self.shared.config.name, %error, "a connection's task failed");
+                Some(joined) = connections.join_next() => if let Err(error) = joined {
+                    tracing::error!(listener = self.shared.config.name, %error, "Connection task failed");
                 }
             }
         }
     }
 
-    /// Gives a connection its task, or hangs up if there is no place.
+    /// Spawns the task for a connection, or closes it if a connection limit is reached.
     fn admit(&self, connections: &mut JoinSet<()>, socket: TcpStream, peer: SocketAddr) {
-        match self.places.take(peer.ip().to_canonical()) {
-            Ok(place) => {
+        match self.quotas.acquire(peer.ip().to_canonical()) {
+            Ok(slot) => {
                 let shared = Arc::clone(&self.shared);
-                connections.spawn(attend(socket, peer, place, shared));
+                connections.spawn(run_connection(socket, peer, slot, shared));
             }
-            Err(full) => self.shared.log.complain(peer, &full.to_string()),
+            Err(error) => self.shared.log.warn(peer, &error.to_string()),
         }
     }
 }
 
-async fn attend<H: Handler>(socket: TcpStream, peer: SocketAddr, place: Place, shared: Arc<Shared<H>>) {
-    let closed = serve(socket, peer, place, &shared).await;
-    shared.log.tell(peer, &closed);
+async fn run_connection<H: RequestHandler>(
+    socket: TcpStream,
+    peer: SocketAddr,
+    slot: ConnectionSlot,
+    shared: Arc<ListenerState<H>>,
+) {
+    let reason = serve(socket, peer, slot, &shared).await;
+    shared.log.connection_closed(peer, &reason);
 }

@@ -1,32 +1,32 @@
-//! What a caller needs for each API, and how it is told that it lacks it.
+//! The permission that each API requires, and the response if it is denied.
 //!
-//! Nearly all ask for one operation on the cluster; [`Need::OfResources`] says which do not.
+//! Most APIs require one operation on the cluster. The exceptions map to [`RequiredPermission::PerResource`].
 //!
-//! Source: the checks of `ControllerApis`, Kafka 3.9 and 4.3.
+//! Source: the checks in `ControllerApis` of Kafka 3.9 and 4.3.
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, with_words};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response_with_message};
 
-use super::Caller;
+use super::RequestContext;
 
-/// What a caller must be allowed.
+/// The permission that a request requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Need {
-    /// Nothing: it logs in, or asks for versions.
-    Nothing,
+pub(super) enum RequiredPermission {
+    /// No permission: SASL and ApiVersions requests.
+    Open,
     /// This operation on the cluster.
-    OfCluster(AclOperation),
-    /// One operation on each resource that the request names. Whoever handles it decides, one by one, since what is
-    /// allowed is done even if something else is not.
-    OfResources,
+    Cluster(AclOperation),
+    /// An operation on each resource in the request. The handler authorizes them individually, since the
+    /// request can partially succeed.
+    PerResource,
 }
 
-/// What the caller of a request needs.
-pub(super) fn need(request: &AnyRequest) -> Need {
+/// Returns the permission that a request requires.
+pub(super) fn required_permission(request: &AnyRequest) -> RequiredPermission {
     use AnyRequest as R;
     match request {
-        R::SaslHandshake(_) | R::SaslAuthenticate(_) | R::ApiVersions(_) => Need::Nothing,
+        R::SaslHandshake(_) | R::SaslAuthenticate(_) | R::ApiVersions(_) => RequiredPermission::Open,
         R::CreateTopics(_)
         | R::DeleteTopics(_)
         | R::CreatePartitions(_)
@@ -35,12 +35,12 @@ pub(super) fn need(request: &AnyRequest) -> Need {
         | R::IncrementalAlterConfigs(_)
         | R::CreateDelegationToken(_)
         | R::RenewDelegationToken(_)
-        | R::ExpireDelegationToken(_) => Need::OfResources,
+        | R::ExpireDelegationToken(_) => RequiredPermission::PerResource,
         R::DescribeQuorum(_) | R::ListPartitionReassignments(_) | R::DescribeAcls(_) => {
-            Need::OfCluster(AclOperation::Describe)
+            RequiredPermission::Cluster(AclOperation::Describe)
         }
-        R::AlterClientQuotas(_) => Need::OfCluster(AclOperation::AlterConfigs),
-        // Unlike a broker's, a controller's answer names nodes that clients need not know.
+        R::AlterClientQuotas(_) => RequiredPermission::Cluster(AclOperation::AlterConfigs),
+        // Stricter than on a broker, since the response lists controllers, which clients need not know.
         R::DescribeCluster(_)
         | R::AlterPartitionReassignments(_)
         | R::ElectLeaders(_)
@@ -51,7 +51,7 @@ pub(super) fn need(request: &AnyRequest) -> Need {
         | R::UnregisterBroker(_)
         | R::OnlineMigration(_)
         | R::AddRaftVoter(_)
-        | R::RemoveRaftVoter(_) => Need::OfCluster(AclOperation::Alter),
+        | R::RemoveRaftVoter(_) => RequiredPermission::Cluster(AclOperation::Alter),
         R::Fetch(_)
         | R::FetchSnapshot(_)
         | R::Vote(_)
@@ -67,26 +67,29 @@ pub(super) fn need(request: &AnyRequest) -> Need {
         | R::AssignReplicasToDirs(_)
         | R::BrokerRegistration(_)
         | R::BrokerHeartbeat(_)
-        | R::ControllerRegistration(_) => Need::OfCluster(AclOperation::ClusterAction),
+        | R::ControllerRegistration(_) => RequiredPermission::Cluster(AclOperation::ClusterAction),
     }
 }
 
-/// What the caller is answered if it lacks what the request needs of the cluster.
-pub fn refuse(caller: &Caller, request: &AnyRequest) -> Option<AnyResponse> {
-    match need(request) {
-        Need::OfCluster(operation) if !caller.may(operation, ResourceType::Cluster, CLUSTER_NAME) => {
+/// Returns the error response if the client lacks the required cluster permission, or `None` if it may
+/// proceed.
+pub fn deny_unauthorized(context: &RequestContext, request: &AnyRequest) -> Option<AnyResponse> {
+    match required_permission(request) {
+        RequiredPermission::Cluster(operation)
+            if !context.authorize(operation, ResourceType::Cluster, CLUSTER_NAME) =>
+        {
             let message = format!(
                 "Request {} needs {} permission.",
                 request.api().name,
                 operation.name().to_uppercase()
             );
-            Some(with_words(
+            Some(error_response_with_message(
                 request,
                 ErrorCode::ClusterAuthorizationFailed,
                 Some(&message),
             ))
         }
-        Need::Nothing | Need::OfCluster(_) | Need::OfResources => None,
+        RequiredPermission::Open | RequiredPermission::Cluster(_) | RequiredPermission::PerResource => None,
     }
 }
 
@@ -95,7 +98,7 @@ mod tests {
     use std::sync::Arc;
 
     use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
-    use kraft_bridge_metadata::authorizer::{AclIndex, Authorizer, Mode};
+    use kraft_bridge_metadata::authorizer::{AclIndex, Authorizer, AuthorizerMode};
     use kraft_bridge_metadata::records::{AclPermission, PatternType};
     use kraft_bridge_protocol::rpc::{
         CreateTopicsRequest, DescribeClusterRequest, DescribeQuorumRequest, UpdateFeaturesRequest,
@@ -103,10 +106,10 @@ mod tests {
     };
 
     use super::*;
-    use crate::listener::request_context::Rights;
+    use crate::listener::request_context::Authorization;
 
-    /// A caller that an ACL allows this operation on the cluster.
-    fn caller(operation: AclOperation) -> Caller {
+    /// Returns a client that an ACL allows to perform `operation` on the cluster.
+    fn client_with(operation: AclOperation) -> RequestContext {
         let pattern = ResourcePattern {
             resource_type: ResourceType::Cluster,
             pattern_type: PatternType::Literal,
@@ -119,24 +122,24 @@ mod tests {
             permission: AclPermission::Allow,
         };
         let acls = AclIndex::from_iter([(pattern, acl)]);
-        let authorizer = Authorizer::new(Mode::Kraft, Default::default(), false, acls);
-        Caller::at_controller("User:alice", Rights::Limited(Arc::new(authorizer)))
+        let authorizer = Authorizer::new(AuthorizerMode::Kraft, Default::default(), false, acls);
+        RequestContext::for_test("User:alice", Authorization::Acls(Arc::new(authorizer)))
     }
 
-    /// Which of four requests a caller may make that is allowed this operation.
+    /// Returns which of four requests a client with this permission may send.
     fn allowed(operation: AclOperation) -> [bool; 4] {
-        let caller = caller(operation);
+        let context = client_with(operation);
         [
             AnyRequest::Vote(VoteRequest::default()),
             AnyRequest::DescribeQuorum(DescribeQuorumRequest::default()),
             AnyRequest::DescribeCluster(DescribeClusterRequest::default()),
             AnyRequest::UpdateFeatures(UpdateFeaturesRequest::default()),
         ]
-        .map(|request| refuse(&caller, &request).is_none())
+        .map(|request| deny_unauthorized(&context, &request).is_none())
     }
 
     #[test]
-    fn each_request_needs_its_operation_on_the_cluster() {
+    fn each_request_requires_its_cluster_operation() {
         assert_eq!(allowed(AclOperation::ClusterAction), [true, false, false, false]);
         assert_eq!(allowed(AclOperation::Describe), [false, true, false, false]);
         assert_eq!(allowed(AclOperation::Alter), [false, true, true, true]);
@@ -145,9 +148,12 @@ mod tests {
     }
 
     #[test]
-    fn requests_that_name_resources_are_left_to_who_handles_them() {
+    fn per_resource_requests_are_left_to_the_handler() {
         let request = AnyRequest::CreateTopics(CreateTopicsRequest::default());
-        assert_eq!(refuse(&caller(AclOperation::Read), &request), None);
-        assert_eq!(need(&request), Need::OfResources);
+        assert_eq!(
+            deny_unauthorized(&client_with(AclOperation::Read), &request),
+            None
+        );
+        assert_eq!(required_permission(&request), RequiredPermission::PerResource);
     }
 }

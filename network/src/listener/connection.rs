@@ -1,4 +1,4 @@
-//! One connection, from its TLS handshake to its end.
+//! Serves one client connection: TLS handshake, SASL authentication, then requests.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use kraft_bridge_config::ListenerConfig;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, Api, ApiVersion, ApiVersionsRequest, ErrorCode, RequestHeader,
-    SaslAuthenticateResponse, SaslHandshakeRequest, with_error,
+    SaslAuthenticateResponse, SaslHandshakeRequest, error_response,
 };
 use kraft_bridge_protocol::wire::{Blob, Reader};
 use tokio::net::TcpStream;
@@ -15,101 +15,109 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::authorization::refuse;
-use super::connection_quotas::Place;
-use super::error::Closed;
-use super::frames::{Frame, Frames};
-use super::log::Log;
-use super::memory_pool::Budget;
-use super::request_context::{ANONYMOUS, Rights, Who};
-use super::sasl::{Login, Progress};
-use super::{Caller, Handler, versions};
+use super::authorization::deny_unauthorized;
+use super::connection_quotas::ConnectionSlot;
+use super::error::CloseReason;
+use super::frames::{FramedStream, RequestFrame};
+use super::log::ListenerLog;
+use super::memory_pool::MemoryPool;
+use super::request_context::{ANONYMOUS, Authorization, ClientIdentity};
+use super::sasl::{SaslServer, SaslStep};
+use super::{RequestContext, RequestHandler, versions};
 use crate::clock::wall;
-use crate::stream::{BoxedStream, clear};
+use crate::stream::{BoxedStream, plaintext};
 use crate::tls::subject;
 
-/// How long a caller may take to hear that the connection ends.
-const FAREWELL: Duration = Duration::from_secs(1);
-/// How long a request waits for this node to know its caller's rights: less than other nodes wait for an answer, so that
-/// the log is told why there is none.
-const RIGHTS_PATIENCE: Duration = Duration::from_secs(1);
-/// How often it looks.
-const LOOK_AGAIN: Duration = Duration::from_millis(5);
-/// How much of a mechanism's name the log is told, which may be anything. SASL's own have no more.
-const MECHANISM_CHARACTERS_SHOWN: usize = 20;
-/// Length of a frame's prefix.
+/// Timeout for a graceful shutdown of the stream.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a request waits for the ACLs to load. Shorter than the peers' request timeout, so that the reason
+/// gets logged.
+const ACL_WAIT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How often to check whether the ACLs are loaded.
+const ACL_POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// Maximum logged length of a client-supplied mechanism name. Valid SASL names are no longer.
+const MECHANISM_CHARS_MAX: usize = 20;
+/// Size of a frame's length prefix.
 const PREFIX_BYTES: usize = 4;
 
-/// What all connections of a listener share.
-pub(super) struct Shared<H> {
+/// State shared by all connections of a listener.
+pub(super) struct ListenerState<H> {
     pub(super) config: ListenerConfig,
     pub(super) tls: Option<watch::Receiver<TlsAcceptor>>,
     pub(super) handler: Arc<H>,
-    pub(super) log: Arc<Log>,
-    pub(super) budget: Budget,
-    /// Every API that is answered.
+    pub(super) log: Arc<ListenerLog>,
+    pub(super) memory_pool: MemoryPool,
+    /// The supported APIs and their versions.
     pub(super) served: Vec<ApiVersion>,
 }
 
-/// Serves a connection until it ends; returns why it ended.
-pub(super) async fn serve<H: Handler>(
+/// Serves a connection until it closes, and returns the reason.
+pub(super) async fn serve<H: RequestHandler>(
     socket: TcpStream,
     peer: SocketAddr,
-    mut place: Place,
-    shared: &Shared<H>,
-) -> Closed {
-    let login_time = shared.config.limits.login_time;
-    let begun = tokio::select! {
+    mut slot: ConnectionSlot,
+    shared: &ListenerState<H>,
+) -> CloseReason {
+    let auth_timeout = shared.config.limits.auth_timeout;
+    let established = tokio::select! {
         biased;
-        begun = timeout(login_time, begin(socket, peer, shared)) => {
-            begun.unwrap_or(Err(Closed::LoginTooSlow(login_time)))
+        established = timeout(auth_timeout, establish(socket, peer, shared)) => {
+            established.unwrap_or(Err(CloseReason::AuthTimeout(auth_timeout)))
         }
-        () = place.is_needed() => Err(Closed::MadeWay),
+        () = slot.evicted() => Err(CloseReason::Evicted),
     };
-    let mut connection = match begun {
+    let mut connection = match established {
         Ok(connection) => connection,
-        Err(closed) => return closed,
+        Err(reason) => return reason,
     };
-    place.keep();
+    slot.mark_authenticated();
     loop {
-        if let Err(closed) = connection.serve_next().await {
-            connection.frames.close(FAREWELL).await;
-            return closed;
+        if let Err(reason) = connection.serve_next().await {
+            connection.frames.close(CLOSE_TIMEOUT).await;
+            return reason;
         }
     }
 }
 
-/// A connection whose caller is known.
-async fn begin<H: Handler>(
+/// Completes the TLS handshake and SASL authentication.
+async fn establish<H: RequestHandler>(
     socket: TcpStream,
     peer: SocketAddr,
-    shared: &Shared<H>,
-) -> Result<Connection<'_, H>, Closed> {
+    shared: &ListenerState<H>,
+) -> Result<ServerConnection<'_, H>, CloseReason> {
     let (stream, principal) = open(socket, shared).await?;
-    let mut connection = Connection {
+    let mut connection = ServerConnection {
         shared,
         peer,
-        frames: Frames::new(stream, shared.budget.clone()),
-        who: shared.config.sasl.is_none().then(|| Who::principal(principal)),
+        frames: FramedStream::new(stream, shared.memory_pool.clone()),
+        identity: shared
+            .config
+            .sasl
+            .is_none()
+            .then(|| ClientIdentity::for_principal(principal)),
     };
-    connection.log_in().await?;
+    connection.authenticate().await?;
     Ok(connection)
 }
 
-/// The connection as a stream of clear bytes, and who its caller is as far as TLS tells.
-async fn open<H>(socket: TcpStream, shared: &Shared<H>) -> Result<(BoxedStream, String), Closed> {
+/// Performs the TLS handshake, if configured. Returns the stream and the principal from the client
+/// certificate.
+async fn open<H>(socket: TcpStream, shared: &ListenerState<H>) -> Result<(BoxedStream, String), CloseReason> {
     socket.set_nodelay(true)?;
     let (Some(acceptor), Some(tls)) = (&shared.tls, &shared.config.tls) else {
-        return Ok((clear(socket), ANONYMOUS.to_owned()));
+        return Ok((plaintext(socket), ANONYMOUS.to_owned()));
     };
     let acceptor = acceptor.borrow().clone();
     let stream = acceptor.accept(socket).await?;
     let certificates = stream.get_ref().1.peer_certificates().unwrap_or(&[]);
     let principal = match certificates.first() {
-        // Whoever logs in has its name from there.
+        // On a SASL listener, the principal comes from SASL instead.
         Some(certificate) if shared.config.sasl.is_none() => {
-            let subject = subject(certificate).map_err(Closed::Subject)?;
-            let name = tls.names.name(&subject).ok_or(Closed::Nameless(subject))?;
+            let subject = subject(certificate).map_err(CloseReason::InvalidSubject)?;
+            let name = tls
+                .principal_mapper
+                .map_subject(&subject)
+                .ok_or(CloseReason::UnmappedSubject(subject))?;
             format!("User:{name}")
         }
         _ => ANONYMOUS.to_owned(),
@@ -117,240 +125,265 @@ async fn open<H>(socket: TcpStream, shared: &Shared<H>) -> Result<(BoxedStream, 
     Ok((Box::new(stream), principal))
 }
 
-struct Connection<'a, H> {
-    shared: &'a Shared<H>,
+struct ServerConnection<'a, H> {
+    shared: &'a ListenerState<H>,
     peer: SocketAddr,
-    frames: Frames,
-    /// Who the caller is; `None` until it has logged in.
-    who: Option<Who>,
+    frames: FramedStream,
+    /// The client's identity, or `None` until it has authenticated.
+    identity: Option<ClientIdentity>,
 }
 
-impl<H: Handler> Connection<'_, H> {
-    /// Answers requests until the caller has logged in, if it has to.
-    async fn log_in(&mut self) -> Result<(), Closed> {
-        let mut login = Login::new();
-        while self.who.is_none() {
+impl<H: RequestHandler> ServerConnection<'_, H> {
+    /// Serves requests until the client has authenticated. Returns immediately without SASL.
+    async fn authenticate(&mut self) -> Result<(), CloseReason> {
+        let mut sasl_server = SaslServer::new();
+        while self.identity.is_none() {
             let limits = &self.shared.config.limits;
-            let bytes_max = limits.login_bytes_max.min(limits.request_bytes_max);
+            let bytes_max = limits.auth_bytes_max.min(limits.request_bytes_max);
             let frame = self
                 .frames
-                .next(bytes_max, limits.login_time, limits.login_time)
+                .next(bytes_max, limits.auth_timeout, limits.auth_timeout)
                 .await?;
-            if let Err(closed) = self.take_login(&frame.content, &mut login).await {
-                self.frames.close(FAREWELL).await;
-                return Err(closed);
+            if let Err(reason) = self.handle_auth_frame(&frame.payload, &mut sasl_server).await {
+                self.frames.close(CLOSE_TIMEOUT).await;
+                return Err(reason);
             }
         }
         Ok(())
     }
 
-    async fn take_login(&mut self, content: &[u8], login: &mut Login) -> Result<(), Closed> {
-        if login.is_bare && login.has_mechanism() {
-            return self.take_word(None, content, login).await;
+    async fn handle_auth_frame(
+        &mut self,
+        payload: &[u8],
+        sasl_server: &mut SaslServer,
+    ) -> Result<(), CloseReason> {
+        if sasl_server.uses_raw_frames && sasl_server.has_mechanism() {
+            return self.handle_sasl_message(None, payload, sasl_server).await;
         }
-        let Some((header, request)) = self.decode(content).await? else {
+        let Some((header, request)) = self.decode(payload).await? else {
             return Ok(());
         };
         match request {
-            AnyRequest::ApiVersions(request) => self.tell_versions(&header, &request).await,
-            AnyRequest::SaslHandshake(request) if !login.has_mechanism() => {
-                self.shake_hands(&header, &request, login).await
+            AnyRequest::ApiVersions(request) => self.handle_api_versions(&header, &request).await,
+            AnyRequest::SaslHandshake(request) if !sasl_server.has_mechanism() => {
+                self.handle_sasl_handshake(&header, &request, sasl_server).await
             }
-            AnyRequest::SaslAuthenticate(request) if login.has_mechanism() => {
-                self.take_word(Some(&header), &request.auth_bytes.0, login).await
+            AnyRequest::SaslAuthenticate(request) if sasl_server.has_mechanism() => {
+                self.handle_sasl_message(Some(&header), &request.auth_bytes.0, sasl_server)
+                    .await
             }
-            _ => Err(Closed::LoginFirst { api: name(&header) }),
+            _ => Err(CloseReason::NotAuthenticated {
+                api: api_name(&header),
+            }),
         }
     }
 
-    async fn shake_hands(
+    async fn handle_sasl_handshake(
         &mut self,
         header: &RequestHeader,
         request: &SaslHandshakeRequest,
-        login: &mut Login,
-    ) -> Result<(), Closed> {
+        sasl_server: &mut SaslServer,
+    ) -> Result<(), CloseReason> {
         let Some(sasl) = &self.shared.config.sasl else {
             return Ok(());
         };
-        let response = login.shake_hands(request, header.api_version, sasl);
-        self.answer(header, &AnyResponse::SaslHandshake(response)).await?;
-        match login.has_mechanism() {
+        let response = sasl_server.handshake(request, header.api_version, sasl);
+        self.respond(header, &AnyResponse::SaslHandshake(response))
+            .await?;
+        match sasl_server.has_mechanism() {
             true => Ok(()),
             false => {
-                let wanted: String = request
-                    .mechanism
-                    .chars()
-                    .take(MECHANISM_CHARACTERS_SHOWN)
-                    .collect();
-                Err(Closed::Login(format!(
-                    "it wants to by {wanted:?}, which is none of sasl.enabled.mechanisms"
+                let requested: String = request.mechanism.chars().take(MECHANISM_CHARS_MAX).collect();
+                Err(CloseReason::AuthFailed(format!(
+                    "unsupported SASL mechanism {requested:?} (see sasl.enabled.mechanisms)"
                 )))
             }
         }
     }
 
-    /// Takes a word of the login: in a frame of its own if there is no header.
-    async fn take_word(
+    /// Handles a SASL message. `header` is `None` if it arrived in a raw frame.
+    async fn handle_sasl_message(
         &mut self,
         header: Option<&RequestHeader>,
-        word: &[u8],
-        login: &mut Login,
-    ) -> Result<(), Closed> {
+        message: &[u8],
+        sasl_server: &mut SaslServer,
+    ) -> Result<(), CloseReason> {
         let Some(sasl) = &self.shared.config.sasl else {
             return Ok(());
         };
-        let progress = match login.take(word, sasl, &*self.shared.handler) {
-            Progress::Done { who, .. } if who.is_over(wall()) => {
-                Progress::Refused("its delegation token has ended".to_owned())
+        let step = match sasl_server.step(message, sasl, &*self.shared.handler) {
+            SaslStep::Done { identity, .. } if identity.is_expired(wall()) => {
+                SaslStep::Failed("the delegation token has expired".to_owned())
             }
-            progress => progress,
+            step => step,
         };
-        match progress {
-            Progress::GoOn(word) => self.say(header, word).await,
-            Progress::Done { word, who } => {
-                self.who = Some(who);
-                self.say(header, word).await
+        match step {
+            SaslStep::Continue(message) => self.send_sasl_message(header, message).await,
+            SaslStep::Done { message, identity } => {
+                self.identity = Some(identity);
+                self.send_sasl_message(header, message).await
             }
-            Progress::Refused(problem) => {
-                sleep(self.shared.config.limits.refusal_delay).await;
+            SaslStep::Failed(problem) => {
+                sleep(self.shared.config.limits.failed_auth_delay).await;
                 if let Some(header) = header {
                     let response = SaslAuthenticateResponse {
                         error_code: ErrorCode::SaslAuthenticationFailed,
-                        error_message: Some(login.refusal()),
+                        error_message: Some(sasl_server.failure_message()),
                         ..Default::default()
                     };
-                    self.answer(header, &AnyResponse::SaslAuthenticate(response))
+                    self.respond(header, &AnyResponse::SaslAuthenticate(response))
                         .await?;
                 }
-                Err(Closed::Login(problem))
+                Err(CloseReason::AuthFailed(problem))
             }
         }
     }
 
-    /// Says a word of the login.
-    async fn say(&mut self, header: Option<&RequestHeader>, word: Vec<u8>) -> Result<(), Closed> {
+    /// Sends a SASL message, in a raw frame if `header` is `None`.
+    async fn send_sasl_message(
+        &mut self,
+        header: Option<&RequestHeader>,
+        message: Vec<u8>,
+    ) -> Result<(), CloseReason> {
         if let Some(header) = header {
             let response = SaslAuthenticateResponse {
-                auth_bytes: Blob(word),
+                auth_bytes: Blob(message),
                 ..Default::default()
             };
             return self
-                .answer(header, &AnyResponse::SaslAuthenticate(response))
+                .respond(header, &AnyResponse::SaslAuthenticate(response))
                 .await;
         }
-        let mut frame = Vec::with_capacity(PREFIX_BYTES + word.len());
-        let length = i32::try_from(word.len()).expect("words of a login are short");
+        let mut frame = Vec::with_capacity(PREFIX_BYTES + message.len());
+        let length = i32::try_from(message.len()).expect("SASL messages are short");
         frame.extend(length.to_be_bytes());
-        frame.extend(word);
+        frame.extend(message);
         self.frames
-            .write(&frame, self.shared.config.limits.response_time)
+            .write(&frame, self.shared.config.limits.write_timeout)
             .await
     }
 
-    /// Reads the next request and answers it.
-    async fn serve_next(&mut self) -> Result<(), Closed> {
+    /// Reads the next request and responds to it.
+    async fn serve_next(&mut self) -> Result<(), CloseReason> {
         let limits = &self.shared.config.limits;
-        let Frame { content, share } = self
+        let RequestFrame { payload, reservation } = self
             .frames
-            .next(limits.request_bytes_max, limits.idle_time, limits.request_time)
+            .next(limits.request_bytes_max, limits.idle_timeout, limits.read_timeout)
             .await?;
-        let Some((header, request)) = self.decode(&content).await? else {
+        let Some((header, request)) = self.decode(&payload).await? else {
             return Ok(());
         };
-        drop(content);
+        drop(payload);
         if let AnyRequest::ApiVersions(request) = &request {
-            return self.tell_versions(&header, request).await;
+            return self.handle_api_versions(&header, request).await;
         }
         let response = match &request {
             AnyRequest::SaslHandshake(_) | AnyRequest::SaslAuthenticate(_) => {
-                with_error(&request, ErrorCode::IllegalSaslState)
+                error_response(&request, ErrorCode::IllegalSaslState)
             }
             _ => self.handle(&header, request).await?,
         };
-        drop(share);
-        self.answer(&header, &response).await
+        drop(reservation);
+        self.respond(&header, &response).await
     }
 
-    /// Has a request handled, if its caller may make it, and as long as the caller waits for the answer.
-    async fn handle(&mut self, header: &RequestHeader, request: AnyRequest) -> Result<AnyResponse, Closed> {
-        self.wait_for_rights().await?;
-        self.look_again_at_login()?;
+    /// Authorizes a request and passes it to the handler. Cancels it if the client disconnects.
+    async fn handle(
+        &mut self,
+        header: &RequestHeader,
+        request: AnyRequest,
+    ) -> Result<AnyResponse, CloseReason> {
+        self.wait_for_acls().await?;
+        self.revalidate_credential()?;
         let handler = &self.shared.handler;
-        let anonymous = || Who::principal(ANONYMOUS.to_owned());
-        let who = self.who.clone().unwrap_or_else(anonymous);
-        if who.is_over(wall()) {
-            return Err(Closed::TokenOver);
+        let anonymous = || ClientIdentity::for_principal(ANONYMOUS.to_owned());
+        let identity = self.identity.clone().unwrap_or_else(anonymous);
+        if identity.is_expired(wall()) {
+            return Err(CloseReason::TokenExpired);
         }
-        let caller = Caller {
+        let context = RequestContext {
             listener: self.shared.config.name.clone(),
             address: self.peer,
-            is_authenticated: who.is_authenticated(),
+            is_authenticated: identity.is_authenticated(),
             is_forwarded: false,
-            principal: who.principal,
+            principal: identity.principal,
             client_id: header.client_id.clone(),
-            rights: handler.authorizer().map_or(Rights::Unlimited, Rights::Limited),
+            authorization: handler
+                .authorizer()
+                .map_or(Authorization::AllowAll, Authorization::Acls),
             log: Arc::clone(&self.shared.log),
         };
-        if let Some(refusal) = refuse(&caller, &request) {
-            return Ok(refusal);
+        if let Some(rejection) = deny_unauthorized(&context, &request) {
+            return Ok(rejection);
         }
         tokio::select! {
             biased;
-            response = handler.handle(&caller, header.api_version, request) => Ok(response),
-            closed = self.frames.hung_up() => Err(closed),
+            response = handler.handle(&context, header.api_version, request) => Ok(response),
+            reason = self.frames.disconnected() => Err(reason),
         }
     }
 
-    /// As long as this node does not know which ACLs hold, super users' requests are handled, and others wait: to be refused
-    /// what they may do would end stock nodes.
-    async fn wait_for_rights(&mut self) -> Result<(), Closed> {
+    /// Delays requests from non-super users until the ACLs are loaded. A wrong denial would make Apache Kafka
+    /// nodes exit.
+    async fn wait_for_acls(&mut self) -> Result<(), CloseReason> {
         let handler = &*self.shared.handler;
-        let principal = self.who.as_ref().map_or(ANONYMOUS, |who| &who.principal);
+        let principal = self
+            .identity
+            .as_ref()
+            .map_or(ANONYMOUS, |identity| &identity.principal);
         let needs_acls = || {
             let authorizer = handler.authorizer();
             authorizer.is_some_and(|authorizer| !authorizer.is_super_user(principal))
         };
-        let rights_are_known = async {
+        let acls_loaded = async {
             while !handler.has_caught_up() && needs_acls() {
-                sleep(LOOK_AGAIN).await;
+                sleep(ACL_POLL_INTERVAL).await;
             }
         };
         tokio::select! {
             biased;
-            () = rights_are_known => Ok(()),
-            () = sleep(RIGHTS_PATIENCE) => Err(Closed::RightsUnknown { principal: principal.to_owned() }),
-            closed = self.frames.hung_up() => Err(closed),
+            () = acls_loaded => Ok(()),
+            () = sleep(ACL_WAIT_TIMEOUT) => Err(CloseReason::AclsNotLoaded { principal: principal.to_owned() }),
+            reason = self.frames.disconnected() => Err(reason),
         }
     }
 
-    /// Whoever has logged in before this node had caught up stays only if it would be let in still.
-    fn look_again_at_login(&mut self) -> Result<(), Closed> {
+    /// Rechecks the credential of a client that authenticated before this node had caught up.
+    fn revalidate_credential(&mut self) -> Result<(), CloseReason> {
         let handler = &*self.shared.handler;
-        let early = self.who.as_ref().and_then(|who| who.early.as_ref());
-        if let Some(proof) = early.filter(|_| handler.has_caught_up()) {
-            self.who = Some(proof.lets_in(handler).ok_or(Closed::LoginVoid)?);
+        let provisional = self
+            .identity
+            .as_ref()
+            .and_then(|identity| identity.provisional.as_ref());
+        if let Some(credential) = provisional.filter(|_| handler.has_caught_up()) {
+            self.identity = Some(
+                credential
+                    .revalidate(handler)
+                    .ok_or(CloseReason::CredentialRevoked)?,
+            );
         }
         Ok(())
     }
 
-    /// The request in a frame; `None` if it is answered already, since it asks for versions in one that is not known.
-    async fn decode(&mut self, content: &[u8]) -> Result<Option<(RequestHeader, AnyRequest)>, Closed> {
-        let mut reader = Reader::of_frame(content);
+    /// Decodes a request. Returns `None` after responding to an ApiVersions request of an unsupported
+    /// version.
+    async fn decode(&mut self, payload: &[u8]) -> Result<Option<(RequestHeader, AnyRequest)>, CloseReason> {
+        let mut reader = Reader::for_frame(payload);
         let header = RequestHeader::decode(&mut reader)?;
-        if let Some(refusal) = versions::refusal(&header) {
+        if let Some(rejection) = versions::unsupported_version_response(&header) {
             let header = RequestHeader {
                 api_version: 0,
                 ..header
             };
-            self.answer(&header, &refusal).await?;
+            self.respond(&header, &rejection).await?;
             return Ok(None);
         }
         let is_served = self.shared.served.iter().any(|api| {
             api.api_key == header.api_key && (api.min_version..=api.max_version).contains(&header.api_version)
         });
         if !is_served {
-            return Err(Closed::NotServed {
-                api: name(&header),
+            return Err(CloseReason::UnsupportedApi {
+                api: api_name(&header),
                 version: header.api_version,
             });
         }
@@ -358,25 +391,25 @@ impl<H: Handler> Connection<'_, H> {
         Ok(Some((header, request)))
     }
 
-    async fn tell_versions(
+    async fn handle_api_versions(
         &mut self,
         header: &RequestHeader,
         request: &ApiVersionsRequest,
-    ) -> Result<(), Closed> {
+    ) -> Result<(), CloseReason> {
         let features = self.shared.handler.features();
-        let response = versions::answer(request, header.api_version, &self.shared.served, features);
-        self.answer(header, &AnyResponse::ApiVersions(response)).await
+        let response = versions::build_response(request, header.api_version, &self.shared.served, features);
+        self.respond(header, &AnyResponse::ApiVersions(response)).await
     }
 
-    async fn answer(&mut self, header: &RequestHeader, response: &AnyResponse) -> Result<(), Closed> {
+    async fn respond(&mut self, header: &RequestHeader, response: &AnyResponse) -> Result<(), CloseReason> {
         let frame = response.frame(header.api_version, header.correlation_id)?;
         self.frames
-            .write(&frame, self.shared.config.limits.response_time)
+            .write(&frame, self.shared.config.limits.write_timeout)
             .await
     }
 }
 
-/// The name of the API that a request is of.
-fn name(header: &RequestHeader) -> &'static str {
-    Api::of(header.api_key).map_or("an API that is not known", |api| api.name)
+/// Returns the name of a request's API.
+fn api_name(header: &RequestHeader) -> &'static str {
+    Api::from_key(header.api_key).map_or("unknown API", |api| api.name)
 }

@@ -1,7 +1,7 @@
-//! How many connections a listener bears with, in all and from one address.
+//! A listener's connection limits, in total and per IP address.
 //!
-//! Where there is no place left, whoever has waited longest without logging in makes way for who comes: callers that never log in
-//! keep nobody out.
+//! At a limit, a new connection evicts the oldest unauthenticated one, so clients that never authenticate
+//! cannot lock others out.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -9,104 +9,113 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
 
-/// The places of one listener.
+/// The connection limits and counts of one listener.
 #[derive(Debug)]
-pub(super) struct Places {
-    in_all_max: usize,
+pub(super) struct ConnectionQuotas {
+    total_max: usize,
     per_address_max: usize,
-    taken: Mutex<Taken>,
+    usage: Mutex<Usage>,
 }
 
 #[derive(Debug, Default)]
-struct Taken {
-    in_all: usize,
+struct Usage {
+    total: usize,
     by_address: BTreeMap<IpAddr, usize>,
-    /// Callers that have not logged in, in the order in which they came.
-    strangers: BTreeMap<u64, Stranger>,
-    /// How many places were ever taken.
-    ever: u64,
+    /// Unauthenticated connections, oldest first.
+    unauthenticated: BTreeMap<u64, Unauthenticated>,
+    /// ID of the most recent slot.
+    last_id: u64,
 }
 
 #[derive(Debug)]
-struct Stranger {
+struct Unauthenticated {
     address: IpAddr,
-    /// Tells it to make way when this is dropped.
-    _stays: oneshot::Sender<()>,
+    /// Dropping this sender evicts the connection.
+    _evict_tx: oneshot::Sender<()>,
 }
 
-/// A place, until it is dropped.
+/// A connection's slot, released on drop.
 #[derive(Debug)]
-pub(super) struct Place {
-    places: Arc<Places>,
+pub(super) struct ConnectionSlot {
+    quotas: Arc<ConnectionQuotas>,
     address: IpAddr,
-    number: u64,
-    makes_way: oneshot::Receiver<()>,
+    id: u64,
+    evict_rx: oneshot::Receiver<()>,
 }
 
-/// Why there is no place.
+/// The limit that prevents a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Full {
+pub(super) enum ConnectionLimitError {
     #[error(
-        "{0} connections are open (max.connections, or this listener's share of half of what ulimit -n allows)"
+        "connection limit reached: {0} connections are open (max.connections, or this listener's share of \
+         half of ulimit -n)"
     )]
-    InAll(usize),
-    #[error("{0} connections are open from this address (max.connections.per.ip)")]
-    ForAddress(usize),
+    Total(usize),
+    #[error("connection limit reached: {0} connections are open from this address (max.connections.per.ip)")]
+    PerAddress(usize),
 }
 
-impl Places {
-    pub(super) fn new(in_all_max: usize, per_address_max: usize) -> Arc<Places> {
-        Arc::new(Places {
-            in_all_max,
+impl ConnectionQuotas {
+    pub(super) fn new(total_max: usize, per_address_max: usize) -> Arc<ConnectionQuotas> {
+        Arc::new(ConnectionQuotas {
+            total_max,
             per_address_max,
-            taken: Mutex::default(),
+            usage: Mutex::default(),
         })
     }
 
-    /// Takes a place for a connection from this address.
+    /// Acquires a slot for a connection from `address`.
     ///
     /// # Errors
     ///
-    /// [`Full`] if there is none, and nobody to make way.
-    pub(super) fn take(self: &Arc<Places>, address: IpAddr) -> Result<Place, Full> {
-        let mut taken = self.taken();
-        let of_address = taken.by_address.get(&address).copied().unwrap_or(0);
-        // Whoever makes way has its place until it has gone.
-        if of_address >= self.per_address_max {
-            let first = taken.first_stranger(|stranger| stranger.address == address);
-            drop(first.ok_or(Full::ForAddress(of_address))?);
-        } else if taken.in_all >= self.in_all_max {
-            let first = taken.first_stranger(|_| true);
-            drop(first.ok_or(Full::InAll(taken.in_all))?);
+    /// [`ConnectionLimitError`] if a limit is reached and no connection can be evicted.
+    pub(super) fn acquire(
+        self: &Arc<ConnectionQuotas>,
+        address: IpAddr,
+    ) -> Result<ConnectionSlot, ConnectionLimitError> {
+        let mut usage = self.usage();
+        let address_count = usage.by_address.get(&address).copied().unwrap_or(0);
+        // An evicted connection keeps its slot until it has closed.
+        if address_count >= self.per_address_max {
+            let oldest = usage.remove_oldest(|connection| connection.address == address);
+            drop(oldest.ok_or(ConnectionLimitError::PerAddress(address_count))?);
+        } else if usage.total >= self.total_max {
+            let oldest = usage.remove_oldest(|_| true);
+            drop(oldest.ok_or(ConnectionLimitError::Total(usage.total))?);
         }
-        taken.in_all += 1;
-        taken.by_address.insert(address, of_address + 1);
-        taken.ever += 1;
-        let (_stays, makes_way) = oneshot::channel();
-        let number = taken.ever;
-        taken.strangers.insert(number, Stranger { address, _stays });
-        Ok(Place {
-            places: Arc::clone(self),
+        usage.total += 1;
+        usage.by_address.insert(address, address_count + 1);
+        usage.last_id += 1;
+        let (_evict_tx, evict_rx) = oneshot::channel();
+        let id = usage.last_id;
+        usage
+            .unauthenticated
+            .insert(id, Unauthenticated { address, _evict_tx });
+        Ok(ConnectionSlot {
+            quotas: Arc::clone(self),
             address,
-            number,
-            makes_way,
+            id,
+            evict_rx,
         })
     }
 
-    fn taken(&self) -> MutexGuard<'_, Taken> {
-        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+    fn usage(&self) -> MutexGuard<'_, Usage> {
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Taken {
-    /// Takes the first of these strangers out, which makes way as soon as this is dropped.
-    fn first_stranger(&mut self, is_one: impl Fn(&Stranger) -> bool) -> Option<Stranger> {
-        let (&first, _) = self.strangers.iter().find(|(_, stranger)| is_one(stranger))?;
-        self.strangers.remove(&first)
+impl Usage {
+    /// Removes the oldest matching unauthenticated connection. Dropping the result evicts it.
+    fn remove_oldest(&mut self, predicate: impl Fn(&Unauthenticated) -> bool) -> Option<Unauthenticated> {
+        let (&oldest, _) = self
+            .unauthenticated
+            .iter()
+            .find(|(_, connection)| predicate(connection))?;
+        self.unauthenticated.remove(&oldest)
     }
 
-    fn give_back(&mut self, address: IpAddr) {
-        self.in_all -= 1;
+    fn release(&mut self, address: IpAddr) {
+        self.total -= 1;
         match self.by_address.get_mut(&address) {
             Some(count) if *count > 1 => *count -= 1,
             _ => drop(self.by_address.remove(&address)),
@@ -114,24 +123,24 @@ impl Taken {
     }
 }
 
-impl Place {
-    /// Returns when another caller needs the place.
-    pub(super) async fn is_needed(&mut self) {
-        // Nothing is ever sent.
-        drop((&mut self.makes_way).await);
+impl ConnectionSlot {
+    /// Completes when the connection is evicted.
+    pub(super) async fn evicted(&mut self) {
+        // The channel signals only by closing.
+        drop((&mut self.evict_rx).await);
     }
 
-    /// Leaves the place to its caller, who has logged in, for as long as it stays.
-    pub(super) fn keep(&self) {
-        self.places.taken().strangers.remove(&self.number);
+    /// Marks the connection as authenticated, which protects it from eviction.
+    pub(super) fn mark_authenticated(&self) {
+        self.quotas.usage().unauthenticated.remove(&self.id);
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        let mut taken = self.places.taken();
-        taken.strangers.remove(&self.number);
-        taken.give_back(self.address);
+        let mut usage = self.quotas.usage();
+        usage.unauthenticated.remove(&self.id);
+        usage.release(self.address);
     }
 }
 
@@ -145,53 +154,62 @@ mod tests {
         IpAddr::from([10, 0, 0, last])
     }
 
-    fn kept(places: &Arc<Places>, last: u8) -> Place {
-        let place = places.take(address(last)).unwrap();
-        place.keep();
-        place
+    fn authenticated_slot(quotas: &Arc<ConnectionQuotas>, last: u8) -> ConnectionSlot {
+        let slot = quotas.acquire(address(last)).unwrap();
+        slot.mark_authenticated();
+        slot
     }
 
-    fn makes_way(place: &mut Place) -> bool {
-        place.makes_way.try_recv() == Err(TryRecvError::Closed)
-    }
-
-    #[test]
-    fn a_place_is_free_again_when_its_connection_ends() {
-        let places = Places::new(3, 2);
-        let first = kept(&places, 1);
-        let _second = kept(&places, 1);
-        assert_eq!(places.take(address(1)).unwrap_err(), Full::ForAddress(2));
-        let _third = kept(&places, 2);
-        assert_eq!(places.take(address(3)).unwrap_err(), Full::InAll(3));
-
-        drop(first);
-        let _again = kept(&places, 1);
-        assert_eq!(places.take(address(3)).unwrap_err(), Full::InAll(3));
+    fn is_evicted(slot: &mut ConnectionSlot) -> bool {
+        slot.evict_rx.try_recv() == Err(TryRecvError::Closed)
     }
 
     #[test]
-    fn whoever_has_not_logged_in_for_longest_makes_way() {
-        let places = Places::new(4, 3);
-        let _kept = kept(&places, 1);
-        let mut strangers = [2, 1, 1].map(|last| places.take(address(last)).unwrap());
+    fn slot_is_released_on_drop() {
+        let quotas = ConnectionQuotas::new(3, 2);
+        let first_slot = authenticated_slot(&quotas, 1);
+        let _second = authenticated_slot(&quotas, 1);
+        assert_eq!(
+            quotas.acquire(address(1)).unwrap_err(),
+            ConnectionLimitError::PerAddress(2)
+        );
+        let _third = authenticated_slot(&quotas, 2);
+        assert_eq!(
+            quotas.acquire(address(3)).unwrap_err(),
+            ConnectionLimitError::Total(3)
+        );
 
-        let of_same_address = places.take(address(1)).unwrap();
-        assert_eq!(strangers.each_mut().map(makes_way), [false, true, false]);
-
-        drop(of_same_address);
-        let _of_another = places.take(address(3)).unwrap();
-        assert_eq!(strangers.each_mut().map(makes_way), [true, true, false]);
+        drop(first_slot);
+        let _again = authenticated_slot(&quotas, 1);
+        assert_eq!(
+            quotas.acquire(address(3)).unwrap_err(),
+            ConnectionLimitError::Total(3)
+        );
     }
 
     #[test]
-    fn nothing_is_remembered_of_connections_that_have_ended() {
-        let places = Places::new(10, 10);
+    fn oldest_unauthenticated_connection_is_evicted() {
+        let quotas = ConnectionQuotas::new(4, 3);
+        let _authenticated = authenticated_slot(&quotas, 1);
+        let mut unauthenticated = [2, 1, 1].map(|last| quotas.acquire(address(last)).unwrap());
+
+        let same_address = quotas.acquire(address(1)).unwrap();
+        assert_eq!(unauthenticated.each_mut().map(is_evicted), [false, true, false]);
+
+        drop(same_address);
+        let _other_address = quotas.acquire(address(3)).unwrap();
+        assert_eq!(unauthenticated.each_mut().map(is_evicted), [true, true, false]);
+    }
+
+    #[test]
+    fn closed_connections_leave_no_state() {
+        let quotas = ConnectionQuotas::new(10, 10);
         drop(
             (0..9)
-                .map(|last| places.take(address(last)).unwrap())
+                .map(|last| quotas.acquire(address(last)).unwrap())
                 .collect::<Vec<_>>(),
         );
-        let taken = places.taken();
-        assert!(taken.by_address.is_empty() && taken.strangers.is_empty());
+        let usage = quotas.usage();
+        assert!(usage.by_address.is_empty() && usage.unauthenticated.is_empty());
     }
 }

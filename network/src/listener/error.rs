@@ -1,4 +1,4 @@
-//! What can go wrong with a listener, and with one of its connections.
+//! Listener errors and the reasons for closing a connection.
 
 use std::io;
 use std::time::Duration;
@@ -7,129 +7,132 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::wire::WireError;
 use tokio_rustls::rustls::{self, CertificateError};
 
-use crate::tls::{TlsError, told_by_tls};
+use crate::tls::{TlsError, describe_tls_error};
 
-/// Why a listener cannot be opened.
+/// An error opening a listener.
 #[derive(Debug, thiserror::Error)]
-pub enum ServerError {
-    /// The address is taken, or none of this host's.
-    #[error("listener {listener}: can't listen on {address}: {source}")]
+pub enum ListenerError {
+    /// The address is in use or not local.
+    #[error("listener {listener}: failed to bind {address}: {source}")]
     Bind {
         /// Name of the listener.
         listener: String,
-        /// As configured.
+        /// The configured address.
         address: String,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// A key store or trust store is of no use.
+    /// A key store or trust store is invalid.
     #[error("listener {listener}: {source}")]
     Store {
         /// Name of the listener.
         listener: String,
-        /// Which, and why.
+        /// The store's error.
         #[source]
         source: TlsError,
     },
 }
 
-/// Why a connection was closed. Follows the caller's address.
+/// The reason a connection was closed, logged together with the client's address.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Closed {
-    #[error("hung up")]
-    HungUp,
-    #[error("sent nothing for {} ms (connections.max.idle.ms)", .0.as_millis())]
+pub(super) enum CloseReason {
+    #[error("the client disconnected")]
+    Disconnected,
+    #[error("idle for {} ms (connections.max.idle.ms)", .0.as_millis())]
     Idle(Duration),
-    #[error("can't be talked to any more ({0})")]
-    Broken(#[source] io::Error),
-    #[error("hung up in the middle of a request")]
-    CutOff,
-    #[error("did not log in within {} ms", .0.as_millis())]
-    LoginTooSlow(Duration),
+    #[error("I/O error: {0}")]
+    Io(#[source] io::Error),
+    #[error("the client disconnected in the middle of a request")]
+    TruncatedRequest,
+    #[error("authentication did not complete within {} ms", .0.as_millis())]
+    AuthTimeout(Duration),
     #[error(
-        "had not logged in when another caller needed its place: all are taken (max.connections, max.connections.per.ip)"
+        "evicted before authenticating because the connection limit was reached (max.connections, \
+         max.connections.per.ip)"
     )]
-    MadeWay,
-    #[error("took longer than {} ms to send a request", .0.as_millis())]
-    RequestTooSlow(Duration),
-    #[error("did not take an answer within {} ms", .0.as_millis())]
-    AnswerNotTaken(Duration),
-    #[error("speaks TLS, which this listener does not: is its security.protocol that of this listener?")]
-    SpeaksTls,
+    Evicted,
+    #[error("timed out after {} ms reading a request", .0.as_millis())]
+    ReadTimeout(Duration),
+    #[error("timed out after {} ms writing a response", .0.as_millis())]
+    WriteTimeout(Duration),
+    #[error("the client uses TLS, but this listener does not; check the client's security.protocol")]
+    UnexpectedTls,
     #[error(
-        "announces {announced} bytes, of which at most {limit} are taken: is this a client of Kafka's, and does its \
-             security.protocol suit this listener?"
+        "invalid request size of {size} bytes (limit: {limit}); check that this is a Kafka client whose \
+         security.protocol matches the listener"
     )]
-    Length { announced: i64, limit: u32 },
-    #[error("and we can't agree on TLS: {}", explain(.0))]
+    FrameSize { size: i64, limit: u32 },
+    #[error("TLS negotiation failed: {}", explain(.0))]
     Tls(#[source] rustls::Error),
-    #[error("shows a certificate whose subject can't be read: {0}")]
-    Subject(String),
-    #[error("shows a certificate of {0}, for whom ssl.principal.mapping.rules have no name")]
-    Nameless(String),
-    #[error("sent what is no request: {0}")]
+    #[error("failed to parse the subject of the client certificate: {0}")]
+    InvalidSubject(String),
+    #[error("no rule in ssl.principal.mapping.rules matches the certificate subject {0}")]
+    UnmappedSubject(String),
+    #[error("malformed request: {0}")]
     Malformed(#[from] WireError),
-    #[error("asks for {api} version {version}, which is not served here")]
-    NotServed { api: &'static str, version: i16 },
-    #[error("asks for {api} before it has logged in")]
-    LoginFirst { api: &'static str },
-    #[error("can't log in: {0}")]
-    Login(String),
-    #[error("logged in by a delegation token that has ended")]
-    TokenOver,
-    #[error("logged in, while this node was starting, by a password or token that is not valid any more")]
-    LoginVoid,
+    #[error("unsupported request: {api} version {version}")]
+    UnsupportedApi { api: &'static str, version: i16 },
+    #[error("unexpected {api} request before authentication")]
+    NotAuthenticated { api: &'static str },
+    #[error("SASL authentication failed: {0}")]
+    AuthFailed(String),
+    #[error("the client's delegation token has expired")]
+    TokenExpired,
+    #[error("the password or token that the client used during this node's startup is no longer valid")]
+    CredentialRevoked,
     #[error(
-        "asks as {principal} before this node has heard from its quorum which ACLs hold: only super.users are answered \
-         then, which have to name the principals of all controllers"
+        "{principal} sent a request before this node loaded the ACLs, when only super users are served; add \
+         the principals of all controllers to super.users"
     )]
-    RightsUnknown { principal: String },
-    #[error("can't be answered: {0}")]
-    Answer(#[from] EncodeError),
+    AclsNotLoaded { principal: String },
+    #[error("failed to encode the response: {0}")]
+    Encode(#[from] EncodeError),
 }
 
-/// What a failure of TLS means for who has to set what.
+/// Formats a server-side TLS error with the configuration key to check.
 fn explain(error: &rustls::Error) -> String {
     use rustls::Error as E;
     let hint = match error {
-        E::InvalidMessage(_) => ": does it speak TLS at all? Its security.protocol must be SSL or SASL_SSL",
+        E::InvalidMessage(_) => {
+            "; the client may not be using TLS, so set its security.protocol to SSL or SASL_SSL"
+        }
         E::NoCertificatesPresented => {
-            ": ssl.client.auth is required, so it must have an ssl.keystore.location"
+            "; ssl.client.auth is required, so set ssl.keystore.location on the client"
         }
         E::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
-            ": who vouches for it? See ssl.truststore.location of this listener"
+            "; the client certificate is not signed by a CA in this listener's ssl.truststore.location"
         }
         E::AlertReceived(_) => {
-            ": does it trust this node's certificate, which must name the host that it connects to?"
+            "; check that the client trusts this node's certificate and connects to a host name in it"
         }
         _ => "",
     };
-    told_by_tls(error) + hint
+    describe_tls_error(error) + hint
 }
 
-impl Closed {
-    /// Whether it is how connections end that nothing is wrong with.
-    pub(super) fn is_ordinary(&self) -> bool {
-        matches!(self, Closed::HungUp | Closed::Idle(_))
+impl CloseReason {
+    /// Returns whether this is a normal way for a connection to end.
+    pub(super) fn is_normal(&self) -> bool {
+        matches!(self, CloseReason::Disconnected | CloseReason::Idle(_))
     }
 }
 
-impl From<io::Error> for Closed {
-    fn from(error: io::Error) -> Closed {
+impl From<io::Error> for CloseReason {
+    fn from(error: io::Error) -> CloseReason {
         let tls = error
             .get_ref()
             .and_then(|inner| inner.downcast_ref::<rustls::Error>());
         match (tls, error.kind()) {
-            (Some(tls), _) => Closed::Tls(tls.clone()),
+            (Some(tls), _) => CloseReason::Tls(tls.clone()),
             (
                 None,
                 io::ErrorKind::UnexpectedEof
                 | io::ErrorKind::ConnectionReset
                 | io::ErrorKind::ConnectionAborted
                 | io::ErrorKind::BrokenPipe,
-            ) => Closed::HungUp,
-            _ => Closed::Broken(error),
+            ) => CloseReason::Disconnected,
+            _ => CloseReason::Io(error),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Frames of one connection: requests in, answers out, within bounds of size and time.
+//! Reads and writes the size-prefixed frames of one connection, with size and time limits.
 
 use std::future::pending;
 use std::time::Duration;
@@ -6,107 +6,114 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
-use super::error::Closed;
-use super::memory_pool::{Budget, SHORT_BYTES_MAX, Share};
+use super::error::CloseReason;
+use super::memory_pool::{MemoryPool, MemoryReservation, SMALL_REQUEST_BYTES_MAX};
 use crate::stream::BoxedStream;
 
-/// How far is read ahead while a request is answered, to notice that the caller hangs up.
+/// Maximum bytes read ahead to detect a disconnect while a request is being handled.
 const READ_AHEAD_BYTES_MAX: usize = 1024;
-/// Content type of a handshake, and major version: what a TLS client begins with.
+/// Content type (handshake) and major version with which a TLS client starts.
 const TLS_HANDSHAKE: [u8; 2] = [0x16, 0x03];
 
-/// What came in a frame.
+/// A received frame.
 #[derive(Debug, Default)]
-pub(super) struct Frame {
-    pub(super) content: Vec<u8>,
-    /// Of the listener's memory, as long as the request or what becomes of it is there.
-    pub(super) share: Share,
+pub(super) struct RequestFrame {
+    pub(super) payload: Vec<u8>,
+    /// Memory reserved for the frame. Held until the request has been handled.
+    pub(super) reservation: MemoryReservation,
 }
 
-/// A connection, frame by frame.
-pub(super) struct Frames {
+/// A framed connection.
+pub(super) struct FramedStream {
     stream: BoxedStream,
-    budget: Budget,
-    /// Read already, and of the next frame.
-    ahead: Vec<u8>,
+    memory_pool: MemoryPool,
+    /// Bytes of the next frame that were already read.
+    buffered: Vec<u8>,
 }
 
-impl Frames {
-    pub(super) fn new(stream: BoxedStream, budget: Budget) -> Frames {
-        Frames {
+impl FramedStream {
+    pub(super) fn new(stream: BoxedStream, memory_pool: MemoryPool) -> FramedStream {
+        FramedStream {
             stream,
-            budget,
-            ahead: Vec::new(),
+            memory_pool,
+            buffered: Vec::new(),
         }
     }
 
-    /// The next frame, whose content is at most `limit` bytes long. It may take `idle` to begin, and then `time` to come.
+    /// Reads the next frame of at most `limit` bytes. `idle_timeout` is the timeout for its first byte, and
+    /// `io_timeout` for the rest.
     ///
-    /// Memory grows with what arrives, not with what is announced, and all long frames of a listener share a budget.
+    /// The buffer grows with the received bytes, not with the size prefix. Large frames reserve memory from
+    /// the listener's pool.
     ///
     /// # Errors
     ///
-    /// [`Closed`]: the connection is of no use afterwards.
-    pub(super) async fn next(&mut self, limit: u32, idle: Duration, time: Duration) -> Result<Frame, Closed> {
-        timeout(idle, self.begin())
+    /// [`CloseReason`], after which the connection is unusable.
+    pub(super) async fn next(
+        &mut self,
+        limit: u32,
+        idle_timeout: Duration,
+        io_timeout: Duration,
+    ) -> Result<RequestFrame, CloseReason> {
+        timeout(idle_timeout, self.wait_for_data())
             .await
-            .unwrap_or(Err(Closed::Idle(idle)))?;
-        timeout(time, self.content(limit))
+            .unwrap_or(Err(CloseReason::Idle(idle_timeout)))?;
+        timeout(io_timeout, self.read_payload(limit))
             .await
-            .unwrap_or(Err(Closed::RequestTooSlow(time)))
+            .unwrap_or(Err(CloseReason::ReadTimeout(io_timeout)))
     }
 
     /// Waits for a frame's first byte.
-    async fn begin(&mut self) -> Result<(), Closed> {
-        if self.ahead.is_empty() && (&mut self.stream).take(1).read_buf(&mut self.ahead).await? == 0 {
-            return Err(Closed::HungUp);
+    async fn wait_for_data(&mut self) -> Result<(), CloseReason> {
+        if self.buffered.is_empty() && (&mut self.stream).take(1).read_buf(&mut self.buffered).await? == 0 {
+            return Err(CloseReason::Disconnected);
         }
         Ok(())
     }
 
-    async fn content(&mut self, limit: u32) -> Result<Frame, Closed> {
-        let mut frame = Frame::default();
-        let mut left = self.length(limit).await?;
+    async fn read_payload(&mut self, limit: u32) -> Result<RequestFrame, CloseReason> {
+        let mut frame = RequestFrame::default();
+        let mut remaining = self.read_size(limit).await?;
         loop {
-            let step = left.min(SHORT_BYTES_MAX);
-            self.read(step, &mut frame.content).await?;
-            left -= step;
-            if left == 0 {
+            let chunk = remaining.min(SMALL_REQUEST_BYTES_MAX);
+            self.read(chunk, &mut frame.payload).await?;
+            remaining -= chunk;
+            if remaining == 0 {
                 return Ok(frame);
             }
-            // For what has arrived, before more is taken.
-            self.budget.add(step, &mut frame.share).await;
+            // Account for the received bytes before reading more.
+            self.memory_pool.reserve(chunk, &mut frame.reservation).await;
         }
     }
 
-    /// The length that a frame begins with.
-    async fn length(&mut self, limit: u32) -> Result<u32, Closed> {
+    /// Reads and validates a frame's size prefix.
+    async fn read_size(&mut self, limit: u32) -> Result<u32, CloseReason> {
         let mut prefix = Vec::new();
         self.read(4, &mut prefix).await?;
         if prefix[..2] == TLS_HANDSHAKE {
-            return Err(Closed::SpeaksTls);
+            return Err(CloseReason::UnexpectedTls);
         }
-        let announced = i32::from_be_bytes(prefix[..].try_into().expect("four bytes were read"));
-        let length = u32::try_from(announced).ok().filter(|length| *length <= limit);
-        length.ok_or(Closed::Length {
-            announced: i64::from(announced),
+        let size = i32::from_be_bytes(prefix[..].try_into().expect("four bytes were read"));
+        let length = u32::try_from(size).ok().filter(|length| *length <= limit);
+        length.ok_or(CloseReason::FrameSize {
+            size: i64::from(size),
             limit,
         })
     }
 
-    /// Appends exactly so many bytes.
-    async fn read(&mut self, length: u32, content: &mut Vec<u8>) -> Result<(), Closed> {
-        let mut ahead = &self.ahead[..];
-        let read = (&mut ahead)
+    /// Appends exactly `length` bytes to the buffer.
+    async fn read(&mut self, length: u32, payload: &mut Vec<u8>) -> Result<(), CloseReason> {
+        let mut buffered = &self.buffered[..];
+        let read = (&mut buffered)
             .chain(&mut self.stream)
             .take(u64::from(length))
-            .read_to_end(content)
+            .read_to_end(payload)
             .await?;
-        let taken = self.ahead.len() - ahead.len();
-        self.ahead.drain(..taken);
+        let consumed = self.buffered.len() - buffered.len();
+        self.buffered.drain(..consumed);
         match u32::try_from(read) == Ok(length) {
             true => Ok(()),
-            false => Err(Closed::CutOff),
+            false => Err(CloseReason::TruncatedRequest),
         }
     }
 
@@ -114,31 +121,31 @@ impl Frames {
     ///
     /// # Errors
     ///
-    /// As [`Frames::next`].
-    pub(super) async fn write(&mut self, frame: &[u8], time: Duration) -> Result<(), Closed> {
+    /// Same as [`FramedStream::next`].
+    pub(super) async fn write(&mut self, frame: &[u8], io_timeout: Duration) -> Result<(), CloseReason> {
         let write = async {
             self.stream.write_all(frame).await?;
             self.stream.flush().await?;
             Ok(())
         };
-        timeout(time, write)
+        timeout(io_timeout, write)
             .await
-            .unwrap_or(Err(Closed::AnswerNotTaken(time)))
+            .unwrap_or(Err(CloseReason::WriteTimeout(io_timeout)))
     }
 
-    /// Comes back when the caller has hung up. What it sends meanwhile is kept for the next frame; if that is much,
-    /// nothing more is read, and the end stays unnoticed.
-    pub(super) async fn hung_up(&mut self) -> Closed {
+    /// Completes when the client disconnects. Data received meanwhile is buffered for the next frame. Once
+    /// the buffer is full, a disconnect goes undetected.
+    pub(super) async fn disconnected(&mut self) -> CloseReason {
         while let Some(room) = READ_AHEAD_BYTES_MAX
-            .checked_sub(self.ahead.len())
+            .checked_sub(self.buffered.len())
             .filter(|room| *room > 0)
         {
             match (&mut self.stream)
                 .take(room as u64)
-                .read_buf(&mut self.ahead)
+                .read_buf(&mut self.buffered)
                 .await
             {
-                Ok(0) => return Closed::HungUp,
+                Ok(0) => return CloseReason::Disconnected,
                 Ok(_) => {}
                 Err(error) => return error.into(),
             }
@@ -146,8 +153,8 @@ impl Frames {
         pending().await
     }
 
-    /// Says farewell, for which TLS has words; how it is taken does not matter.
-    pub(super) async fn close(&mut self, time: Duration) {
-        drop(timeout(time, self.stream.shutdown()).await);
+    /// Shuts the stream down gracefully (TLS `close_notify`), ignoring errors.
+    pub(super) async fn close(&mut self, io_timeout: Duration) {
+        drop(timeout(io_timeout, self.stream.shutdown()).await);
     }
 }

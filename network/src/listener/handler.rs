@@ -1,4 +1,4 @@
-//! Who answers the requests that a listener takes.
+//! The interface between a listener and the code that handles its requests.
 
 use std::sync::Arc;
 
@@ -9,60 +9,59 @@ use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersion, FinalizedFeature, SupportedFeature};
 use kraft_bridge_protocol::wire::Blob;
 
-use super::Caller;
+use super::RequestContext;
 
-/// Features of the node and of its cluster, as ApiVersions tells them.
+/// The supported and finalized features, as reported by ApiVersions.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Features {
-    /// Levels that this node supports; none whose highest is 0.
+pub struct FeatureInfo {
+    /// The level ranges that this node supports, excluding those with maximum 0.
     pub supported: Vec<SupportedFeature>,
-    /// Levels of the cluster; none that is 0.
+    /// The cluster's finalized levels, excluding level 0.
     pub finalized: Vec<FinalizedFeature>,
-    /// Offset of the last record of the image that `finalized` is from, −1 if there is none yet.
+    /// Offset of the last record in the image that `finalized` comes from, or -1 if there is none.
     pub finalized_epoch: i64,
 }
 
-/// A delegation token as a login needs it (KIP-48).
-pub struct LoginToken {
-    /// Principal that it acts for.
+/// The parts of a delegation token that authentication needs (KIP-48).
+pub struct TokenCredential {
+    /// The principal that the token acts for.
     pub owner: String,
-    /// Its secret.
+    /// The token's HMAC.
     pub secret: Blob,
-    /// When it ends.
+    /// Expiry time on the wall clock.
     pub expires: Timestamp,
 }
 
-/// Answers requests. The listener itself answers those that log in or ask for versions.
-pub trait Handler: Send + Sync + 'static {
-    /// What is answered: asked once, when the listener opens. A request of any other API or version closes its
-    /// connection.
+/// Handles requests. The listener itself handles SASL and ApiVersions requests.
+pub trait RequestHandler: Send + Sync + 'static {
+    /// Returns the supported APIs. Called once, when the listener opens. A request for any other API or
+    /// version closes the connection.
     fn apis(&self) -> Vec<ApiVersion>;
 
-    /// Asked whenever a caller asks for versions.
-    fn features(&self) -> Features;
+    /// Returns the features. Called for each ApiVersions request.
+    fn features(&self) -> FeatureInfo;
 
-    /// Who decides what callers may do, with the ACLs of the newest image once that has caught up, and without any before;
-    /// `None` if everybody may do everything.
-    /// Asked for every request, so it had better be at hand.
+    /// Returns the authorizer, or `None` if none is configured. It has no ACLs until the image has caught up.
+    /// Called for every request, so it must be cheap.
     fn authorizer(&self) -> Option<Arc<Authorizer>>;
 
-    /// Whether the newest image has come as far as the quorum when it was last heard of. Until it has, once after each
-    /// start, it may hold credentials and tokens that are gone since.
+    /// Returns whether the image has caught up with the quorum since startup. Until then, it may contain
+    /// deleted credentials and tokens.
     fn has_caught_up(&self) -> bool;
 
-    /// The credential of a user who logs in by SCRAM, from the newest image.
+    /// Looks up a user's SCRAM credential in the latest image.
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential>;
 
-    /// The delegation token of this id that somebody logs in by, from the newest image.
-    fn login_token(&self, token_id: &str) -> Option<LoginToken>;
+    /// Looks up a delegation token in the latest image.
+    fn token_credential(&self, token_id: &str) -> Option<TokenCredential>;
 
-    /// Answers a request that its caller may make: of an API and version that [`Handler::apis`] names, with the answer
+    /// Handles an authorized request for an API and version in [`RequestHandler::apis`]. The response must be
     /// of the same API.
     ///
-    /// The future is dropped when the caller hangs up or the listener closes, at any await.
+    /// The future may be dropped at any await point, when the client disconnects or the listener closes.
     fn handle(
         &self,
-        caller: &Caller,
+        context: &RequestContext,
         version: i16,
         request: AnyRequest,
     ) -> impl Future<Output = AnyResponse> + Send;

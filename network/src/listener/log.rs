@@ -1,66 +1,72 @@
-//! What the log is told of a listener's connections and callers, however many there are.
+//! Rate-limited logging of a listener's closed connections and authorization denials.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Mutex, PoisonError};
 
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 
-use super::Caller;
-use super::error::Closed;
-use crate::log_limiter::Complaints;
+use super::RequestContext;
+use super::error::CloseReason;
+use crate::log_limiter::LogRateLimiter;
 
-/// Tells the log of one listener.
+/// The rate-limited log of one listener.
 #[derive(Debug)]
-pub(crate) struct Log {
+pub(crate) struct ListenerLog {
     listener: String,
-    closed: Mutex<Complaints<IpAddr>>,
-    refused: Mutex<Complaints<(String, AclOperation, ResourceType)>>,
+    warnings: Mutex<LogRateLimiter<IpAddr>>,
+    denials: Mutex<LogRateLimiter<(String, AclOperation, ResourceType)>>,
 }
 
-impl Log {
-    pub(super) fn new(listener: &str) -> Log {
-        Log {
+impl ListenerLog {
+    pub(super) fn new(listener: &str) -> ListenerLog {
+        ListenerLog {
             listener: listener.to_owned(),
-            closed: Mutex::default(),
-            refused: Mutex::default(),
+            warnings: Mutex::default(),
+            denials: Mutex::default(),
         }
     }
 
-    /// Tells why a connection has ended.
-    pub(super) fn tell(&self, peer: SocketAddr, closed: &Closed) {
-        match closed.is_ordinary() {
-            true => tracing::debug!(listener = self.listener, %peer, reason = %closed, "connection ended"),
-            false => self.complain(peer, &closed.to_string()),
+    /// Logs why a connection was closed.
+    pub(super) fn connection_closed(&self, peer: SocketAddr, reason: &CloseReason) {
+        match reason.is_normal() {
+            true => tracing::debug!(listener = self.listener, %peer, reason = %reason, "Connection closed"),
+            false => self.warn(peer, &reason.to_string()),
         }
     }
 
-    /// Warns, unless a warning of this address was written of late.
-    pub(super) fn complain(&self, peer: SocketAddr, reason: &str) {
-        let mut closed = self.closed.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(passed_over) = closed.take_turn(peer.ip()) {
-            tracing::warn!(listener = self.listener, %peer, reason, passed_over, "connection closed");
+    /// Logs a warning, rate-limited by the client's IP address.
+    pub(super) fn warn(&self, peer: SocketAddr, reason: &str) {
+        let mut limiter = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(suppressed) = limiter.check(peer.ip()) {
+            tracing::warn!(listener = self.listener, %peer, reason, suppressed, "Connection closed abnormally");
         }
     }
 
-    /// In place of a caller that is not known.
-    pub(super) fn nobody(&self) -> SocketAddr {
+    /// Returns the placeholder address for an unknown client.
+    pub(super) fn unknown_peer(&self) -> SocketAddr {
         SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))
     }
 
-    /// Tells who was refused what, unless the same was refused it on another resource of late.
-    pub(super) fn refused(&self, caller: &Caller, operation: AclOperation, on: ResourceType, name: &str) {
-        let subject = (caller.principal.clone(), operation, on);
-        let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(passed_over) = refused.take_turn(subject) {
+    /// Logs a denial, rate-limited by principal, operation and resource type.
+    pub(super) fn denied(
+        &self,
+        context: &RequestContext,
+        operation: AclOperation,
+        resource_type: ResourceType,
+        name: &str,
+    ) {
+        let key = (context.principal.clone(), operation, resource_type);
+        let mut limiter = self.denials.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(suppressed) = limiter.check(key) {
             tracing::info!(
                 listener = self.listener,
-                principal = caller.principal,
-                host = caller.host(),
+                principal = context.principal,
+                host = context.host(),
                 operation = operation.name(),
-                resource_type = on.name(),
+                resource_type = resource_type.name(),
                 resource = name,
-                passed_over,
-                "not allowed"
+                suppressed,
+                "Authorization denied"
             );
         }
     }

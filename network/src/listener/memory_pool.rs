@@ -1,38 +1,38 @@
-//! Memory for requests on their way: what the long ones of a listener may take together.
+//! Limits the total memory of a listener's large requests.
 //!
-//! Short requests need none of it, so that elections and heartbeats go on whatever callers send.
+//! Small requests bypass the pool, so that other clients cannot block elections and heartbeats.
 
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Length in bytes up to which a request needs no share.
-pub(super) const SHORT_BYTES_MAX: u32 = 64 * 1024;
-/// What shares are counted in.
+/// Maximum size of a request that bypasses the pool.
+pub(super) const SMALL_REQUEST_BYTES_MAX: u32 = 64 * 1024;
+/// Bytes per semaphore permit.
 const UNIT_BYTES: u32 = 1024;
 
-/// The memory of one listener.
+/// The request memory of one listener.
 #[derive(Clone, Debug)]
-pub(super) struct Budget(Arc<Semaphore>);
+pub(super) struct MemoryPool(Arc<Semaphore>);
 
-/// A share, until it is dropped.
+/// Reserved memory, released on drop.
 #[derive(Debug, Default)]
-pub(super) struct Share(Option<OwnedSemaphorePermit>);
+pub(super) struct MemoryReservation(Option<OwnedSemaphorePermit>);
 
-impl Budget {
-    /// A budget of so many bytes.
-    pub(super) fn new(bytes: u32) -> Budget {
+impl MemoryPool {
+    /// Creates a pool of `bytes` bytes.
+    pub(super) fn new(bytes: u32) -> MemoryPool {
         let units = usize::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(usize::MAX);
-        Budget(Arc::new(Semaphore::new(units.min(Semaphore::MAX_PERMITS))))
+        MemoryPool(Arc::new(Semaphore::new(units.min(Semaphore::MAX_PERMITS))))
     }
 
-    /// Adds so many bytes to a share, as soon as there are so many.
-    pub(super) async fn add(&self, bytes: u32, share: &mut Share) {
-        let more = Arc::clone(&self.0).acquire_many_owned(bytes.div_ceil(UNIT_BYTES));
-        let more = more.await.expect("the semaphore is never closed");
-        match &mut share.0 {
-            Some(share) => share.merge(more),
-            none => *none = Some(more),
+    /// Waits until `bytes` bytes are available and adds them to `reservation`.
+    pub(super) async fn reserve(&self, bytes: u32, reservation: &mut MemoryReservation) {
+        let permit = Arc::clone(&self.0).acquire_many_owned(bytes.div_ceil(UNIT_BYTES));
+        let permit = permit.await.expect("the semaphore is never closed");
+        match &mut reservation.0 {
+            Some(reservation) => reservation.merge(permit),
+            none => *none = Some(permit),
         }
     }
 }

@@ -1,13 +1,13 @@
-//! The listener of a controller: everything between a socket and whoever answers requests.
+//! A controller's listener: everything between the socket and the request handler.
 //!
 //! ```text
-//!  socket ─▶ places ─▶ [TLS] ─▶ frames ─▶ [login] ─▶ authorization ─▶ Handler ─▶ answer
-//!            how many             bounded    SASL        ACLs           its future is dropped when the caller hangs up
+//!  socket ─▶ connection quotas ─▶ [TLS] ─▶ frames ─▶ [SASL] ─▶ authorization ─▶ Handler ─▶ response
+//!                                          bounded             ACLs             cancelled if the client disconnects
 //! ```
 //!
-//! One task per connection, and one request at a time in it: the next is read when the answer to the last is written.
-//! Memory grows with the bytes that a caller sends, never with those that it announces. What is wrong with a connection
-//! ends that connection and is told in one line of the log.
+//! Each connection has one task and one request in flight: the next request is read after the response is
+//! written. Memory grows with the bytes that a client sends, not with the size that it declares. An error
+//! closes only that connection and logs one line.
 //!
 //! Source: KIP-43, KIP-152 (SASL), KIP-511 (ApiVersions); the protocol guide.
 
@@ -26,8 +26,8 @@ mod sasl;
 mod tests;
 mod versions;
 
-pub use acceptor::Server;
-pub use authorization::refuse;
-pub use error::ServerError;
-pub use handler::{Features, Handler, LoginToken};
-pub use request_context::{Caller, Rights};
+pub use acceptor::SocketServer;
+pub use authorization::deny_unauthorized;
+pub use error::ListenerError;
+pub use handler::{FeatureInfo, RequestHandler, TokenCredential};
+pub use request_context::{Authorization, RequestContext};

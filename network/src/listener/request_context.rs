@@ -1,97 +1,97 @@
-//! Who is at the other end of a connection, and what it may do.
+//! The identity and permissions of the client that sent a request.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use kraft_bridge_metadata::authorizer::{Authorizer, Request};
+use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer};
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::Timestamp;
 
-use super::log::Log;
-use super::sasl::Proof;
+use super::log::ListenerLog;
+use super::sasl::ProvisionalCredential;
 
-/// The name of who shows neither user nor certificate.
+/// The principal of an unauthenticated client.
 pub(super) const ANONYMOUS: &str = "User:ANONYMOUS";
 
-/// Who asks.
+/// The client and connection that a request came from.
 #[derive(Clone, Debug)]
-pub struct Caller {
-    /// Name of the listener that was called.
+pub struct RequestContext {
+    /// Name of the listener that received the request.
     pub listener: String,
-    /// Where from.
+    /// The client's address.
     pub address: SocketAddr,
     /// `User:alice`, or `User:CN=broker1,O=Example` by certificate.
     pub principal: String,
-    /// What the request's header says; not to be trusted.
+    /// The client ID from the request header. Not authenticated.
     pub client_id: Option<String>,
-    /// Whether it has shown that it is that principal, by other means than a token.
+    /// Whether the client authenticated by a method other than a delegation token.
     pub is_authenticated: bool,
-    /// Whether it has asked a broker, which hands that on.
+    /// Whether a broker forwarded the request in an envelope.
     pub is_forwarded: bool,
-    /// Who decides what it may do.
-    pub(crate) rights: Rights,
-    /// Whom to tell what it is refused.
-    pub(crate) log: Arc<Log>,
+    /// The authorizer for this request, if any.
+    pub(crate) authorization: Authorization,
+    /// The log for denied operations.
+    pub(crate) log: Arc<ListenerLog>,
 }
 
-/// Who a caller has shown to be.
+/// The identity that a client has authenticated as.
 #[derive(Clone, Debug)]
-pub(super) struct Who {
-    /// `User:alice`
+pub(super) struct ClientIdentity {
+    /// The principal, such as `User:alice`.
     pub(super) principal: String,
-    /// Whether all that it has shown is a delegation token of that principal's.
-    pub(super) is_by_token: bool,
-    /// When that is over; `None` if it is not.
-    pub(super) until: Option<Timestamp>,
-    /// What it has shown, if that is to be looked at again once the node has caught up.
-    pub(super) early: Option<Proof>,
+    /// Whether the client authenticated with a delegation token of that principal.
+    pub(super) is_token: bool,
+    /// Wall-clock time at which the identity expires, or `None` if it does not.
+    pub(super) expires_at: Option<Timestamp>,
+    /// The SCRAM credential that was used, if it must be checked again once the node has caught up.
+    pub(super) provisional: Option<ProvisionalCredential>,
 }
 
-impl Who {
-    /// Somebody who knows the user's password.
-    pub(super) fn user(name: &str) -> Who {
-        Who::principal(format!("User:{name}"))
+impl ClientIdentity {
+    /// Creates the identity of a user who authenticated with a password.
+    pub(super) fn for_user(name: &str) -> ClientIdentity {
+        ClientIdentity::for_principal(format!("User:{name}"))
     }
 
-    /// Somebody who has shown to be this principal, for as long as the connection lasts.
-    pub(super) fn principal(principal: String) -> Who {
-        Who {
+    /// Creates an identity that is valid for the lifetime of the connection.
+    pub(super) fn for_principal(principal: String) -> ClientIdentity {
+        ClientIdentity {
             principal,
-            is_by_token: false,
-            until: None,
-            early: None,
+            is_token: false,
+            expires_at: None,
+            provisional: None,
         }
     }
 
-    /// Whether it has shown that, by other means than a token.
+    /// Returns whether the client authenticated by a method other than a delegation token.
     pub(super) fn is_authenticated(&self) -> bool {
-        !self.is_by_token && self.principal != ANONYMOUS
+        !self.is_token && self.principal != ANONYMOUS
     }
 
-    /// Whether what it has shown is worth nothing any more.
-    pub(super) fn is_over(&self, now: Timestamp) -> bool {
-        self.until.is_some_and(|until| until <= now)
+    /// Returns whether the identity has expired.
+    pub(super) fn is_expired(&self, now: Timestamp) -> bool {
+        self.expires_at.is_some_and(|expires_at| expires_at <= now)
     }
 }
 
-/// Who decides what callers may do.
+/// How requests are authorized.
 #[derive(Clone, Default)]
-pub enum Rights {
-    /// Nobody: everybody may do everything.
+pub enum Authorization {
+    /// No authorizer is configured, so everything is allowed.
     #[default]
-    Unlimited,
-    /// An authorizer, by ACLs.
-    Limited(Arc<Authorizer>),
+    AllowAll,
+    /// An authorizer enforces ACLs.
+    Acls(Arc<Authorizer>),
 }
 
-impl kraft_bridge_metadata::authorizer::Requester for Caller {
-    fn may(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        Caller::may(self, operation, resource_type, name)
+impl kraft_bridge_metadata::authorizer::Requester for RequestContext {
+    fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        RequestContext::authorize(self, operation, resource_type, name)
     }
 
-    fn could(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        Caller::could(self, operation, resource_type, name)
+    fn authorize_silently(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        RequestContext::authorize_silently(self, operation, resource_type, name)
     }
 
     fn principal(&self) -> &str {
@@ -102,7 +102,7 @@ impl kraft_bridge_metadata::authorizer::Requester for Caller {
         self.client_id.as_deref()
     }
 
-    fn may_ask_for_tokens(&self) -> bool {
+    fn allows_token_requests(&self) -> bool {
         self.is_authenticated
     }
 
@@ -111,49 +111,54 @@ impl kraft_bridge_metadata::authorizer::Requester for Caller {
     }
 }
 
-impl Caller {
-    /// Who has called a controller's listener by this name, and may do so much.
+impl RequestContext {
+    /// Creates the context of a test client on the `CONTROLLER` listener.
     #[cfg(any(test, feature = "testing"))]
-    pub fn at_controller(principal: &str, rights: Rights) -> Caller {
-        Caller {
+    pub fn for_test(principal: &str, authorization: Authorization) -> RequestContext {
+        RequestContext {
             listener: "CONTROLLER".to_owned(),
             address: ([127, 0, 0, 1], 1).into(),
             principal: principal.to_owned(),
             client_id: None,
             is_authenticated: principal != ANONYMOUS,
             is_forwarded: false,
-            rights,
-            log: Arc::new(Log::new("CONTROLLER")),
+            authorization,
+            log: Arc::new(ListenerLog::new("CONTROLLER")),
         }
     }
 
-    /// Whether the caller may do this to the resource of this name, as it has asked to: if not, the log is told.
-    pub(crate) fn may(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        let is_allowed = self.could(operation, resource_type, name);
+    /// Returns whether the operation on the resource is allowed, and logs a denial.
+    pub(crate) fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
+        let is_allowed = self.authorize_silently(operation, resource_type, name);
         if !is_allowed {
-            self.log.refused(self, operation, resource_type, name);
+            self.log.denied(self, operation, resource_type, name);
         }
         is_allowed
     }
 
-    /// Whether it might, if it asked.
-    pub fn could(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        match &self.rights {
-            Rights::Unlimited => true,
-            Rights::Limited(authorizer) => {
-                let request = Request {
+    /// Like [`RequestContext::authorize`], but does not log a denial.
+    pub fn authorize_silently(
+        &self,
+        operation: AclOperation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> bool {
+        match &self.authorization {
+            Authorization::AllowAll => true,
+            Authorization::Acls(authorizer) => {
+                let request = AccessRequest {
                     principal: self.principal.as_str().into(),
                     host: self.host().into(),
                     operation,
                     resource_type,
                     resource_name: name.into(),
                 };
-                authorizer.decide(&request).allowed
+                authorizer.authorize(&request).allowed
             }
         }
     }
 
-    /// The caller's host as Java writes it, which ACLs are compared with.
+    /// Returns the client's IP address in Java's format, which ACL hosts are compared with.
     pub(super) fn host(&self) -> String {
         match self.address.ip().to_canonical() {
             IpAddr::V4(address) => address.to_string(),
@@ -165,12 +170,12 @@ impl Caller {
     }
 }
 
-/// Without the ACLs, which are many.
-impl fmt::Debug for Rights {
+/// Omits the ACLs, which may be numerous.
+impl fmt::Debug for Authorization {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Rights::Unlimited => "Unlimited",
-            Rights::Limited(_) => "Limited",
+            Authorization::AllowAll => "Unlimited",
+            Authorization::Acls(_) => "Limited",
         })
     }
 }
@@ -180,18 +185,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_is_written_as_java_does() {
+    fn host_is_formatted_as_in_java() {
         for (address, host) in [
             ("10.0.0.1:1", "10.0.0.1"),
             ("[::1]:1", "0:0:0:0:0:0:0:1"),
             ("[2001:DB8::a0]:1", "2001:db8:0:0:0:0:0:a0"),
             ("[::ffff:10.0.0.1]:1", "10.0.0.1"),
         ] {
-            let caller = Caller {
+            let context = RequestContext {
                 address: address.parse().unwrap(),
-                ..Caller::at_controller(ANONYMOUS, Rights::Unlimited)
+                ..RequestContext::for_test(ANONYMOUS, Authorization::AllowAll)
             };
-            assert_eq!(caller.host(), host);
+            assert_eq!(context.host(), host);
         }
     }
 }

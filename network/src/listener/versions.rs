@@ -1,14 +1,14 @@
-//! ApiVersions: what a caller is told of this node, before and after its login alike.
+//! ApiVersions responses, which are the same before and after authentication.
 //!
-//! | asked | answered |
+//! | request | response |
 //! |---|---|
-//! | a version that is known | everything, in that version |
-//! | another version | `UNSUPPORTED_VERSION` in version 0, with the versions of ApiVersions alone |
-//! | a client software name or version that is none | `INVALID_REQUEST` |
+//! | a supported version | all APIs and features, in that version |
+//! | an unsupported version | `UNSUPPORTED_VERSION` in version 0, listing only ApiVersions |
+//! | an invalid client software name or version | `INVALID_REQUEST` |
 //!
-//! Before version 4, a feature whose lowest level is 0 is left out: older clients fail on it.
+//! Before version 4, features with minimum level 0 are omitted, since older clients fail on them.
 //!
-//! Source: KIP-511; answers of Kafka 3.9.2 and 4.3.1.
+//! Source: KIP-511; responses of Kafka 3.9.2 and 4.3.1.
 
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
@@ -16,57 +16,57 @@ use kraft_bridge_protocol::rpc::{
     SaslAuthenticateRequest, SaslHandshakeRequest,
 };
 
-use super::Features;
+use super::FeatureInfo;
 
 /// First version with the client software's name and version.
 const SOFTWARE_SINCE: i16 = 3;
-/// First version whose callers bear with features that begin at level 0.
+/// First version whose clients accept features with minimum level 0.
 const LEVEL_0_SINCE: i16 = 4;
 
-/// All that a listener serves: what `handler` does, and what the listener answers itself.
+/// Returns the handler's APIs together with those that the listener handles itself.
 pub(super) fn served(handler: Vec<ApiVersion>) -> Vec<ApiVersion> {
-    fn own<R: Request>() -> ApiVersion {
-        let api = i16::try_from(R::KEY).ok().and_then(Api::of);
+    fn versions_of<R: Request>() -> ApiVersion {
+        let api = i16::try_from(R::KEY).ok().and_then(Api::from_key);
         api.and_then(Api::versions)
-            .expect("APIs of the listener are in the table")
+            .expect("the listener's APIs are in the API table")
     }
-    let own = [
-        own::<SaslHandshakeRequest>(),
-        own::<ApiVersionsRequest>(),
-        own::<SaslAuthenticateRequest>(),
+    let builtin = [
+        versions_of::<SaslHandshakeRequest>(),
+        versions_of::<ApiVersionsRequest>(),
+        versions_of::<SaslAuthenticateRequest>(),
     ];
     let mut all = handler;
-    all.retain(|api| own.iter().all(|own| own.api_key != api.api_key));
-    all.extend(own);
+    all.retain(|api| builtin.iter().all(|builtin| builtin.api_key != api.api_key));
+    all.extend(builtin);
     all.sort_by_key(|api| api.api_key);
     all
 }
 
-/// The answer in version 0 to a request for versions in one that is not known.
-pub(super) fn refusal(header: &RequestHeader) -> Option<AnyResponse> {
-    let is_asked = u32::try_from(header.api_key) == Ok(ApiVersionsRequest::KEY);
-    if !is_asked || ApiVersionsRequest::VERSIONS.contains(&header.api_version) {
+/// Returns the version 0 error response if this is an ApiVersions request of an unsupported version.
+pub(super) fn unsupported_version_response(header: &RequestHeader) -> Option<AnyResponse> {
+    let is_api_versions = u32::try_from(header.api_key) == Ok(ApiVersionsRequest::KEY);
+    if !is_api_versions || ApiVersionsRequest::VERSIONS.contains(&header.api_version) {
         return None;
     }
-    let own = Api::of(header.api_key).and_then(Api::versions);
+    let supported = Api::from_key(header.api_key).and_then(Api::versions);
     Some(AnyResponse::ApiVersions(ApiVersionsResponse {
         error_code: ErrorCode::UnsupportedVersion,
-        api_keys: own.into_iter().collect(),
+        api_keys: supported.into_iter().collect(),
         ..Default::default()
     }))
 }
 
-/// The answer to a request for versions.
-pub(super) fn answer(
+/// Builds the response to an ApiVersions request.
+pub(super) fn build_response(
     request: &ApiVersionsRequest,
     version: i16,
     served: &[ApiVersion],
-    features: Features,
+    features: FeatureInfo,
 ) -> ApiVersionsResponse {
-    let is_named = [&request.client_software_name, &request.client_software_version]
+    let is_valid = [&request.client_software_name, &request.client_software_version]
         .into_iter()
         .all(|text| is_software_name(text));
-    if version >= SOFTWARE_SINCE && !is_named {
+    if version >= SOFTWARE_SINCE && !is_valid {
         return ApiVersionsResponse {
             error_code: ErrorCode::InvalidRequest,
             ..Default::default()
@@ -89,7 +89,7 @@ pub(super) fn answer(
     response
 }
 
-/// Letters, digits, and between them also `-` and `.`.
+/// Returns whether the text consists of letters and digits, with `-` and `.` allowed inside.
 fn is_software_name(text: &str) -> bool {
     let is_edge = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
     let bytes = text.as_bytes();
@@ -114,8 +114,8 @@ mod tests {
         }
     }
 
-    fn features() -> Features {
-        Features {
+    fn features() -> FeatureInfo {
+        FeatureInfo {
             supported: vec![
                 SupportedFeature::new("kraft.version", 0, 1),
                 SupportedFeature::new("metadata.version", 7, 30),
@@ -126,7 +126,7 @@ mod tests {
     }
 
     fn supported(version: i16) -> Vec<String> {
-        let response = answer(&request("a", "1"), version, &served(Vec::new()), features());
+        let response = build_response(&request("a", "1"), version, &served(Vec::new()), features());
         assert_eq!(response.error_code, ErrorCode::None);
         let names = response
             .supported_features
@@ -136,16 +136,16 @@ mod tests {
     }
 
     #[test]
-    fn features_that_begin_at_0_are_told_from_version_4_and_none_before_version_3() {
+    fn features_depend_on_request_version() {
         assert_eq!(supported(4), ["kraft.version", "metadata.version"]);
         assert_eq!(supported(3), ["metadata.version"]);
         assert!(supported(2).is_empty());
     }
 
     #[test]
-    fn every_answer_has_a_place_for_all_it_says() {
+    fn response_encodes_in_every_version() {
         for version in ApiVersionsRequest::VERSIONS {
-            let response = answer(&request("a", "1"), version, &served(Vec::new()), features());
+            let response = build_response(&request("a", "1"), version, &served(Vec::new()), features());
             assert!(
                 AnyResponse::ApiVersions(response).frame(version, 1).is_ok(),
                 "{version}"
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn software_without_a_proper_name_is_refused_where_it_gives_one() {
+    fn invalid_software_name_is_rejected_from_version_3() {
         for (name, version) in [
             ("", "1"),
             ("a", ""),
@@ -163,26 +163,28 @@ mod tests {
             ("a b", "1"),
             ("ä", "1"),
         ] {
-            let error = |at| answer(&request(name, version), at, &[], features()).error_code;
+            let error = |api_version| {
+                build_response(&request(name, version), api_version, &[], features()).error_code
+            };
             assert_eq!(error(3), ErrorCode::InvalidRequest, "{name:?} {version:?}");
             assert_eq!(error(2), ErrorCode::None);
         }
-        let error = answer(&request("apache-kafka-java", "4.3.1"), 4, &[], features()).error_code;
+        let error = build_response(&request("apache-kafka-java", "4.3.1"), 4, &[], features()).error_code;
         assert_eq!(error, ErrorCode::None);
     }
 
     #[test]
-    fn a_version_that_is_not_known_is_answered_with_those_that_are() {
+    fn unsupported_version_gets_the_supported_range() {
         let header = |api_key, api_version| RequestHeader {
             api_key,
             api_version,
             correlation_id: 7,
             client_id: None,
         };
-        assert_eq!(refusal(&header(18, 4)), None);
-        assert_eq!(refusal(&header(1, 99)), None);
-        let Some(AnyResponse::ApiVersions(response)) = refusal(&header(18, 5)) else {
-            panic!("expected a refusal");
+        assert_eq!(unsupported_version_response(&header(18, 4)), None);
+        assert_eq!(unsupported_version_response(&header(1, 99)), None);
+        let Some(AnyResponse::ApiVersions(response)) = unsupported_version_response(&header(18, 5)) else {
+            panic!("expected an error response");
         };
         assert_eq!(response.error_code, ErrorCode::UnsupportedVersion);
         let known = response.api_keys.iter();

@@ -1,10 +1,10 @@
-//! TLS towards Kafka: a client's stores and checks, for rustls.
+//! Builds rustls client configurations from Kafka's `ssl.*` settings.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kraft_bridge_config::ClientTls;
-use kraft_bridge_config::keystore::{KeyMaterial, own};
+use kraft_bridge_config::keystore::{KeyMaterial, load_key_store};
 use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::aws_lc_rs;
@@ -12,63 +12,63 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, Error};
 
-use super::error::{TlsError, told_by_tls};
-use super::reload::{Stores, renewed};
-use super::trust::Trust;
+use super::error::{TlsError, describe_tls_error};
+use super::reload::{TlsStores, spawn_reloader};
+use super::trust::TrustStore;
 
-/// A certificate of our own, behind it those that vouch for it, and its private key.
-pub(crate) struct Identity {
-    /// The key store.
+/// A certificate chain, leaf first, and its private key.
+pub(crate) struct TlsIdentity {
+    /// Path of the key store.
     pub(crate) path: PathBuf,
     pub(crate) chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 }
 
-impl Identity {
-    /// What a key store holds.
+impl TlsIdentity {
+    /// Loads a key store.
     ///
     /// # Errors
     ///
-    /// [`TlsError`] naming the store if it is of no use.
-    pub(crate) fn read(store: &KeyMaterial) -> Result<Identity, TlsError> {
+    /// [`TlsError`] naming the store if it is invalid.
+    pub(crate) fn read(store: &KeyMaterial) -> Result<TlsIdentity, TlsError> {
         let path = store.path.clone();
-        let (certificates, key) = own(store)?;
-        let chain = certificates_of(&path, &certificates)?;
+        let (certificates, key) = load_key_store(store)?;
+        let chain = parse_certificates(&path, &certificates)?;
         let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
-            .map_err(|error| unusable(&path, &format!("its private key: {error}")))?;
-        Ok(Identity { path, chain, key })
+            .map_err(|error| invalid_store(&path, &format!("invalid private key: {error}")))?;
+        Ok(TlsIdentity { path, chain, key })
     }
 
-    /// The certificates and the key, as TLS takes them.
+    /// Returns the chain and the key in the form that rustls expects.
     pub(crate) fn parts(&self) -> (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>) {
         (self.chain.clone(), self.key.clone_key())
     }
 
-    /// What is said if it does not take them.
-    pub(crate) fn unusable(&self, error: &Error) -> TlsError {
-        unusable(&self.path, &told_by_tls(error))
+    /// Converts a rustls error into one that names this key store.
+    pub(crate) fn store_error(&self, error: &Error) -> TlsError {
+        invalid_store(&self.path, &describe_tls_error(error))
     }
 }
 
-/// Opens connections as the configuration wants them encrypted.
+/// Builds a TLS connector from the configuration.
 ///
 /// # Errors
 ///
-/// [`TlsError`] naming the store that is of no use.
+/// [`TlsError`] naming the invalid store.
 pub(crate) fn connector(tls: &ClientTls) -> Result<TlsConnector, TlsError> {
-    let identity = tls.identity.as_ref().map(Identity::read).transpose()?;
-    connector_of(tls, identity.as_ref())
+    let identity = tls.identity.as_ref().map(TlsIdentity::read).transpose()?;
+    build_connector(tls, identity.as_ref())
 }
 
-fn connector_of(tls: &ClientTls, identity: Option<&Identity>) -> Result<TlsConnector, TlsError> {
-    let place = tls
+fn build_connector(tls: &ClientTls, identity: Option<&TlsIdentity>) -> Result<TlsConnector, TlsError> {
+    let trust_path = tls
         .trust
         .as_ref()
-        .map_or(Path::new("the host's authorities"), |trust| &trust.path);
-    let verifier = Trust::read(tls.trust.as_ref())?.of_servers(!tls.verify_host_name);
+        .map_or(Path::new("system CA certificates"), |trust| &trust.path);
+    let verifier = TrustStore::read(tls.trust.as_ref())?.server_verifier(!tls.verify_host_name);
     let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()
-        .map_err(|error| unusable(place, &error))?
+        .map_err(|error| invalid_store(trust_path, &error))?
         .dangerous()
         .with_custom_certificate_verifier(verifier);
     let config = match identity {
@@ -77,42 +77,42 @@ fn connector_of(tls: &ClientTls, identity: Option<&Identity>) -> Result<TlsConne
             let (chain, key) = identity.parts();
             builder
                 .with_client_auth_cert(chain, key)
-                .map_err(|error| identity.unusable(&error))?
+                .map_err(|error| identity.store_error(&error))?
         }
     };
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
-/// As [`connector`], and anew whenever the stores are replaced. Must be called on a tokio runtime.
+/// Like [`connector`], but rebuilds the connector when the stores change. Must be called on a tokio runtime.
 ///
 /// # Errors
 ///
-/// As [`connector`].
-pub(crate) fn renewed_connector(tls: &ClientTls) -> Result<watch::Receiver<TlsConnector>, TlsError> {
-    let stores = Stores {
+/// Same as [`connector`].
+pub(crate) fn reloading_connector(tls: &ClientTls) -> Result<watch::Receiver<TlsConnector>, TlsError> {
+    let stores = TlsStores {
         identity: tls.identity.clone(),
         trust: tls.trust.clone(),
     };
     let tls = tls.clone();
-    renewed("to other nodes".to_owned(), stores, move |identity| {
-        connector_of(&tls, identity)
+    spawn_reloader("to other nodes".to_owned(), stores, move |identity| {
+        build_connector(&tls, identity)
     })
 }
 
-/// The certificates in PEM from this file.
+/// Parses the PEM certificates that were read from `path`.
 ///
 /// # Errors
 ///
 /// [`TlsError`] naming the file.
-pub(super) fn certificates_of(path: &Path, pem: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+pub(super) fn parse_certificates(path: &Path, pem: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     CertificateDer::pem_slice_iter(pem.as_bytes())
         .collect::<Result<_, _>>()
-        .map_err(|error| unusable(path, &error))
+        .map_err(|error| invalid_store(path, &error))
 }
 
-/// What is said of a store that TLS can't use.
-pub(crate) fn unusable(path: &Path, problem: &impl ToString) -> TlsError {
-    TlsError::Unusable {
+/// Returns the error for a store that cannot be used for TLS.
+pub(crate) fn invalid_store(path: &Path, problem: &impl ToString) -> TlsError {
+    TlsError::InvalidStore {
         path: path.to_owned(),
         problem: problem.to_string(),
     }

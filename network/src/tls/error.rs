@@ -7,81 +7,85 @@ use tokio_rustls::rustls;
 use tokio_rustls::rustls::{CertificateError, OtherError};
 use x509_cert::time::Time;
 
-/// What to do about a certificate that was made as Kafka's documentation had it until 2.5.
-const SIGN_ANEW: &str =
-    "sign it anew by `openssl x509 -req -extfile FILE`, where FILE says subjectAltName=DNS:HOST";
+/// Fix for a certificate that was created as the Kafka documentation described until 2.5.
+const REISSUE_HINT: &str =
+    "reissue it with `openssl x509 -req -extfile FILE`, where FILE contains subjectAltName=DNS:HOST";
 
 /// A key store or trust store cannot be used for TLS.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A key store or trust store cannot be opened.
+    /// A key store or trust store cannot be loaded.
     #[error(transparent)]
     KeyMaterial(#[from] KeyMaterialError),
-    /// What a store holds is of no use for TLS.
-    #[error("{}: TLS can't use it: {problem}", path.display())]
-    Unusable {
-        /// The store.
+    /// The contents of a store cannot be used for TLS.
+    #[error("{}: cannot be used for TLS: {problem}", path.display())]
+    InvalidStore {
+        /// Path of the store.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         problem: String,
     },
-    /// Nobody would take our certificate.
-    #[error("{}: the certificate does not count before {begins}: start then, or put one there that counts", path.display())]
-    Early {
-        /// The key store.
+    /// The client certificate is not valid yet.
+    #[error("{}: the certificate is not valid until {not_before}; check the system clock or install a valid \
+         certificate", path.display())]
+    NotYetValid {
+        /// Path of the key store.
         path: PathBuf,
-        /// From when on it counts.
-        begins: Time,
+        /// Start of the validity period.
+        not_before: Time,
     },
-    /// No trust store is named, and the system has none.
+    /// No trust store is configured, and the system has no CA certificates.
     #[error(
-        "no trust store is named, and this host has no certificate authorities of its own: set \
-         ssl.truststore.location"
+        "no trust store is configured, and this host has no CA certificates; set ssl.truststore.location"
     )]
-    NoAuthorities,
+    NoTrustAnchors,
 }
 
-/// What TLS says of a failure, with a remedy for certificates that it takes from nobody.
-pub(crate) fn told_by_tls(error: &rustls::Error) -> String {
+/// Formats a TLS error, adding a fix for certificates that rustls never accepts.
+pub(crate) fn describe_tls_error(error: &rustls::Error) -> String {
     match error {
-        // Before OpenSSL 3.2, `openssl x509 -req` makes them so if it is told of no extensions.
+        // Before OpenSSL 3.2, `openssl x509 -req` creates version 1 certificates unless given extensions.
         rustls::Error::InvalidCertificate(CertificateError::Other(OtherError(cause)))
             if cause.to_string() == "UnsupportedCertVersion" =>
         {
-            format!("the certificate is of X.509 version 1, which counts for nothing here: {SIGN_ANEW}")
+            format!("X.509 version 1 certificates are not supported; {REISSUE_HINT}")
         }
         error => error.to_string(),
     }
 }
 
-/// What a failure of TLS means for who has to set what.
+/// Formats a client-side TLS error with the configuration key to check.
 pub(crate) fn explain(error: &rustls::Error) -> String {
     match error {
-        // The second: there is an authority of that name, with another key.
+        // `BadSignature`: the trust store has a CA with the issuer's name but a different key.
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
-        ) => "nobody in our trust store vouches for its certificate: see ssl.truststore.location".to_owned(),
+        ) => "the server certificate is not signed by a trusted CA; check ssl.truststore.location".to_owned(),
         rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. })
             if presented.is_empty() =>
         {
             format!(
-                "its certificate has no subjectAltName, and a host in its CN does not count: {SIGN_ANEW}, or switch the \
-                 check off by an empty ssl.endpoint.identification.algorithm"
+                "the server certificate has no subjectAltName, and the CN is not used for hostname \
+                 verification; {REISSUE_HINT}, or disable the check with an empty \
+                 ssl.endpoint.identification.algorithm"
             )
         }
         rustls::Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
         ) => format!(
-            "its certificate is another host's ({error}): name the server as its certificate does, or switch the \
-             check off by an empty ssl.endpoint.identification.algorithm"
+            "hostname verification failed ({error}); use a host name from the server certificate, or \
+             disable the check with an empty ssl.endpoint.identification.algorithm"
         ),
         rustls::Error::AlertReceived(_) => {
             format!(
-                "it refuses ours ({error}): does it want a certificate (ssl.keystore.location) that it trusts?"
+                "the server rejected the handshake ({error}); check whether it requires a trusted client \
+                 certificate (ssl.keystore.location)"
             )
         }
-        rustls::Error::InvalidMessage(_) => format!("it does not speak TLS ({error}): see security.protocol"),
-        error => told_by_tls(error),
+        rustls::Error::InvalidMessage(_) => {
+            format!("the listener does not use TLS ({error}); check security.protocol")
+        }
+        error => describe_tls_error(error),
     }
 }
 
@@ -94,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_has_a_certificate_of_kafkas_old_recipe_is_told_to_sign_it_anew() {
+    fn legacy_certificate_errors_suggest_reissuing() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/tls/version-1.pem");
         let certificate = CertificateDer::from_pem_file(path).unwrap();
         let error = ParsedCertificate::try_from(&certificate).err().unwrap();

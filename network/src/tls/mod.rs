@@ -7,7 +7,7 @@ pub(crate) mod server;
 mod subject;
 pub(crate) mod trust;
 
-pub(crate) use client::{connector, renewed_connector};
+pub(crate) use client::{connector, reloading_connector};
 pub use error::TlsError;
-pub(crate) use error::{explain, told_by_tls};
+pub(crate) use error::{describe_tls_error, explain};
 pub(crate) use subject::subject;

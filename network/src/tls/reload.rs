@@ -1,14 +1,15 @@
-//! TLS by stores that are replaced while it is in use: certificates count for 90 days, and nodes run for longer.
+//! Reloads TLS key stores and trust stores when they change, since nodes outlive their certificates.
 //!
 //! ```text
-//!  every 10 s: stores ─ as at the last look, and not as they were tried last ─▶ make ─▶ new connections
-//!                                                                                └ unfit: an error in the log, once
+//!  every 10 s: stores ─ unchanged since the last poll, changed since the last attempt ─▶ build ─▶ new connections
+//!                                                                                        └ invalid: log one error
 //! ```
 //!
-//! A store that is being written differs from look to look. Until a new one is fit, connections are made with the old one. What is
-//! unfit is tried again once time has changed that: when a certificate begins to count, or the one in use counts no more.
+//! A store that is still being written differs between polls. New connections use the old store until a valid
+//! one is in place. A rejected store is retried when its certificate becomes valid or the current certificate
+//! expires.
 //!
-//! Source: what Kafka asks of a key store that takes another's place (`SslFactory`).
+//! Source: Kafka's checks on a replacement key store (`SslFactory`).
 
 use std::fs;
 use std::path::PathBuf;
@@ -26,241 +27,251 @@ use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralNames;
 use x509_cert::time::Time;
 
-use super::client::Identity;
+use super::client::TlsIdentity;
 use super::error::TlsError;
 use super::subject;
 use crate::clock::wall;
 
-/// Between two looks.
-const PERIOD: Duration = Duration::from_secs(10);
+/// Interval between checks of the store files.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The files that TLS is done with.
+/// The store files of one TLS configuration.
 #[derive(Clone, Debug)]
-pub(crate) struct Stores {
-    /// Our certificate and private key.
+pub(crate) struct TlsStores {
+    /// Key store with this node's certificate and private key.
     pub(crate) identity: Option<KeyMaterial>,
-    /// Who is trusted.
+    /// Trust store.
     pub(crate) trust: Option<KeyMaterial>,
 }
 
-/// Why stores that were replaced are not taken.
+/// The reason a changed store was rejected.
 #[derive(Debug, thiserror::Error)]
-enum Unfit {
+enum ReloadError {
     #[error(transparent)]
     Store(#[from] TlsError),
-    #[error("{}: the certificate has ended, at {ends}: put one there that has not", path.display())]
-    Ended { path: PathBuf, ends: Time },
+    #[error("{}: the certificate expired at {not_after}; install a valid certificate", path.display())]
+    Expired { path: PathBuf, not_after: Time },
     #[error(
-        "{}: the certificate does not count before {begins}: it is taken then",
+        "{}: the certificate is not valid until {not_before} and will be loaded then",
         path.display()
     )]
-    Early { path: PathBuf, begins: Time },
+    NotYetValid { path: PathBuf, not_before: Time },
     #[error(
-        "{}: the certificate is that of {now}, and others know this node as {before}: put one there for {before}, or restart \
-         this node if that is meant",
+        "{}: the certificate subject changed to {current} from {previous}; install a certificate for \
+         {previous}, or restart this node if the change is intended",
         path.display()
     )]
-    Subject {
+    SubjectChanged {
         path: PathBuf,
-        now: String,
-        before: String,
+        current: String,
+        previous: String,
     },
     #[error(
-        "{}: the certificate lacks a name or address that the present one has (subjectAltName), and whoever connects by that \
-         would refuse it: add it, or restart this node if that is meant",
+        "{}: the certificate is missing a subjectAltName of the current certificate, so clients that use \
+         that name would reject it; add the name, or restart this node if the change is intended",
         path.display()
     )]
-    Names { path: PathBuf },
+    MissingName { path: PathBuf },
 }
 
-/// Makes something of stores, and makes it anew when they are replaced, for as long as somebody has it. The log is told whose
-/// connections they are for. Must be called on a tokio runtime.
+/// Builds a value from the stores and rebuilds it whenever they change, until all receivers are dropped.
+/// `connections` identifies the stores in log messages. Must be called on a tokio runtime.
 ///
 /// # Errors
 ///
-/// [`TlsError`] if a store is of no use, or our certificate does not count yet.
-pub(crate) fn renewed<T: Send + Sync + 'static>(
+/// [`TlsError`] if a store is invalid or the certificate is not valid yet.
+pub(crate) fn spawn_reloader<T: Send + Sync + 'static>(
     connections: String,
-    stores: Stores,
-    make: impl Fn(Option<&Identity>) -> Result<T, TlsError> + Send + 'static,
+    stores: TlsStores,
+    build: impl Fn(Option<&TlsIdentity>) -> Result<T, TlsError> + Send + 'static,
 ) -> Result<watch::Receiver<T>, TlsError> {
-    let (mut renewal, made) = Renewal::new(stores, make)?;
+    let (mut reloader, built) = TlsReloader::new(stores, build)?;
     tokio::spawn(async move {
         loop {
             tokio::select! {
-                () = renewal.made.closed() => return,
-                () = sleep(PERIOD) => {}
+                () = reloader.sender.closed() => return,
+                () = sleep(POLL_INTERVAL) => {}
             }
-            // To open a store takes as long as its password was made to take.
-            let looked = spawn_blocking(move || (renewal.look(), renewal)).await;
-            let Ok((outcome, same)) = looked else { return };
-            renewal = same;
+            // Opening a store runs a deliberately slow key derivation.
+            let polled = spawn_blocking(move || (reloader.poll(), reloader)).await;
+            let Ok((outcome, returned)) = polled else { return };
+            reloader = returned;
             match outcome {
                 None => {}
                 Some(Ok(())) => {
                     tracing::info!(
                         connections,
-                        "new connections use the key and trust stores as they are now"
+                        "Reloaded the key store and trust store for new connections"
                     );
                 }
                 Some(Err(error)) => {
                     tracing::error!(
                         connections,
                         %error,
-                        "a store was replaced and is not taken: what it held stays in use (the other store counts as it is now)"
+                        "Failed to reload a changed store; its previous contents stay in use, and the other \
+                         store is up to date"
                     );
                 }
             }
         }
     });
-    Ok(made)
+    Ok(built)
 }
 
-struct Renewal<T, F> {
-    stores: Stores,
-    make: F,
-    made: watch::Sender<T>,
-    /// The certificate in use.
-    identity: Option<Identity>,
-    /// What it says, as far as it can be read.
-    own: Option<Own>,
-    /// At the last look.
-    seen: Vec<Print>,
-    /// When something was made of them last, or could not be.
-    tried: Vec<Print>,
-    /// When it is tried again though they are the same.
-    again: Option<Timestamp>,
+struct TlsReloader<T, F> {
+    stores: TlsStores,
+    build: F,
+    sender: watch::Sender<T>,
+    /// The certificate and key in use.
+    identity: Option<TlsIdentity>,
+    /// Details of that certificate, or `None` if it cannot be parsed.
+    certificate_info: Option<CertificateInfo>,
+    /// Digests at the last poll.
+    polled_digests: Vec<FileDigest>,
+    /// Digests at the last reload attempt.
+    attempted_digests: Vec<FileDigest>,
+    /// Wall-clock time at which to retry even if the stores are unchanged.
+    retry_at: Option<Timestamp>,
 }
 
-/// What a file holds, in short; `None` if it cannot be read.
-type Print = Option<[u8; 32]>;
+/// SHA-256 of a file, or `None` if it cannot be read.
+type FileDigest = Option<[u8; 32]>;
 
-impl<T, F: Fn(Option<&Identity>) -> Result<T, TlsError>> Renewal<T, F> {
-    fn new(stores: Stores, make: F) -> Result<(Self, watch::Receiver<T>), TlsError> {
-        // Before they are read: what is written in between is new at the next look.
-        let seen = stores.prints();
+impl<T, F: Fn(Option<&TlsIdentity>) -> Result<T, TlsError>> TlsReloader<T, F> {
+    fn new(stores: TlsStores, build: F) -> Result<(Self, watch::Receiver<T>), TlsError> {
+        // Hash before reading, so that the next poll detects a concurrent write.
+        let polled_digests = stores.digests();
         let identity = stores.identity()?;
-        let own = identity.as_ref().and_then(Own::of);
-        if let Some(Err(Unfit::Early { path, begins })) = own.as_ref().map(|own| own.check(None)) {
-            return Err(TlsError::Early { path, begins });
+        let certificate_info = identity.as_ref().and_then(CertificateInfo::parse);
+        if let Some(Err(ReloadError::NotYetValid { path, not_before })) = certificate_info
+            .as_ref()
+            .map(|certificate_info| certificate_info.check(None))
+        {
+            return Err(TlsError::NotYetValid { path, not_before });
         }
-        let (made, receiver) = watch::channel(make(identity.as_ref())?);
-        let renewal = Renewal {
+        let (built, receiver) = watch::channel(build(identity.as_ref())?);
+        let reloader = TlsReloader {
             identity,
-            own,
+            certificate_info,
             stores,
-            make,
-            made,
-            tried: seen.clone(),
-            again: None,
-            seen,
+            build,
+            sender: built,
+            attempted_digests: polled_digests.clone(),
+            retry_at: None,
+            polled_digests,
         };
-        Ok((renewal, receiver))
+        Ok((reloader, receiver))
     }
 
-    /// Takes stores that were replaced; `None` if there are none.
-    fn look(&mut self) -> Option<Result<(), Unfit>> {
-        let now = self.stores.prints();
-        let is_at_rest = now == self.seen;
-        self.seen = now;
-        let is_due = self.again.is_some_and(|again| again <= wall());
-        if !is_at_rest || self.seen == self.tried && !is_due {
+    /// Reloads the stores if they changed. Returns `None` if no reload was attempted.
+    fn poll(&mut self) -> Option<Result<(), ReloadError>> {
+        let digests = self.stores.digests();
+        let is_stable = digests == self.polled_digests;
+        self.polled_digests = digests;
+        let is_due = self.retry_at.is_some_and(|retry_at| retry_at <= wall());
+        if !is_stable || self.polled_digests == self.attempted_digests && !is_due {
             return None;
         }
-        self.tried.clone_from(&self.seen);
-        let renewed = self.renew();
-        self.again = match &renewed {
-            Err(Unfit::Early { begins, .. }) => Some(timestamp(*begins)),
-            Err(Unfit::Subject { .. } | Unfit::Names { .. }) => {
-                self.own.as_ref().map(|own| timestamp(own.ends))
-            }
+        self.attempted_digests.clone_from(&self.polled_digests);
+        let result = self.reload();
+        self.retry_at = match &result {
+            Err(ReloadError::NotYetValid { not_before, .. }) => Some(timestamp(*not_before)),
+            Err(ReloadError::SubjectChanged { .. } | ReloadError::MissingName { .. }) => self
+                .certificate_info
+                .as_ref()
+                .map(|certificate_info| timestamp(certificate_info.not_after)),
             _ => None,
         };
-        Some(renewed)
+        Some(result)
     }
 
-    fn renew(&mut self) -> Result<(), Unfit> {
-        let (made, renewed) = match self.renew_identity() {
-            Ok(made) => (made, Ok(())),
-            // Who is trusted does not depend on it.
-            Err(unfit) => ((self.make)(self.identity.as_ref())?, Err(unfit)),
+    fn reload(&mut self) -> Result<(), ReloadError> {
+        let (built, result) = match self.reload_identity() {
+            Ok(built) => (built, Ok(())),
+            // The trust store is reloaded even if the key store is rejected.
+            Err(error) => ((self.build)(self.identity.as_ref())?, Err(error)),
         };
-        self.made.send_replace(made);
-        renewed
+        self.sender.send_replace(built);
+        result
     }
 
-    /// Takes the certificate that is there, if it can take the place of the one before, and makes something of it.
-    fn renew_identity(&mut self) -> Result<T, Unfit> {
+    /// Loads the key store and builds a value from it, if its certificate may replace the current one.
+    fn reload_identity(&mut self) -> Result<T, ReloadError> {
         let identity = self.stores.identity()?;
-        let own = identity.as_ref().and_then(Own::of);
-        let made = (self.make)(identity.as_ref())?;
-        if let Some(own) = &own {
-            // Nobody takes one that has ended: any other is better.
-            let before = self.own.as_ref().filter(|before| wall() < timestamp(before.ends));
-            own.check(before)?;
+        let certificate_info = identity.as_ref().and_then(CertificateInfo::parse);
+        let built = (self.build)(identity.as_ref())?;
+        if let Some(certificate_info) = &certificate_info {
+            // Peers reject an expired certificate, so any valid one may replace it.
+            let previous = self
+                .certificate_info
+                .as_ref()
+                .filter(|previous| wall() < timestamp(previous.not_after));
+            certificate_info.check(previous)?;
         }
-        (self.identity, self.own) = (identity, own);
-        Ok(made)
+        (self.identity, self.certificate_info) = (identity, certificate_info);
+        Ok(built)
     }
 }
 
-impl Stores {
-    fn prints(&self) -> Vec<Print> {
+impl TlsStores {
+    fn digests(&self) -> Vec<FileDigest> {
         let stores = self.identity.iter().chain(&self.trust);
         stores
             .map(|store| Some(Sha256::digest(fs::read(&store.path).ok()?).into()))
             .collect()
     }
 
-    fn identity(&self) -> Result<Option<Identity>, TlsError> {
-        self.identity.as_ref().map(Identity::read).transpose()
+    fn identity(&self) -> Result<Option<TlsIdentity>, TlsError> {
+        self.identity.as_ref().map(TlsIdentity::read).transpose()
     }
 }
 
-/// What others rely on in a node's certificate.
-struct Own {
+/// The parts of a node's certificate that peers rely on.
+struct CertificateInfo {
     path: PathBuf,
-    /// Who the node is to them.
+    /// The subject, from which peers derive the node's principal.
     subject: String,
-    /// Where they reach it.
+    /// The subject alternative names.
     names: GeneralNames,
-    begins: Time,
-    ends: Time,
+    not_before: Time,
+    not_after: Time,
 }
 
-impl Own {
-    /// `None` if it can't be read: TLS takes certificates that are not quite as they should be.
-    fn of(identity: &Identity) -> Option<Own> {
+impl CertificateInfo {
+    /// Returns `None` if the certificate cannot be parsed: rustls accepts some malformed ones.
+    fn parse(identity: &TlsIdentity) -> Option<CertificateInfo> {
         let first = identity.chain.first()?;
         let certificate = Certificate::from_der(first).ok()?.tbs_certificate;
         let names = certificate.get::<SubjectAltName>().ok()?;
-        Some(Own {
+        Some(CertificateInfo {
             path: identity.path.clone(),
             subject: subject(first).ok()?,
             names: names.map(|(_, names)| names.0).unwrap_or_default(),
-            begins: certificate.validity.not_before,
-            ends: certificate.validity.not_after,
+            not_before: certificate.validity.not_before,
+            not_after: certificate.validity.not_after,
         })
     }
 
-    /// Whether it can take the place of the one before.
-    fn check(&self, before: Option<&Own>) -> Result<(), Unfit> {
+    /// Checks that this certificate is currently valid and may replace `previous`.
+    fn check(&self, previous: Option<&CertificateInfo>) -> Result<(), ReloadError> {
         let path = self.path.clone();
-        let (begins, ends) = (self.begins, self.ends);
-        if timestamp(ends) < wall() {
-            return Err(Unfit::Ended { path, ends });
+        let (not_before, not_after) = (self.not_before, self.not_after);
+        if timestamp(not_after) < wall() {
+            return Err(ReloadError::Expired { path, not_after });
         }
-        if wall() < timestamp(begins) {
-            return Err(Unfit::Early { path, begins });
+        if wall() < timestamp(not_before) {
+            return Err(ReloadError::NotYetValid { path, not_before });
         }
-        match before {
-            Some(before) if !before.subject.eq_ignore_ascii_case(&self.subject) => Err(Unfit::Subject {
-                path,
-                now: self.subject.clone(),
-                before: before.subject.clone(),
-            }),
-            Some(before) if !before.names.iter().all(|name| self.names.contains(name)) => {
-                Err(Unfit::Names { path })
+        match previous {
+            Some(previous) if !previous.subject.eq_ignore_ascii_case(&self.subject) => {
+                Err(ReloadError::SubjectChanged {
+                    path,
+                    current: self.subject.clone(),
+                    previous: previous.subject.clone(),
+                })
+            }
+            Some(previous) if !previous.names.iter().all(|name| self.names.contains(name)) => {
+                Err(ReloadError::MissingName { path })
             }
             _ => Ok(()),
         }
@@ -276,7 +287,7 @@ mod tests {
     use std::ops::Range;
     use std::path::Path;
 
-    use kraft_bridge_config::keystore::{KeyMaterialKind, trusted};
+    use kraft_bridge_config::keystore::{KeyMaterialKind, load_trust_store};
     use rcgen::{CertificateParams, DnType, KeyPair, date_time_ymd};
     use tempfile::TempDir;
     use tokio_rustls::rustls::pki_types::CertificateDer;
@@ -284,13 +295,13 @@ mod tests {
 
     use super::*;
 
-    /// Certificate and key of a node, in PEM.
+    /// Returns a node's certificate and key in PEM format.
     fn store(name: &str, hosts: &[&str], last_year: i32) -> String {
-        store_of(name, hosts, 1975..last_year)
+        store_valid_in(name, hosts, 1975..last_year)
     }
 
-    /// The same of one that counts from one year to another.
-    fn store_of(name: &str, hosts: &[&str], years: Range<i32>) -> String {
+    /// Like `store`, with a validity period given in years.
+    fn store_valid_in(name: &str, hosts: &[&str], years: Range<i32>) -> String {
         let hosts: Vec<String> = hosts.iter().map(|host| (*host).to_owned()).collect();
         let mut params = CertificateParams::new(hosts).unwrap();
         params.distinguished_name.push(DnType::CommonName, name);
@@ -300,23 +311,23 @@ mod tests {
         params.self_signed(&key).unwrap().pem() + &key.serialize_pem()
     }
 
-    /// What is shown to others, and who is trusted.
-    type Made = (CertificateDer<'static>, String);
-    type Make = Box<dyn Fn(Option<&Identity>) -> Result<Made, TlsError>>;
+    /// The presented certificate and the trusted certificates.
+    type Built = (CertificateDer<'static>, String);
+    type BuildFn = Box<dyn Fn(Option<&TlsIdentity>) -> Result<Built, TlsError>>;
 
-    struct Bed {
+    struct Fixture {
         dir: TempDir,
-        renewal: Renewal<Made, Make>,
-        made: watch::Receiver<Made>,
+        reloader: TlsReloader<Built, BuildFn>,
+        built: watch::Receiver<Built>,
     }
 
-    impl Bed {
-        fn new(content: &str) -> Bed {
-            Bed::begin(content).unwrap()
+    impl Fixture {
+        fn new(content: &str) -> Fixture {
+            Fixture::try_new(content).unwrap()
         }
 
-        /// With a key store that holds this, and a trust store.
-        fn begin(content: &str) -> Result<Bed, TlsError> {
+        /// Creates a key store with `content`, and a trust store.
+        fn try_new(content: &str) -> Result<Fixture, TlsError> {
             let dir = tempfile::tempdir().unwrap();
             let [identity, trust] = ["node.pem", "trust.pem"].map(|name| KeyMaterial {
                 path: dir.path().join(name),
@@ -325,142 +336,149 @@ mod tests {
             });
             fs::write(&identity.path, content).unwrap();
             fs::write(&trust.path, store("authority", &[], 2090)).unwrap();
-            let stores = Stores {
+            let stores = TlsStores {
                 identity: Some(identity),
                 trust: Some(trust.clone()),
             };
-            let make: Make = Box::new(move |identity| {
+            let build: BuildFn = Box::new(move |identity| {
                 let (chain, _) = identity.unwrap().parts();
-                Ok((chain[0].clone(), trusted(&trust)?))
+                Ok((chain[0].clone(), load_trust_store(&trust)?))
             });
-            let (renewal, made) = Renewal::new(stores, make)?;
-            Ok(Bed { dir, renewal, made })
+            let (reloader, built) = TlsReloader::new(stores, build)?;
+            Ok(Fixture { dir, reloader, built })
         }
 
-        /// Whether others are shown what this store holds.
-        fn shows(&self, content: &str) -> bool {
-            self.made.borrow().0 == CertificateDer::from_pem_slice(content.as_bytes()).unwrap()
+        /// Returns whether the certificate in `content` is the one in use.
+        fn presents(&self, content: &str) -> bool {
+            self.built.borrow().0 == CertificateDer::from_pem_slice(content.as_bytes()).unwrap()
         }
 
         fn path(&self) -> &Path {
-            &self.renewal.stores.identity.as_ref().unwrap().path
+            &self.reloader.stores.identity.as_ref().unwrap().path
         }
 
         fn write(&self, content: &str) {
             fs::write(self.path(), content).unwrap();
         }
 
-        /// What comes of so many looks.
-        fn look(&mut self, times: usize) -> Vec<Option<String>> {
-            let mut look = || {
-                let outcome = self.renewal.look()?;
+        /// Polls `times` times and returns the outcomes.
+        fn poll(&mut self, times: usize) -> Vec<Option<String>> {
+            let mut poll = || {
+                let outcome = self.reloader.poll()?;
                 let dir = self.dir.path().display().to_string();
                 Some(outcome.map_or_else(
                     |error| error.to_string().replace(&dir, ""),
                     |()| "taken".to_owned(),
                 ))
             };
-            (0..times).map(|_| look()).collect()
+            (0..times).map(|_| poll()).collect()
         }
     }
 
     #[test]
-    fn a_store_is_taken_once_it_is_whole_and_rests() {
+    fn store_is_reloaded_once_complete_and_stable() {
         let old = store("c1", &["c1", "127.0.0.1"], 2090);
-        let mut bed = Bed::new(&old);
-        assert_eq!(bed.look(3), [None, None, None]);
+        let mut fixture = Fixture::new(&old);
+        assert_eq!(fixture.poll(3), [None, None, None]);
 
         let new = store("c1", &["c1", "127.0.0.1", "c1.example"], 2090);
-        bed.write(&new[..new.len() / 3]);
-        assert_eq!(bed.look(1), [None]);
-        bed.write(&new);
-        assert_eq!(bed.look(1), [None]);
-        assert!(bed.shows(&old));
-        assert_eq!(bed.look(3), [Some("taken".to_owned()), None, None]);
-        assert!(bed.shows(&new));
+        fixture.write(&new[..new.len() / 3]);
+        assert_eq!(fixture.poll(1), [None]);
+        fixture.write(&new);
+        assert_eq!(fixture.poll(1), [None]);
+        assert!(fixture.presents(&old));
+        assert_eq!(fixture.poll(3), [Some("taken".to_owned()), None, None]);
+        assert!(fixture.presents(&new));
     }
 
     #[test]
-    fn what_is_unfit_is_told_once_and_the_old_one_stays() {
+    fn invalid_store_is_reported_once_and_old_one_is_kept() {
         let old = store("c1", &["c1"], 2090);
-        let mut bed = Bed::new(&old);
+        let mut fixture = Fixture::new(&old);
         for (content, problem) in [
-            (store("c1", &["c1"], 2020), "has ended, at 2020-01-01T00:00:00Z"),
+            (store("c1", &["c1"], 2020), "expired at 2020-01-01T00:00:00Z"),
             (
-                store_of("c1", &["c1"], 2080..2090),
-                "does not count before 2080-01-01T00:00:00Z",
+                store_valid_in("c1", &["c1"], 2080..2090),
+                "is not valid until 2080-01-01T00:00:00Z",
             ),
-            (
-                store("c2", &["c1"], 2090),
-                "is that of CN=c2, and others know this node as CN=c1",
-            ),
+            (store("c2", &["c1"], 2090), "subject changed to CN=c2 from CN=c1"),
             (
                 store("c1", &["c2"], 2090),
-                "lacks a name or address that the present one has",
+                "is missing a subjectAltName of the current certificate",
             ),
             (old[..old.len() / 3].to_owned(), "/node.pem"),
         ] {
-            bed.write(&content);
-            let told = bed.look(4);
-            assert_eq!((&told[0], &told[2..]), (&None, &[None, None][..]));
-            let told = told[1].as_ref().unwrap();
+            fixture.write(&content);
+            let outcomes = fixture.poll(4);
+            assert_eq!((&outcomes[0], &outcomes[2..]), (&None, &[None, None][..]));
+            let outcomes = outcomes[1].as_ref().unwrap();
             assert!(
-                told.starts_with("/node.pem: ") && told.contains(problem),
-                "{told}"
+                outcomes.starts_with("/node.pem: ") && outcomes.contains(problem),
+                "{outcomes}"
             );
-            assert!(bed.shows(&old));
+            assert!(fixture.presents(&old));
         }
-        fs::remove_file(bed.path()).unwrap();
+        fs::remove_file(fixture.path()).unwrap();
         assert!(
-            bed.look(2)[1]
+            fixture.poll(2)[1]
                 .as_ref()
                 .unwrap()
                 .starts_with("/node.pem: No such file")
         );
     }
 
-    /// Others may have certificates of a new authority by then.
+    /// Peers may already have certificates from a new CA.
     #[test]
-    fn who_is_trusted_changes_though_the_certificate_does_not() {
+    fn trust_store_is_reloaded_when_key_store_is_rejected() {
         let old = store("c1", &["c1"], 2090);
-        let mut bed = Bed::new(&old);
-        bed.write(&store_of("c1", &["c1"], 2080..2090));
+        let mut fixture = Fixture::new(&old);
+        fixture.write(&store_valid_in("c1", &["c1"], 2080..2090));
         let authorities = store("another authority", &[], 2090);
-        let trust = bed.dir.path().join("trust.pem");
+        let trust = fixture.dir.path().join("trust.pem");
         fs::write(trust, &authorities).unwrap();
-        assert!(bed.look(2)[1].as_ref().unwrap().contains("does not count before"));
-        assert!(bed.shows(&old));
-        assert_eq!(bed.made.borrow().1, authorities);
+        assert!(
+            fixture.poll(2)[1]
+                .as_ref()
+                .unwrap()
+                .contains("is not valid until")
+        );
+        assert!(fixture.presents(&old));
+        assert_eq!(fixture.built.borrow().1, authorities);
     }
 
-    /// Nobody would take it, and a quorum whose nodes all show such elects no leader.
+    /// Peers would reject it, and a quorum with only such certificates elects no leader.
     #[test]
-    fn no_node_starts_with_a_certificate_that_does_not_count_yet() {
-        let begun = Bed::begin(&store_of("c1", &["c1"], 2080..2090));
-        let refused = begun.err().unwrap().to_string();
+    fn startup_fails_with_certificate_not_yet_valid() {
+        let result = Fixture::try_new(&store_valid_in("c1", &["c1"], 2080..2090));
+        let message = result.err().unwrap().to_string();
         assert!(
-            refused.contains("does not count before 2080-01-01T00:00:00Z"),
-            "{refused}"
+            message.contains("is not valid until 2080-01-01T00:00:00Z"),
+            "{message}"
         );
     }
 
     #[test]
-    fn one_that_has_ended_gives_way_to_any_other() {
-        let mut bed = Bed::new(&store("c1", &["c1", "former"], 2020));
-        bed.write(&store("c1", &["c1"], 2090));
-        assert_eq!(bed.look(3), [None, Some("taken".to_owned()), None]);
+    fn expired_certificate_is_replaced_by_any_valid_one() {
+        let mut fixture = Fixture::new(&store("c1", &["c1", "former"], 2020));
+        fixture.write(&store("c1", &["c1"], 2090));
+        assert_eq!(fixture.poll(3), [None, Some("taken".to_owned()), None]);
     }
 
     #[test]
-    fn what_time_makes_fit_is_tried_again() {
-        let mut bed = Bed::new(&store("c1", &["c1", "former"], 2090));
-        bed.write(&store("c1", &["c1"], 2090));
-        let refused =
-            |told: Option<&Option<String>>| told.unwrap().as_ref().unwrap().contains("lacks a name");
-        assert!(refused(bed.look(2).last()));
-        let ends = timestamp(bed.renewal.own.as_ref().unwrap().ends);
-        assert_eq!(bed.renewal.again, Some(ends));
-        bed.renewal.again = Some(wall());
-        assert!(refused(bed.look(1).last()));
+    fn rejected_store_is_retried_when_current_one_expires() {
+        let mut fixture = Fixture::new(&store("c1", &["c1", "former"], 2090));
+        fixture.write(&store("c1", &["c1"], 2090));
+        let is_rejected = |outcome: Option<&Option<String>>| {
+            outcome
+                .unwrap()
+                .as_ref()
+                .unwrap()
+                .contains("is missing a subjectAltName")
+        };
+        assert!(is_rejected(fixture.poll(2).last()));
+        let not_after = timestamp(fixture.reloader.certificate_info.as_ref().unwrap().not_after);
+        assert_eq!(fixture.reloader.retry_at, Some(not_after));
+        fixture.reloader.retry_at = Some(wall());
+        assert!(is_rejected(fixture.poll(1).last()));
     }
 }

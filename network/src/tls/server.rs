@@ -1,4 +1,4 @@
-//! TLS towards callers: a listener's stores and checks, for rustls.
+//! Builds rustls server configurations from a listener's `ssl.*` settings.
 
 use std::sync::Arc;
 
@@ -11,32 +11,32 @@ use tokio_rustls::rustls::server::danger::ClientCertVerifier;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ServerConfig, SupportedProtocolVersion};
 
-use super::client::Identity;
+use super::client::TlsIdentity;
 use super::error::TlsError;
-use super::reload::{Stores, renewed};
-use super::trust::Trust;
+use super::reload::{TlsStores, spawn_reloader};
+use super::trust::TrustStore;
 
-/// Takes connections to a listener as its configuration wants them encrypted, and by new stores whenever they are replaced. Must
-/// be called on a tokio runtime.
+/// Builds a listener's TLS acceptor and rebuilds it when the stores change. Must be called on a tokio
+/// runtime.
 ///
 /// # Errors
 ///
-/// [`TlsError`] naming the store that is of no use.
-pub(crate) fn renewed_acceptor(
+/// [`TlsError`] naming the invalid store.
+pub(crate) fn reloading_acceptor(
     listener: &str,
     tls: &ServerTls,
 ) -> Result<watch::Receiver<TlsAcceptor>, TlsError> {
-    let stores = Stores {
+    let stores = TlsStores {
         identity: Some(tls.identity.clone()),
         trust: tls.trust.clone(),
     };
     let tls = tls.clone();
-    renewed(format!("to listener {listener}"), stores, move |identity| {
+    spawn_reloader(format!("to listener {listener}"), stores, move |identity| {
         acceptor(&tls, identity.expect("a listener has a key store"))
     })
 }
 
-fn acceptor(tls: &ServerTls, identity: &Identity) -> Result<TlsAcceptor, TlsError> {
+fn acceptor(tls: &ServerTls, identity: &TlsIdentity) -> Result<TlsAcceptor, TlsError> {
     let (chain, key) = identity.parts();
     let versions = tls.versions.iter().map(|version| match version {
         TlsVersion::V1_2 => &TLS12,
@@ -49,10 +49,10 @@ fn acceptor(tls: &ServerTls, identity: &Identity) -> Result<TlsAcceptor, TlsErro
     };
     let config = ServerConfig::builder_with_provider(Arc::new(provider))
         .with_protocol_versions(&versions)
-        .map_err(|error| identity.unusable(&error))?
+        .map_err(|error| identity.store_error(&error))?
         .with_client_cert_verifier(verifier(tls)?)
         .with_single_cert(chain, key)
-        .map_err(|error| identity.unusable(&error))?;
+        .map_err(|error| identity.store_error(&error))?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
@@ -62,5 +62,5 @@ fn verifier(tls: &ServerTls) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
         ClientAuth::Requested => false,
         ClientAuth::Required => true,
     };
-    Ok(Trust::read(tls.trust.as_ref())?.of_callers(is_required))
+    Ok(TrustStore::read(tls.trust.as_ref())?.client_verifier(is_required))
 }

@@ -1,7 +1,9 @@
-//! The subject of a certificate, as Java prints it and ACLs name it: `CN=broker1,OU=Kafka,O=Example\, Inc.`
+//! Formats a certificate subject as Java does, which is the form that ACLs use:
+//! `CN=broker1,OU=Kafka,O=Example\, Inc.`
 //!
-//! The last part comes first. Parts that RFC 2253 has no name for are numbers and hexadecimal digits. Unlike the RFC,
-//! Java puts a backslash before every `=` and `#`, and before every blank at either end of a value.
+//! RDNs appear in reverse order. Attributes without an RFC 2253 keyword are written as an OID and a
+//! hexadecimal value. Unlike the RFC, Java escapes every `=` and `#`, and all leading and trailing
+//! whitespace.
 //!
 //! Source: RFC 2253; `X500Principal.getName()` of Java 17.
 
@@ -12,7 +14,7 @@ use x509_cert::Certificate;
 use x509_cert::attr::AttributeTypeAndValue;
 use x509_cert::der::{Decode, Encode, Tag, Tagged};
 
-/// Parts with a name of their own.
+/// The attribute OIDs that have a keyword.
 const NAMES: [(&str, &str); 9] = [
     ("2.5.4.3", "CN"),
     ("2.5.4.6", "C"),
@@ -24,16 +26,16 @@ const NAMES: [(&str, &str); 9] = [
     ("0.9.2342.19200300.100.1.1", "UID"),
     ("0.9.2342.19200300.100.1.25", "DC"),
 ];
-/// Characters that a backslash goes before.
+/// Characters that are always escaped.
 const ESCAPED: &str = ",=+<>#;\"\\";
-/// Characters that a backslash goes before at either end of a value.
-const BLANKS: [char; 2] = [' ', '\r'];
+/// Characters that are escaped at the start or end of a value.
+const WHITESPACE: [char; 2] = [' ', '\r'];
 
-/// The subject of a certificate in DER.
+/// Returns the subject of a DER-encoded certificate.
 ///
 /// # Errors
 ///
-/// What is wrong with the certificate.
+/// Returns the parse error.
 pub(crate) fn subject(certificate: &[u8]) -> Result<String, String> {
     let certificate = Certificate::from_der(certificate).map_err(|error| error.to_string())?;
     let mut parts = Vec::new();
@@ -60,7 +62,7 @@ fn attribute(attribute: &AttributeTypeAndValue) -> Result<String, String> {
     }
 }
 
-/// The value, if it is of a kind of text. Java takes every kind for UTF-8, rightly or not.
+/// Returns the value if it has a string type. Like Java, decodes every string type as UTF-8.
 fn text(attribute: &AttributeTypeAndValue) -> Option<Cow<'_, str>> {
     let is_text = matches!(
         attribute.value.tag(),
@@ -70,14 +72,14 @@ fn text(attribute: &AttributeTypeAndValue) -> Option<Cow<'_, str>> {
 }
 
 fn escaped(text: &str) -> String {
-    let from = text.len() - text.trim_start_matches(BLANKS).len();
-    let to = text.trim_end_matches(BLANKS).len();
+    let from = text.len() - text.trim_start_matches(WHITESPACE).len();
+    let to = text.trim_end_matches(WHITESPACE).len();
     let mut out = String::new();
-    for (at, character) in text.char_indices() {
-        let is_at_an_end = at < from || at >= to;
+    for (index, character) in text.char_indices() {
+        let is_padding = index < from || index >= to;
         match character {
             '\0' => out.push_str("\\00"),
-            special if is_at_an_end || ESCAPED.contains(special) => out.extend(['\\', special]),
+            special if is_padding || ESCAPED.contains(special) => out.extend(['\\', special]),
             other => out.push(other),
         }
     }
@@ -86,7 +88,7 @@ fn escaped(text: &str) -> String {
 
 fn hexadecimal(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut out, byte| {
-        write!(out, "{byte:02x}").expect("a string takes all that is written");
+        write!(out, "{byte:02x}").expect("writing to a String cannot fail");
         out
     })
 }
@@ -99,10 +101,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn subjects_are_written_as_java_does() {
+    fn subjects_match_java() {
         let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/subjects");
         let expected = include_str!("../../../fixtures/subjects/java-17.txt");
-        let ours: Vec<String> = expected
+        let actual: Vec<String> = expected
             .lines()
             .filter_map(|line| line.split_once('\t'))
             .map(|(file, _)| {
@@ -110,11 +112,11 @@ mod tests {
                 format!("{file}\t{}", subject(&certificate).unwrap())
             })
             .collect();
-        assert_eq!(ours, expected.lines().collect::<Vec<_>>());
+        assert_eq!(actual, expected.lines().collect::<Vec<_>>());
     }
 
     #[test]
-    fn what_is_no_certificate_is_refused() {
+    fn malformed_certificate_is_rejected() {
         assert!(subject(b"").is_err());
         assert!(subject(&[0x30, 0x03, 0x02, 0x01, 0x00]).is_err());
     }

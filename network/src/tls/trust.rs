@@ -1,14 +1,14 @@
-//! Whom TLS trusts: authorities with all that they vouch for, and single certificates.
+//! Certificate verification against a trust store of CAs and individual certificates.
 //!
-//! As with Java, a certificate in a trust store that is no authority's counts for itself alone, and one that stands there counts
-//! whatever it says of itself: often each node's own, self-signed one is there.
+//! As in Java, a non-CA certificate in the trust store cannot sign others, and any certificate in the store
+//! is trusted regardless of its contents. Trust stores often hold each node's self-signed certificate.
 //!
 //! Source: Java's `PKIXValidator`; RFC 5280, 4.2.1.9 (basic constraints).
 
 use std::path::Path;
 use std::sync::Arc;
 
-use kraft_bridge_config::keystore::{KeyMaterial, system_authorities, trusted};
+use kraft_bridge_config::keystore::{KeyMaterial, load_trust_store, system_ca_certificates};
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{WebPkiServerVerifier, verify_server_name};
 use tokio_rustls::rustls::crypto::{
@@ -24,46 +24,46 @@ use x509_cert::der::Decode;
 use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use x509_cert::{Certificate, Version};
 
-use super::client::{certificates_of, unusable};
+use super::client::{invalid_store, parse_certificates};
 use super::error::TlsError;
 
-/// What a trust store holds.
+/// The contents of a trust store.
 #[derive(Debug)]
-pub(crate) struct Trust {
+pub(crate) struct TrustStore {
     authorities: Arc<RootCertStore>,
     certificates: Vec<CertificateDer<'static>>,
-    /// The names of all, for a peer to choose a certificate by.
+    /// Subjects of all certificates, sent as a hint for choosing a client certificate.
     subjects: Vec<DistinguishedName>,
     provider: CryptoProvider,
 }
 
-impl Trust {
-    /// Reads a trust store; the host's own authorities if none is named.
+impl TrustStore {
+    /// Loads a trust store, or the system's CA certificates if `store` is `None`.
     ///
     /// # Errors
     ///
-    /// [`TlsError`] naming the store that is of no use.
-    pub(crate) fn read(store: Option<&KeyMaterial>) -> Result<Trust, TlsError> {
+    /// [`TlsError`] naming the invalid store.
+    pub(crate) fn read(store: Option<&KeyMaterial>) -> Result<TrustStore, TlsError> {
         let (path, pem) = match store {
-            Some(store) => (&*store.path, trusted(store)?),
-            None => (Path::new("the host's authorities"), system_authorities()),
+            Some(store) => (&*store.path, load_trust_store(store)?),
+            None => (Path::new("system CA certificates"), system_ca_certificates()),
         };
-        let certificates = certificates_of(path, &pem)?;
+        let certificates = parse_certificates(path, &pem)?;
         let (mut all, mut authorities) = (RootCertStore::empty(), RootCertStore::empty());
         for certificate in &certificates {
             match all.add(certificate.clone()) {
-                Ok(()) if vouches(certificate) => {
+                Ok(()) if can_sign(certificate) => {
                     authorities.add_parsable_certificates([certificate.clone()]);
                 }
-                // Some hosts carry authorities of kinds that nobody uses any more.
-                Err(error) if store.is_some() => return Err(unusable(path, &error)),
+                // Some system stores contain obsolete kinds of CA certificates, which are skipped.
+                Err(error) if store.is_some() => return Err(invalid_store(path, &error)),
                 _ => {}
             }
         }
         match (store, all.is_empty()) {
-            (Some(_), true) => Err(unusable(path, &"it holds no certificate")),
-            (None, true) => Err(TlsError::NoAuthorities),
-            _ => Ok(Trust {
+            (Some(_), true) => Err(invalid_store(path, &"it contains no certificates")),
+            (None, true) => Err(TlsError::NoTrustAnchors),
+            _ => Ok(TrustStore {
                 authorities: Arc::new(authorities),
                 certificates,
                 subjects: all.subjects(),
@@ -72,59 +72,60 @@ impl Trust {
         }
     }
 
-    /// Checks servers. `for_any_name`: as an empty `ssl.endpoint.identification.algorithm` asks for.
-    pub(crate) fn of_servers(self, for_any_name: bool) -> Arc<dyn ServerCertVerifier> {
+    /// Returns a verifier for servers. `skip_hostname_check` disables hostname verification, like an empty
+    /// `ssl.endpoint.identification.algorithm`.
+    pub(crate) fn server_verifier(self, skip_hostname_check: bool) -> Arc<dyn ServerCertVerifier> {
         let provider = Arc::new(self.provider.clone());
         let builder = WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
-        Arc::new(Servers {
-            // Without authorities there is nothing to make it of.
+        Arc::new(ServerVerifier {
+            // The builder fails if the store contains no CA.
             authorities: builder.build().ok(),
-            for_any_name,
+            skip_hostname_check,
             trust: self,
         })
     }
 
-    /// Checks callers, who have to show a certificate if that `is_required`.
-    pub(crate) fn of_callers(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
+    /// Returns a verifier for clients, which must present a certificate if `is_required`.
+    pub(crate) fn client_verifier(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
         let provider = Arc::new(self.provider.clone());
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
-        Arc::new(Callers {
+        Arc::new(ClientVerifier {
             authorities: builder.build().ok(),
             is_required,
             trust: self,
         })
     }
 
-    /// Whether this very one is there: another of the same key could name any host.
-    fn knows(&self, certificate: &CertificateDer<'_>) -> bool {
+    /// Returns whether the store has exactly this certificate. Another with the same key could name any host.
+    fn contains(&self, certificate: &CertificateDer<'_>) -> bool {
         self.certificates.contains(certificate)
     }
 }
 
-/// Whether others count that this one has signed. Those of version 1 say nothing of that.
-fn vouches(certificate: &CertificateDer<'_>) -> bool {
+/// Returns whether the certificate may sign others. Version 1 certificates have no such constraints.
+fn can_sign(certificate: &CertificateDer<'_>) -> bool {
     let Ok(certificate) = Certificate::from_der(certificate) else {
         return false;
     };
-    let says = &certificate.tbs_certificate;
-    let is_authority = matches!(says.get::<BasicConstraints>(), Ok(Some((_, constraints))) if constraints.ca);
-    let may_sign = match says.get::<KeyUsage>() {
+    let tbs = &certificate.tbs_certificate;
+    let is_ca = matches!(tbs.get::<BasicConstraints>(), Ok(Some((_, constraints))) if constraints.ca);
+    let may_sign = match tbs.get::<KeyUsage>() {
         Ok(usage) => usage.is_none_or(|(_, usage)| usage.key_cert_sign()),
         Err(_) => false,
     };
-    says.version == Version::V1 || is_authority && may_sign
+    tbs.version == Version::V1 || is_ca && may_sign
 }
 
-const NOBODY_VOUCHES: Error = Error::InvalidCertificate(CertificateError::UnknownIssuer);
+const UNKNOWN_ISSUER: Error = Error::InvalidCertificate(CertificateError::UnknownIssuer);
 
 #[derive(Debug)]
-struct Servers {
-    trust: Trust,
+struct ServerVerifier {
+    trust: TrustStore,
     authorities: Option<Arc<WebPkiServerVerifier>>,
-    for_any_name: bool,
+    skip_hostname_check: bool,
 }
 
-impl ServerCertVerifier for Servers {
+impl ServerCertVerifier for ServerVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -133,18 +134,18 @@ impl ServerCertVerifier for Servers {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verified = if self.trust.knows(certificate) {
+        let verified = if self.trust.contains(certificate) {
             let parsed = ParsedCertificate::try_from(certificate)?;
             verify_server_name(&parsed, name).map(|()| ServerCertVerified::assertion())
         } else {
-            let authorities = self.authorities.as_ref().ok_or(NOBODY_VOUCHES)?;
+            let authorities = self.authorities.as_ref().ok_or(UNKNOWN_ISSUER)?;
             authorities.verify_server_cert(certificate, intermediates, name, ocsp_response, now)
         };
         match verified {
-            // The name is looked at last.
+            // The host name is verified last, so all other checks have passed.
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )) if self.for_any_name => Ok(ServerCertVerified::assertion()),
+            )) if self.skip_hostname_check => Ok(ServerCertVerified::assertion()),
             verified => verified,
         }
     }
@@ -176,13 +177,13 @@ impl ServerCertVerifier for Servers {
 }
 
 #[derive(Debug)]
-struct Callers {
-    trust: Trust,
+struct ClientVerifier {
+    trust: TrustStore,
     authorities: Option<Arc<dyn ClientCertVerifier>>,
     is_required: bool,
 }
 
-impl ClientCertVerifier for Callers {
+impl ClientCertVerifier for ClientVerifier {
     fn client_auth_mandatory(&self) -> bool {
         self.is_required
     }
@@ -197,10 +198,10 @@ impl ClientCertVerifier for Callers {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        if self.trust.knows(certificate) {
+        if self.trust.contains(certificate) {
             return Ok(ClientCertVerified::assertion());
         }
-        let authorities = self.authorities.as_ref().ok_or(NOBODY_VOUCHES)?;
+        let authorities = self.authorities.as_ref().ok_or(UNKNOWN_ISSUER)?;
         authorities.verify_client_cert(certificate, intermediates, now)
     }
 
@@ -247,7 +248,7 @@ mod tests {
         params
     }
 
-    fn own(name: &str, is_ca: IsCa) -> Issuer {
+    fn self_signed(name: &str, is_ca: IsCa) -> Issuer {
         CertifiedIssuer::self_signed(params(name, is_ca), KeyPair::generate().unwrap()).unwrap()
     }
 
@@ -257,7 +258,7 @@ mod tests {
         signed.unwrap().der().clone()
     }
 
-    /// Whether callers and servers with this certificate are trusted.
+    /// Returns whether the certificate is trusted as a client and as a server.
     fn trusts(store: &Issuer, certificate: &CertificateDer<'_>) -> (bool, bool) {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), store.pem()).unwrap();
@@ -266,28 +267,33 @@ mod tests {
             kind: KeyMaterialKind::Pem,
             password: None,
         };
-        let trust = || Trust::read(Some(&material)).unwrap();
+        let trust = || TrustStore::read(Some(&material)).unwrap();
         let now = UnixTime::since_unix_epoch(std::time::Duration::from_millis(wall().0.try_into().unwrap()));
-        let caller = trust().of_callers(true).verify_client_cert(certificate, &[], now);
+        let client = trust()
+            .client_verifier(true)
+            .verify_client_cert(certificate, &[], now);
         let name = ServerName::try_from("localhost").unwrap();
-        let servers = trust().of_servers(false);
-        let server = servers.verify_server_cert(certificate, &[], &name, &[], now);
-        (caller.is_ok(), server.is_ok())
+        let verifier = trust().server_verifier(false);
+        let server = verifier.verify_server_cert(certificate, &[], &name, &[], now);
+        (client.is_ok(), server.is_ok())
     }
 
-    /// Or whoever has one could sign himself another, of a super user.
+    /// Otherwise the holder of a trusted leaf certificate could issue one for a super user.
     #[test]
-    fn only_authorities_vouch_for_others() {
+    fn only_ca_certificates_can_sign_others() {
         let unconstrained = IsCa::Ca(BasicConstraints::Unconstrained);
-        for (is_ca, vouches) in [
+        for (is_ca, trusted) in [
             (unconstrained, true),
             (IsCa::NoCa, false),
             (IsCa::ExplicitNoCa, false),
         ] {
-            let store = own("alice", is_ca);
-            assert_eq!(trusts(&store, &signed_by(&store)), (vouches, vouches));
+            let store = self_signed("alice", is_ca);
+            assert_eq!(trusts(&store, &signed_by(&store)), (trusted, trusted));
             assert_eq!(trusts(&store, store.der()), (true, true), "itself");
-            assert_eq!(trusts(&store, own("alice", IsCa::NoCa).der()), (false, false));
+            assert_eq!(
+                trusts(&store, self_signed("alice", IsCa::NoCa).der()),
+                (false, false)
+            );
         }
     }
 }

@@ -1,57 +1,57 @@
-//! DescribeAcls, CreateAcls and DeleteAcls: who may do what.
+//! DescribeAcls, CreateAcls and DeleteAcls: ACL management.
 //!
-//! Kinds of resources, patterns, operations and permissions are Kafka's numbers, as they come: filters have numbers for
-//! "any", and those that nobody knows are answered with an error of their own.
+//! Resource types, pattern types, operations and permission types are kept as raw codes, because filters have
+//! codes for "any" and unknown codes get a specific error response.
 //!
-//! Source: KIP-11, KIP-140; KIP-290 (patterns that are prefixes, version 1).
+//! Source: KIP-11, KIP-140; KIP-290 (version 1: prefixed patterns).
 
 use super::{ErrorCode, Request};
 
-/// Kafka's number of a pattern that is a name.
+/// Code of the `LITERAL` pattern type.
 const LITERAL: i8 = 3;
 
 crate::messages! {
-    /// Asks for the ACLs that a filter lets through.
+    /// Lists the ACLs that match a filter.
     ///
     /// Source: `DescribeAclsRequest.json`, Kafka 4.3.
     DescribeAclsRequest (key 29, versions 1..=3, flexible since 2) {
-        /// Kind of resource, or 1 for any.
+        /// Resource type, or 1 for any.
         resource_type_filter: i8, since 0;
-        /// Name of the resource; `None` for any.
+        /// Resource name, or `None` for any.
         resource_name_filter: Option<String>, since 0;
-        /// Kind of pattern, 1 for any, or 2 for all that match the name.
+        /// Pattern type; 1 for any, or 2 for all patterns that match the name.
         pattern_type_filter: i8 = LITERAL, since 1;
-        /// `User:alice`; `None` for any.
+        /// Principal, such as `User:alice`, or `None` for any.
         principal_filter: Option<String>, since 0;
-        /// Address, or `*`; `None` for any.
+        /// Host address or `*`; `None` for any.
         host_filter: Option<String>, since 0;
         /// Operation, or 1 for any.
         operation: i8, since 0;
-        /// 2 deny, 3 allow, or 1 for either.
+        /// Permission type: 2 for deny, 3 for allow, 1 for any.
         permission_type: i8, since 0;
     }
 
-    /// The ACLs, by resource.
+    /// The matching ACLs, grouped by resource.
     ///
     /// Source: `DescribeAclsResponse.json`, Kafka 4.3.
     DescribeAclsResponse (key 29, versions 1..=3, flexible since 2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why none are told.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// Each pattern of resources that has any.
+        /// The resource patterns that have matching ACLs.
         resources: Vec<DescribedAclResource>, since 0;
     }
 
-    /// The ACLs of one pattern of resources.
+    /// The ACLs of one resource pattern.
     DescribedAclResource (versions 0..=3) {
-        /// Kind of resource.
+        /// Resource type.
         resource_type: i8, since 0;
-        /// Name or prefix.
+        /// Resource name or prefix.
         resource_name: String, since 0;
-        /// Kind of pattern.
+        /// Pattern type.
         pattern_type: i8 = LITERAL, since 1;
         /// The ACLs.
         acls: Vec<DescribedAcl>, since 0;
@@ -59,61 +59,61 @@ crate::messages! {
 
     /// One ACL.
     DescribedAcl (versions 0..=3) {
-        /// `User:alice`.
+        /// Principal, such as `User:alice`.
         principal: String, since 0;
-        /// Address, or `*`.
+        /// Host address or `*`.
         host: String, since 0;
         /// Operation.
         operation: i8, since 0;
-        /// 2 deny, 3 allow.
+        /// Permission type: 2 for deny, 3 for allow.
         permission_type: i8, since 0;
     }
 
-    /// Asks for ACLs to be added.
+    /// Creates ACLs.
     ///
     /// Source: `CreateAclsRequest.json`, Kafka 3.9 and 4.3.
     CreateAclsRequest (key 30, versions 0..=3, flexible since 2) {
-        /// The ACLs.
+        /// The ACLs to create.
         creations: Vec<AclCreation>, since 0;
     }
 
-    /// An ACL to be added.
+    /// An ACL to create.
     AclCreation (versions 0..=3) {
-        /// Kind of resource.
+        /// Resource type.
         resource_type: i8, since 0;
-        /// Name or prefix.
+        /// Resource name or prefix.
         resource_name: String, since 0;
-        /// Kind of pattern.
+        /// Pattern type.
         resource_pattern_type: i8 = LITERAL, since 1;
-        /// `User:alice`.
+        /// Principal, such as `User:alice`.
         principal: String, since 0;
-        /// Address, or `*`.
+        /// Host address or `*`.
         host: String, since 0;
         /// Operation.
         operation: i8, since 0;
-        /// 2 deny, 3 allow.
+        /// Permission type: 2 for deny, 3 for allow.
         permission_type: i8, since 0;
     }
 
-    /// Which ACLs are there now.
+    /// The results of creating ACLs.
     ///
     /// Source: `CreateAclsResponse.json`, Kafka 3.9 and 4.3.
     CreateAclsResponse (key 30, versions 0..=3, flexible since 2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each ACL, in the order of the request.
+        /// One result per ACL, in request order.
         results: Vec<CreatedAcl>, since 0;
     }
 
-    /// What became of one ACL.
+    /// The result for one ACL.
     CreatedAcl (versions 0..=3) {
-        /// Why it was not added.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 
-    /// Asks for the ACLs that filters let through to be removed.
+    /// Deletes the ACLs that match the filters.
     ///
     /// Source: `DeleteAclsRequest.json`, Kafka 3.9 and 4.3.
     DeleteAclsRequest (key 31, versions 0..=3, flexible since 2) {
@@ -121,63 +121,63 @@ crate::messages! {
         filters: Vec<AclFilter>, since 0;
     }
 
-    /// Which ACLs to remove.
+    /// A filter that selects ACLs to delete.
     AclFilter (versions 0..=3) {
-        /// Kind of resource, or 1 for any.
+        /// Resource type, or 1 for any.
         resource_type_filter: i8, since 0;
-        /// Name of the resource; `None` for any.
+        /// Resource name, or `None` for any.
         resource_name_filter: Option<String>, since 0;
-        /// Kind of pattern, 1 for any, or 2 for all that match the name.
+        /// Pattern type; 1 for any, or 2 for all patterns that match the name.
         pattern_type_filter: i8 = LITERAL, since 1;
-        /// `User:alice`; `None` for any.
+        /// Principal, such as `User:alice`, or `None` for any.
         principal_filter: Option<String>, since 0;
-        /// Address, or `*`; `None` for any.
+        /// Host address or `*`; `None` for any.
         host_filter: Option<String>, since 0;
         /// Operation, or 1 for any.
         operation: i8, since 0;
-        /// 2 deny, 3 allow, or 1 for either.
+        /// Permission type: 2 for deny, 3 for allow, 1 for any.
         permission_type: i8, since 0;
     }
 
-    /// Which ACLs are gone.
+    /// The results of deleting ACLs.
     ///
     /// Source: `DeleteAclsResponse.json`, Kafka 3.9 and 4.3.
     DeleteAclsResponse (key 31, versions 0..=3, flexible since 2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each filter, in the order of the request.
+        /// One result per filter, in request order.
         filter_results: Vec<FilteredAcls>, since 0;
     }
 
-    /// What one filter let through.
+    /// The result for one filter.
     FilteredAcls (versions 0..=3) {
-        /// Why nothing was removed.
+        /// The error code for the filter.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// The ACLs.
+        /// The ACLs that matched.
         matching_acls: Vec<DeletedAcl>, since 0;
     }
 
-    /// An ACL that a filter let through.
+    /// An ACL that matched a filter.
     DeletedAcl (versions 0..=3) {
-        /// Why it was not removed.
+        /// The error code for this ACL.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// Kind of resource.
+        /// Resource type.
         resource_type: i8, since 0;
-        /// Name or prefix.
+        /// Resource name or prefix.
         resource_name: String, since 0;
-        /// Kind of pattern.
+        /// Pattern type.
         pattern_type: i8 = LITERAL, since 1;
-        /// `User:alice`.
+        /// Principal, such as `User:alice`.
         principal: String, since 0;
-        /// Address, or `*`.
+        /// Host address or `*`.
         host: String, since 0;
         /// Operation.
         operation: i8, since 0;
-        /// 2 deny, 3 allow.
+        /// Permission type: 2 for deny, 3 for allow.
         permission_type: i8, since 0;
     }
 }

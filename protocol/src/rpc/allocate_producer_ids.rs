@@ -1,4 +1,4 @@
-//! AllocateProducerIds: a broker takes a block of producer ids.
+//! AllocateProducerIds: allocates a block of producer ids to a broker.
 //!
 //! Source: KIP-730.
 
@@ -6,27 +6,27 @@ use super::{ErrorCode, Request};
 use crate::{BrokerEpoch, NodeId, ProducerId};
 
 crate::messages! {
-    /// Asks for a block.
+    /// Requests a block of producer ids.
     ///
     /// Source: `AllocateProducerIdsRequest.json`, Kafka 4.3.
     AllocateProducerIdsRequest (key 67, versions 0..=0) {
-        /// The broker.
+        /// The broker id.
         broker_id: NodeId, since 0;
-        /// The epoch of its registration.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 0;
     }
 
-    /// The block.
+    /// The allocated block.
     ///
     /// Source: `AllocateProducerIdsResponse.json`, Kafka 4.3.
     AllocateProducerIdsResponse (key 67, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why there is none.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// First producer id of the block.
         producer_id_start: ProducerId, since 0;
-        /// How many there are.
+        /// Number of producer ids in the block.
         producer_id_len: i32, since 0;
     }
 }

@@ -1,25 +1,25 @@
-//! AlterConfigs: all configs of a resource at once; what is not named is removed.
+//! AlterConfigs: replaces all configs of a resource. Configs that are not listed are removed.
 //!
-//! Source: KIP-133; KIP-339, which advises against it.
+//! Source: KIP-133; deprecated by KIP-339.
 
 use super::{AlteredResource, Request};
 
 crate::messages! {
-    /// Asks for configs to be replaced.
+    /// Replaces the configs of resources.
     ///
     /// Source: `AlterConfigsRequest.json`, Kafka 4.3.
     AlterConfigsRequest (key 33, versions 0..=2, flexible since 2) {
-        /// What the configs belong to.
+        /// The resources to update.
         resources: Vec<ReplacedResource>, since 0;
-        /// Whether to check the request and change nothing.
+        /// Whether to validate the request without applying it.
         validate_only: bool, since 0;
     }
 
-    /// All that one resource shall be configured to.
+    /// The complete new configuration of one resource.
     ReplacedResource (versions 0..=0) {
-        /// Kafka's number of the kind of resource, as in [`super::AlterableResource`].
+        /// Resource type code; see [`super::AlterableResource`].
         resource_type: i8, since 0;
-        /// Its name; empty for the default of its kind.
+        /// Resource name; empty for the default resource of this type.
         resource_name: String, since 0;
         /// The configs.
         configs: Vec<ReplacedConfig>, since 0;
@@ -33,13 +33,13 @@ crate::messages! {
         value: Option<String>, since 0;
     }
 
-    /// Which configs were replaced.
+    /// The results of replacing configs.
     ///
     /// Source: `AlterConfigsResponse.json`, Kafka 4.3.
     AlterConfigsResponse (key 33, versions 0..=2, flexible since 2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each resource.
+        /// One result per resource.
         responses: Vec<AlteredResource>, since 0;
     }
 }

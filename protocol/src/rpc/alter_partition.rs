@@ -1,92 +1,94 @@
-//! AlterPartition: the leader of a partition changes its in-sync replicas.
+//! AlterPartition: a partition leader changes the ISR.
 //!
-//! Versions below 2 name topics instead of their ids; no broker that a KRaft controller of today meets sends them.
+//! Versions below 2 use topic names instead of ids. No broker supported by current KRaft controllers sends
+//! them.
 //!
-//! Source: KIP-497; KIP-704 (recovery), KIP-841 (version 2: topic ids), KIP-903 (version 3: epochs of the replicas).
+//! Source: KIP-497; KIP-704 (leader recovery), KIP-841 (version 2: topic ids), KIP-903 (version 3: broker
+//! epochs).
 
 use super::{ErrorCode, Request};
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
 crate::messages! {
-    /// Asks for other in-sync replicas.
+    /// Requests ISR changes.
     ///
     /// Source: `AlterPartitionRequest.json`, Kafka 4.3.
     AlterPartitionRequest (key 56, versions 2..=3, flexible since 0) {
-        /// The broker that leads.
+        /// Id of the requesting leader.
         broker_id: NodeId, since 2;
-        /// The epoch of its registration.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 2;
-        /// What to change.
+        /// The topics to change.
         topics: Vec<AlterPartitionTopic>, since 2;
     }
 
     /// Partitions of one topic.
     AlterPartitionTopic (versions 2..=3) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 2;
-        /// Its partitions.
+        /// The partitions to change.
         partitions: Vec<AlterPartition>, since 2;
     }
 
-    /// What one partition should be like.
+    /// The proposed state of one partition.
     AlterPartition (versions 2..=3) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 2;
-        /// The epoch in which the broker leads it.
+        /// The leader epoch known to the broker.
         leader_epoch: LeaderEpoch, since 2;
-        /// The in-sync replicas.
+        /// The proposed ISR.
         new_isr: Vec<NodeId>, since 2, until 2;
-        /// The in-sync replicas, with the epochs of their registrations.
+        /// The proposed ISR, with broker epochs.
         new_isr_with_epochs: Vec<InSyncReplica>, since 3;
-        /// 1 while the leader recovers from an unclean election, else 0.
+        /// 1 if the leader is recovering from an unclean election, otherwise 0.
         leader_recovery_state: i8, since 2;
-        /// The epoch of the partition that the broker knows.
+        /// The partition epoch known to the broker.
         partition_epoch: PartitionEpoch, since 2;
     }
 
     /// An in-sync replica.
     InSyncReplica (versions 0..=0) {
-        /// Its broker.
+        /// The broker id.
         broker_id: NodeId, since 0;
-        /// The epoch of the broker's registration; −1 if it shall not be checked.
+        /// The broker epoch, or −1 to skip the check.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 0;
     }
 
-    /// What the partitions are like now.
+    /// The resulting partition states.
     ///
     /// Source: `AlterPartitionResponse.json`, Kafka 4.3.
     AlterPartitionResponse (key 56, versions 2..=3, flexible since 0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 2;
-        /// Why nothing at all was changed.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 2;
-        /// What was asked for.
+        /// The results by topic.
         topics: Vec<AlterPartitionTopicResponse>, since 2;
     }
 
     /// Partitions of one topic.
     AlterPartitionTopicResponse (versions 0..=0) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<AlteredPartition>, since 0;
     }
 
-    /// What one partition is like now.
+    /// The resulting state of one partition.
     AlteredPartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why it was not changed.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The leader, `None` for none.
+        /// The leader id, or `None` if there is no leader.
         leader_id: Option<NodeId>, since 0;
-        /// The leader's epoch.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch, since 0;
         /// The in-sync replicas.
         isr: Vec<NodeId>, since 0;
-        /// 1 while the leader recovers from an unclean election, else 0.
+        /// 1 if the leader is recovering from an unclean election, otherwise 0.
         leader_recovery_state: i8, since 0;
-        /// The partition's epoch.
+        /// The partition epoch.
         partition_epoch: PartitionEpoch, since 0;
     }
 }

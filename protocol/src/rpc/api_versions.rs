@@ -1,74 +1,74 @@
-//! ApiVersions: which APIs and versions a node speaks, and which features it supports.
+//! ApiVersions: the APIs, versions and features that a node supports.
 //!
-//! A version that the node does not know is answered with `UNSUPPORTED_VERSION` in version 0, which names those that
-//! it knows.
+//! A request with an unsupported version gets a version 0 response with `UNSUPPORTED_VERSION` and the
+//! supported versions.
 
 use super::{ErrorCode, Request};
 
 crate::messages! {
-    /// Asks a node what it speaks.
+    /// Requests a node's supported API versions.
     ///
     /// Source: `ApiVersionsRequest.json`, Kafka 4.3.
     ApiVersionsRequest (key 18, versions 0..=4, flexible since 3) {
-        /// Name of the client program: letters, digits, `-` and `.`.
+        /// Client software name: letters, digits, `-` and `.`.
         client_software_name: String, since 3;
-        /// Its version, of the same characters.
+        /// Client software version, with the same character set.
         client_software_version: String, since 3;
     }
 
-    /// What a node speaks.
+    /// A node's supported API versions and features.
     ///
     /// Source: `ApiVersionsResponse.json`, Kafka 4.3.
     ApiVersionsResponse (key 18, versions 0..=4, flexible since 3) {
-        /// Why there is no answer.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// Every API, in no order.
+        /// The supported APIs, in no particular order.
         api_keys: Vec<ApiVersion>, since 0;
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 1;
-        /// Features that the node supports; before version 4 without those whose minimum is 0.
+        /// The supported features. Before version 4, features with minimum level 0 are omitted.
         supported_features: Vec<SupportedFeature>, since 3, tag 0;
-        /// Offset of the record that finalized features last; −1 if it is not known.
+        /// Offset of the latest record that finalized features, or −1 if unknown.
         finalized_features_epoch: i64 = -1, since 3, tag 1;
-        /// Levels of the cluster; means something only if the epoch is known.
+        /// The cluster's finalized features. Valid only if the epoch is known.
         finalized_features: Vec<FinalizedFeature>, since 3, tag 2;
-        /// Whether a controller is configured for Kafka's own migration.
+        /// Whether the controller has Apache Kafka's ZooKeeper migration (KIP-866) enabled.
         zk_migration_ready: bool, since 3, tag 3;
     }
 
-    /// Versions of one API.
+    /// The supported version range of one API.
     ApiVersion (versions 0..=0) {
-        /// The API.
+        /// The API key.
         api_key: i16, since 0;
-        /// Lowest version.
+        /// Minimum version, inclusive.
         min_version: i16, since 0;
-        /// Highest version.
+        /// Maximum version, inclusive.
         max_version: i16, since 0;
     }
 
-    /// Levels of a feature that a node supports.
+    /// The supported level range of one feature.
     SupportedFeature (versions 0..=0) {
-        /// The feature.
+        /// The feature name.
         name: String, since 0;
-        /// Lowest level.
+        /// Minimum level, inclusive.
         min_version: i16, since 0;
-        /// Highest level.
+        /// Maximum level, inclusive.
         max_version: i16, since 0;
     }
 
-    /// Level of a feature in the cluster.
+    /// The finalized level of one feature.
     FinalizedFeature (versions 0..=0) {
-        /// The feature.
+        /// The feature name.
         name: String, since 0;
-        /// Highest level; the same as the lowest in KRaft.
+        /// Maximum level. Equal to the minimum in KRaft.
         max_version_level: i16, since 0;
-        /// Lowest level.
+        /// Minimum level.
         min_version_level: i16, since 0;
     }
 }
 
 impl SupportedFeature {
-    /// A feature with its lowest and highest level.
+    /// Creates a feature with the given inclusive level range.
     pub fn new(name: &str, min_version: i16, max_version: i16) -> SupportedFeature {
         SupportedFeature {
             name: name.to_owned(),

@@ -1,7 +1,7 @@
-//! Every API that a controller may be asked with, or asks a broker in ZooKeeper mode with: one table for the headers, the
-//! bodies and the answers to ApiVersions.
+//! The APIs that a controller serves or sends to ZooKeeper-mode brokers. One table drives header parsing,
+//! body decoding and ApiVersions responses.
 //!
-//! Source: `ApiKeys` of Kafka 3.9.2 and 4.3.1, whose lists are in `fixtures/rpc`.
+//! Source: `ApiKeys` of Kafka 3.9.2 and 4.3.1; the lists are in `fixtures/rpc`.
 
 use std::ops::RangeInclusive;
 
@@ -9,36 +9,36 @@ use bytes::Bytes;
 
 use super::*;
 use crate::messages::EncodeError;
-use crate::wire::{Reader, WireError, WireProblem};
+use crate::wire::{Reader, WireError, WireErrorKind};
 
-/// An API that controllers announce, or one of brokers in ZooKeeper mode that only controllers use.
+/// An API that controllers advertise, or that only controllers send to ZooKeeper-mode brokers.
 #[derive(Debug)]
 pub struct Api {
-    /// Its number.
+    /// The API key.
     pub key: u32,
-    /// Its name, as Kafka prints it.
+    /// The API name, as Kafka prints it.
     pub name: &'static str,
-    /// Versions that a controller of Kafka 3.9.2 announces.
+    /// Versions that a Kafka 3.9.2 controller advertises.
     pub kafka_3_9: Option<RangeInclusive<i16>>,
-    /// Versions that a controller of Kafka 4.3.1 announces.
+    /// Versions that a Kafka 4.3.1 controller advertises.
     pub kafka_4_3: Option<RangeInclusive<i16>>,
-    /// First version that is flexible (KIP-482); [`i16::MAX`] if none is.
+    /// First flexible version (KIP-482), or [`i16::MAX`] if there is none.
     pub flexible_since: i16,
-    /// Versions whose bodies this module reads and writes.
+    /// Versions that this module can encode and decode; `None` if the API is not implemented.
     pub known: Option<RangeInclusive<i16>>,
 }
 
 impl Api {
-    /// The API with this key, if it is in the table.
-    pub fn of(api_key: i16) -> Option<&'static Api> {
+    /// Looks up an API by key.
+    pub fn from_key(api_key: i16) -> Option<&'static Api> {
         APIS.iter().find(|api| i64::from(api.key) == i64::from(api_key))
     }
 
-    /// What a server that answers this API says of it to who asks for versions; `None` if this module does not know it.
+    /// Returns the ApiVersions entry for this API, or `None` if the API is not implemented.
     pub fn versions(&self) -> Option<ApiVersion> {
         let known = self.known.as_ref()?;
         Some(ApiVersion {
-            api_key: i16::try_from(self.key).expect("keys of APIs are small"),
+            api_key: i16::try_from(self.key).expect("API keys fit in an i16"),
             min_version: *known.start(),
             max_version: *known.end(),
             ..Default::default()
@@ -51,7 +51,7 @@ macro_rules! apis {
         known { $( $name:ident ($request:ident) $kafka_3_9:expr, $kafka_4_3:expr; )* }
         unknown { $( $other:ident, key $key:literal, flexible since $since:literal: $other_3_9:expr, $other_4_3:expr; )* }
     ) => {
-        /// Every API.
+        /// All APIs.
         pub const APIS: &[Api] = &[
             $( Api {
                 key: $request::KEY,
@@ -73,21 +73,21 @@ macro_rules! apis {
 
         /// A request of any API.
         #[derive(Clone, Debug, PartialEq)]
-        #[expect(missing_docs, reason = "each is the request of the same name")]
+        #[expect(missing_docs, reason = "each variant wraps the request of the same name")]
         pub enum AnyRequest { $( $name($request), )* }
 
         impl AnyRequest {
-            /// Its API.
+            /// Returns the request's API.
             pub fn api(&self) -> &'static Api {
                 let key = match self { $( AnyRequest::$name(_) => $request::KEY, )* };
-                APIS.iter().find(|api| api.key == key).expect("the table holds every API")
+                APIS.iter().find(|api| api.key == key).expect("the table contains every API")
             }
 
-            /// The answer in a frame's content, to this request as it was sent.
+            /// Decodes the response to this request from a frame's content.
             ///
             /// # Errors
             ///
-            /// As [`decode_response`].
+            /// See [`decode_response`].
             pub fn decode_response(
                 &self,
                 bytes: &Bytes,
@@ -101,11 +101,11 @@ macro_rules! apis {
                 })
             }
 
-            /// Reads the body that follows `header`, to the end of the frame.
+            /// Decodes the request body that follows `header`, consuming the rest of the frame.
             ///
             /// # Errors
             ///
-            /// [`WireError`] when the API or its version is not known, or the bytes are not such a body.
+            /// Returns [`WireError`] if the API or version is unsupported or the body is malformed.
             pub fn decode(header: &RequestHeader, reader: &mut Reader<'_>) -> Result<AnyRequest, WireError> {
                 let version = header.api_version;
                 let request = match u32::try_from(header.api_key) {
@@ -116,11 +116,11 @@ macro_rules! apis {
                 Ok(request)
             }
 
-            /// A whole frame with the request.
+            /// Encodes the request as a complete frame.
             ///
             /// # Errors
             ///
-            /// As [`request_frame`].
+            /// See [`request_frame`].
             pub fn frame(
                 &self,
                 version: i16,
@@ -133,17 +133,17 @@ macro_rules! apis {
             }
         }
 
-        /// An answer of any API.
+        /// A response of any API.
         #[derive(Clone, Debug, PartialEq)]
-        #[expect(missing_docs, reason = "each is the answer to the request of the same name")]
+        #[expect(missing_docs, reason = "each variant wraps the response of the same name")]
         pub enum AnyResponse { $( $name(<$request as Request>::Response), )* }
 
         impl AnyResponse {
-            /// Reads the body of an answer, to the end of the frame.
+            /// Decodes a response body, consuming the rest of the frame.
             ///
             /// # Errors
             ///
-            /// As [`AnyRequest::decode`].
+            /// See [`AnyRequest::decode`].
             pub fn decode(api_key: i16, version: i16, reader: &mut Reader<'_>) -> Result<AnyResponse, WireError> {
                 let response = match u32::try_from(api_key) {
                     $( Ok($request::KEY) => AnyResponse::$name(Message::decode(version, reader)?), )*
@@ -153,11 +153,11 @@ macro_rules! apis {
                 Ok(response)
             }
 
-            /// A whole frame with the answer to a request of this version.
+            /// Encodes the response as a complete frame, at the request's version.
             ///
             /// # Errors
             ///
-            /// As [`response_frame`].
+            /// See [`response_frame`].
             pub fn frame(&self, version: i16, correlation_id: i32) -> Result<Vec<u8>, EncodeError> {
                 match self {
                     $( AnyResponse::$name(response) => response_frame::<$request>(response, version, correlation_id), )*
@@ -168,7 +168,7 @@ macro_rules! apis {
 }
 
 fn unknown(api_key: i16, reader: &Reader<'_>) -> WireError {
-    reader.error(WireProblem::OutOfRange {
+    reader.error(WireErrorKind::OutOfRange {
         field: "api_key",
         value: i64::from(api_key),
     })

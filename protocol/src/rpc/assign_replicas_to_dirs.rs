@@ -1,4 +1,4 @@
-//! AssignReplicasToDirs: a broker tells in which of its log directories replicas lie.
+//! AssignReplicasToDirs: a broker reports which log directories hold its replicas.
 //!
 //! Source: KIP-858.
 
@@ -6,73 +6,73 @@ use super::{ErrorCode, Request};
 use crate::{BrokerEpoch, NodeId, PartitionId, Uuid};
 
 crate::messages! {
-    /// Tells where replicas lie.
+    /// Assigns replicas to log directories.
     ///
     /// Source: `AssignReplicasToDirsRequest.json`, Kafka 4.3.
     AssignReplicasToDirsRequest (key 73, versions 0..=0) {
-        /// The broker.
+        /// The broker id.
         broker_id: NodeId, since 0;
-        /// The epoch of its registration.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 0;
-        /// Its log directories.
+        /// The assignments by log directory.
         directories: Vec<AssignedDirectory>, since 0;
     }
 
     /// Replicas in one directory.
     AssignedDirectory (versions 0..=0) {
-        /// The directory.
+        /// The directory id.
         id: Uuid, since 0;
-        /// Topics of the replicas.
+        /// The assignments by topic.
         topics: Vec<AssignedTopic>, since 0;
     }
 
     /// Partitions of one topic.
     AssignedTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 0;
-        /// Its partitions.
+        /// The assigned partitions.
         partitions: Vec<AssignedPartition>, since 0;
     }
 
     /// One partition.
     AssignedPartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
     }
 
-    /// Whether it was written down.
+    /// The results of the assignments.
     ///
     /// Source: `AssignReplicasToDirsResponse.json`, Kafka 4.3.
     AssignReplicasToDirsResponse (key 73, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why nothing at all was.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// What was told.
+        /// The results by log directory.
         directories: Vec<AssignedDirectoryResponse>, since 0;
     }
 
     /// Replicas in one directory.
     AssignedDirectoryResponse (versions 0..=0) {
-        /// The directory.
+        /// The directory id.
         id: Uuid, since 0;
-        /// Topics of the replicas.
+        /// The results by topic.
         topics: Vec<AssignedTopicResponse>, since 0;
     }
 
     /// Partitions of one topic.
     AssignedTopicResponse (versions 0..=0) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<AssignedPartitionResponse>, since 0;
     }
 
     /// One partition.
     AssignedPartitionResponse (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why it was not written down.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
     }
 }

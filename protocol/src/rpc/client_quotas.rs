@@ -1,63 +1,63 @@
-//! AlterClientQuotas: how much clients may ask for.
+//! AlterClientQuotas: sets and removes client quotas.
 //!
 //! Source: KIP-546.
 
 use super::{ErrorCode, Request};
 
 crate::messages! {
-    /// Asks for quotas to be changed.
+    /// Changes client quotas.
     ///
     /// Source: `AlterClientQuotasRequest.json`, Kafka 4.3.
     AlterClientQuotasRequest (key 49, versions 0..=1, flexible since 1) {
-        /// The changes, by whom they are for.
+        /// The changes by entity.
         entries: Vec<QuotaAlteration>, since 0;
-        /// Whether to check the request and change nothing.
+        /// Whether to validate the request without applying it.
         validate_only: bool, since 0;
     }
 
     /// Changes for one entity.
     QuotaAlteration (versions 0..=1) {
-        /// Whom they are for, part by part.
+        /// The components of the quota entity.
         entity: Vec<QuotaEntityName>, since 0;
         /// The changes.
         ops: Vec<QuotaChange>, since 0;
     }
 
-    /// One part of an entity.
+    /// One component of a quota entity.
     QuotaEntityName (versions 0..=1) {
         /// `user`, `client-id` or `ip`.
         entity_type: String, since 0;
-        /// Its name; `None` for the default of its type.
+        /// The entity name, or `None` for the default entity of this type.
         entity_name: Option<String>, since 0;
     }
 
-    /// Change of one quota.
+    /// A change to one quota.
     QuotaChange (versions 0..=1) {
         /// The key.
         key: String, since 0;
-        /// The quota; meaningless when it is removed.
+        /// The quota value; ignored if `remove` is set.
         value: f64, since 0;
-        /// Whether it is removed.
+        /// Whether to remove the quota.
         remove: bool, since 0;
     }
 
-    /// Which quotas were changed.
+    /// The results of changing quotas.
     ///
     /// Source: `AlterClientQuotasResponse.json`, Kafka 4.3.
     AlterClientQuotasResponse (key 49, versions 0..=1, flexible since 1) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each entity.
+        /// One result per entity.
         entries: Vec<AlteredQuota>, since 0;
     }
 
-    /// What became of one entity's changes.
+    /// The result for one entity.
     AlteredQuota (versions 0..=1) {
-        /// Why they were not made.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// Whom they are for.
+        /// The quota entity.
         entity: Vec<QuotaEntityName>, since 0;
     }
 }

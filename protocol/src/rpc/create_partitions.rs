@@ -1,4 +1,4 @@
-//! CreatePartitions: more partitions for topics.
+//! CreatePartitions: adds partitions to existing topics.
 //!
 //! Source: KIP-195; KIP-599 (version 3: quota).
 
@@ -6,51 +6,51 @@ use super::{ErrorCode, Request};
 use crate::NodeId;
 
 crate::messages! {
-    /// Asks for more partitions.
+    /// Adds partitions to topics.
     ///
     /// Source: `CreatePartitionsRequest.json`, Kafka 4.3.
     CreatePartitionsRequest (key 37, versions 0..=3, flexible since 2) {
         /// The topics.
         topics: Vec<GrowingTopic>, since 0;
-        /// How long it may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32, since 0;
-        /// Whether to check the request and change nothing.
+        /// Whether to validate the request without applying it.
         validate_only: bool, since 0;
     }
 
-    /// A topic that shall grow.
+    /// A topic to add partitions to.
     GrowingTopic (versions 0..=0) {
-        /// Its name.
+        /// The topic name.
         name: String, since 0;
-        /// How many partitions it shall have, old and new.
+        /// The new total number of partitions.
         count: i32, since 0;
-        /// Brokers of each new partition; `None` if the controller shall choose them.
+        /// Replica assignments of the new partitions, or `None` to let the controller choose.
         assignments: Option<Vec<NewPartition>> = Some(Vec::new()), since 0;
     }
 
-    /// Brokers of a new partition.
+    /// The replica assignment of a new partition.
     NewPartition (versions 0..=0) {
-        /// The brokers, the preferred leader first.
+        /// The replicas, with the preferred leader first.
         broker_ids: Vec<NodeId>, since 0;
     }
 
-    /// Which topics grew.
+    /// The results of adding partitions.
     ///
     /// Source: `CreatePartitionsResponse.json`, Kafka 4.3.
     CreatePartitionsResponse (key 37, versions 0..=3, flexible since 2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each topic.
+        /// One result per topic.
         results: Vec<GrownTopic>, since 0;
     }
 
-    /// What became of one topic.
+    /// The result for one topic.
     GrownTopic (versions 0..=0) {
-        /// Its name.
+        /// The topic name.
         name: String, since 0;
-        /// Why it did not grow.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 }

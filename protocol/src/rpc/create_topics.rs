@@ -1,7 +1,7 @@
-//! CreateTopics: new topics.
+//! CreateTopics: creates topics.
 //!
-//! Source: KIP-4; KIP-464 (version 4: counts may be left to defaults); KIP-525 (version 5: configs in the answer,
-//! flexible); KIP-599 (version 6: quota); KIP-516 (version 7: topic ids).
+//! Source: KIP-4; KIP-464 (version 4: default partition count and replication factor); KIP-525 (version 5:
+//! configs in the response, flexible); KIP-599 (version 6: quota); KIP-516 (version 7: topic ids).
 
 use std::borrow::Cow;
 
@@ -9,41 +9,41 @@ use super::{ConfigSource, ErrorCode, Request};
 use crate::{NodeId, PartitionId, Uuid};
 
 crate::messages! {
-    /// Asks for topics to be created.
+    /// Creates topics.
     ///
     /// Source: `CreateTopicsRequest.json`, Kafka 3.9 and 4.3.
     CreateTopicsRequest (key 19, versions 0..=7, flexible since 5) {
         /// The topics.
         topics: Vec<CreatableTopic>, since 0;
-        /// How long it may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
-        /// Whether to check the request and change nothing.
+        /// Whether to validate the request without applying it.
         validate_only: bool, since 1;
     }
 
     /// A topic to be created.
     CreatableTopic (versions 0..=0) {
-        /// Its name.
+        /// The topic name.
         name: String, since 0;
-        /// Number of partitions; −1 for the default, or if they are assigned below.
+        /// Number of partitions; −1 for the default or with a manual assignment.
         num_partitions: i32, since 0;
-        /// Replicas of each; −1 for the default, or if they are assigned below.
+        /// Replication factor; −1 for the default or with a manual assignment.
         replication_factor: i16, since 0;
-        /// Brokers of each partition; empty if the controller shall choose them.
+        /// The manual replica assignment, or empty to let the controller choose.
         assignments: Vec<CreatablePartition>, since 0;
         /// Configs.
         configs: Vec<CreatableConfig>, since 0;
     }
 
-    /// Brokers of one partition.
+    /// The replica assignment of one partition.
     CreatablePartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// The brokers, the preferred leader first.
+        /// The replicas, with the preferred leader first.
         broker_ids: Vec<NodeId>, since 0;
     }
 
-    /// A config of a topic.
+    /// A topic config.
     CreatableConfig (versions 0..=0) {
         /// The key.
         name: String, since 0;
@@ -51,47 +51,47 @@ crate::messages! {
         value: Option<String>, since 0;
     }
 
-    /// Which topics were created.
+    /// The results of creating topics.
     ///
     /// Source: `CreateTopicsResponse.json`, Kafka 3.9 and 4.3.
     CreateTopicsResponse (key 19, versions 0..=7, flexible since 5) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 2 or dropped;
-        /// Each topic.
+        /// One result per topic.
         topics: Vec<CreatedTopic>, since 0;
     }
 
-    /// What became of one topic.
+    /// The result for one topic.
     CreatedTopic (versions 0..=7) {
-        /// Its name.
+        /// The topic name.
         name: String, since 0;
-        /// Its id, zero if it was not created.
+        /// The topic id, or zero if the topic was not created.
         topic_id: Uuid, since 7 or dropped;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 1 or dropped;
-        /// Why its counts and configs are not told.
+        /// The error code if the configs, partition count and replication factor are not returned.
         topic_config_error_code: ErrorCode = ErrorCode::None, since 5 or dropped, tag 0;
-        /// Number of partitions, −1 if it is not told.
+        /// Number of partitions, or −1 if not returned.
         num_partitions: i32 = -1, since 5 or dropped;
-        /// Replicas of each, −1 if it is not told.
+        /// Replication factor, or −1 if not returned.
         replication_factor: i16 = -1, since 5 or dropped;
-        /// Its configs.
+        /// The topic's configs.
         configs: Option<Vec<CreatedConfig>> = Some(Vec::new()), since 5 or dropped;
     }
 
-    /// A config of a topic.
+    /// A topic config.
     CreatedConfig (versions 0..=0) {
         /// The key.
         name: Cow<'static, str>, since 0;
-        /// The value, `None` if it must not be seen.
+        /// The value, or `None` if it is sensitive.
         value: Option<Cow<'static, str>>, since 0;
-        /// Whether it cannot be changed.
+        /// Whether the config is read-only.
         read_only: bool, since 0;
-        /// The place that counts; see [`ConfigSource`].
+        /// The source of the effective value; see [`ConfigSource`].
         config_source: ConfigSource = ConfigSource::Unknown, since 0;
-        /// Whether it must not be seen.
+        /// Whether the config is sensitive.
         is_sensitive: bool, since 0;
     }
 }

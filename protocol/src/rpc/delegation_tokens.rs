@@ -1,103 +1,103 @@
-//! CreateDelegationToken, RenewDelegationToken and ExpireDelegationToken: the life of a token.
+//! CreateDelegationToken, RenewDelegationToken and ExpireDelegationToken: the token lifecycle.
 //!
-//! Source: KIP-48; KIP-373 (version 3: tokens for others).
+//! Source: KIP-48; KIP-373 (version 3: tokens for other users).
 
 use super::{ErrorCode, Request};
 use crate::Timestamp;
 use crate::wire::Blob;
 
 crate::messages! {
-    /// Asks for a token.
+    /// Creates a delegation token.
     ///
     /// Source: `CreateDelegationTokenRequest.json`, Kafka 3.9 and 4.3.
     CreateDelegationTokenRequest (key 38, versions 0..=3, flexible since 2) {
-        /// Type of whom it shall act for; `None` or empty for who asks.
+        /// The owner's principal type; `None` or empty if the requester is the owner.
         owner_principal_type: Option<String>, since 3;
-        /// The name.
+        /// The owner's principal name.
         owner_principal_name: Option<String>, since 3;
-        /// Who may renew it, besides.
+        /// Additional principals that may renew the token.
         renewers: Vec<TokenRenewer>, since 0;
-        /// How long it may live at most, in milliseconds; -1 for as long as the cluster allows.
+        /// Maximum lifetime in milliseconds, or -1 for the cluster's maximum.
         max_lifetime_ms: i64, since 0;
     }
 
-    /// Somebody who may renew a token.
+    /// A principal that may renew a token.
     TokenRenewer (versions 0..=3) {
-        /// Type of the principal: `User`.
+        /// The principal type, such as `User`.
         principal_type: String, since 0;
-        /// Its name.
+        /// The principal name.
         principal_name: String, since 0;
     }
 
-    /// The token.
+    /// The created token.
     ///
     /// Source: `CreateDelegationTokenResponse.json`, Kafka 3.9 and 4.3.
     CreateDelegationTokenResponse (key 38, versions 0..=3, flexible since 2) {
-        /// Why there is none.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// Type of whom it acts for.
+        /// The owner's principal type.
         principal_type: String, since 0;
-        /// The name.
+        /// The owner's principal name.
         principal_name: String, since 0;
-        /// Type of who asked.
+        /// The requester's principal type.
         token_requester_principal_type: String, since 3 or dropped;
-        /// The name.
+        /// The requester's principal name.
         token_requester_principal_name: String, since 3 or dropped;
-        /// When it was issued.
+        /// Time at which the token was issued.
         issue_timestamp: Timestamp, since 0;
-        /// When it ends unless renewed.
+        /// Time at which the token expires unless it is renewed.
         expiry_timestamp: Timestamp, since 0;
-        /// When it ends for good.
+        /// Time beyond which the token cannot be renewed.
         max_timestamp: Timestamp, since 0;
-        /// Its id.
+        /// The token id.
         token_id: String, since 0;
-        /// Its secret.
+        /// The token's HMAC (its secret).
         hmac: Blob, since 0;
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
     }
 
-    /// Asks for a token to live longer.
+    /// Renews a delegation token.
     ///
     /// Source: `RenewDelegationTokenRequest.json`, Kafka 3.9 and 4.3.
     RenewDelegationTokenRequest (key 39, versions 0..=2, flexible since 2) {
-        /// Its secret, by which it is known.
+        /// The HMAC that identifies the token.
         hmac: Blob, since 0;
-        /// How long from now on, in milliseconds; -1 for as long as the cluster allows.
+        /// Renewal period in milliseconds from now, or -1 for the cluster's maximum.
         renew_period_ms: i64, since 0;
     }
 
-    /// How long it lives now.
+    /// The result of renewing a token.
     ///
     /// Source: `RenewDelegationTokenResponse.json`, Kafka 3.9 and 4.3.
     RenewDelegationTokenResponse (key 39, versions 0..=2, flexible since 2) {
-        /// Why it was not renewed.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// When it ends.
+        /// The new expiry time.
         expiry_timestamp: Timestamp, since 0;
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
     }
 
-    /// Asks for a token to end.
+    /// Expires a delegation token.
     ///
     /// Source: `ExpireDelegationTokenRequest.json`, Kafka 3.9 and 4.3.
     ExpireDelegationTokenRequest (key 40, versions 0..=2, flexible since 2) {
-        /// Its secret, by which it is known.
+        /// The HMAC that identifies the token.
         hmac: Blob, since 0;
-        /// When, from now, in milliseconds; less than 0 for at once.
+        /// Time until expiry in milliseconds; negative to expire the token immediately.
         expiry_time_period_ms: i64, since 0;
     }
 
-    /// When it ends.
+    /// The result of expiring a token.
     ///
     /// Source: `ExpireDelegationTokenResponse.json`, Kafka 3.9 and 4.3.
     ExpireDelegationTokenResponse (key 40, versions 0..=2, flexible since 2) {
-        /// Why its end was not set.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// When it ends.
+        /// The new expiry time.
         expiry_timestamp: Timestamp, since 0;
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
     }
 }

@@ -1,4 +1,4 @@
-//! DeleteTopics: topics that shall be no more.
+//! DeleteTopics: deletes topics.
 //!
 //! Source: KIP-4; KIP-599 (version 5: quota, messages); KIP-516 (version 6: topic ids).
 
@@ -6,7 +6,7 @@ use super::{ErrorCode, Request};
 use crate::Uuid;
 
 crate::messages! {
-    /// Asks for topics to be deleted.
+    /// Deletes topics.
     ///
     /// Source: `DeleteTopicsRequest.json`, Kafka 3.9 and 4.3.
     DeleteTopicsRequest (key 20, versions 0..=6, flexible since 4) {
@@ -14,37 +14,37 @@ crate::messages! {
         topics: Vec<DeletableTopic>, since 6;
         /// The topics, by name.
         topic_names: Vec<String>, since 0, until 5;
-        /// How long it may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32, since 0;
     }
 
-    /// A topic by its name or its id: one of them is set.
+    /// A topic identified by either name or id.
     DeletableTopic (versions 0..=0) {
-        /// The name.
+        /// The topic name.
         name: Option<String>, since 0;
-        /// The id, zero for none.
+        /// The topic id, or zero if unset.
         topic_id: Uuid, since 0;
     }
 
-    /// Which topics were deleted.
+    /// The results of deleting topics.
     ///
     /// Source: `DeleteTopicsResponse.json`, Kafka 3.9 and 4.3.
     DeleteTopicsResponse (key 20, versions 0..=6, flexible since 4) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 1 or dropped;
-        /// Each topic.
+        /// One result per topic.
         responses: Vec<DeletedTopic>, since 0;
     }
 
-    /// What became of one topic.
+    /// The result for one topic.
     DeletedTopic (versions 0..=6) {
-        /// Its name; `None`, from version 6 on, if it was asked for by an id that is unknown or hidden.
+        /// The topic name. From version 6, `None` if the requested id is unknown or not authorized.
         name: Option<String>, since 0;
-        /// Its id.
+        /// The topic id.
         topic_id: Uuid, since 6 or dropped;
-        /// Why it was not deleted.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 5 or dropped;
     }
 }

@@ -1,53 +1,53 @@
-//! DescribeCluster: which nodes there are, and who leads.
+//! DescribeCluster: lists the cluster's nodes and the active controller.
 //!
-//! Source: KIP-700; KIP-919 (version 1: controllers too); KIP-1073 (version 2: fenced brokers).
+//! Source: KIP-700; KIP-919 (version 1: controller endpoints); KIP-1073 (version 2: fenced brokers).
 
 use super::{ErrorCode, Request};
 use crate::NodeId;
 
-/// Kind of node that [`DescribeClusterRequest::endpoint_type`] asks for: brokers.
+/// The [`DescribeClusterRequest::endpoint_type`] that selects brokers.
 pub const ENDPOINT_TYPE_BROKER: i8 = 1;
-/// Kind of node that [`DescribeClusterRequest::endpoint_type`] asks for: controllers.
+/// The [`DescribeClusterRequest::endpoint_type`] that selects controllers.
 pub const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
 
 crate::messages! {
-    /// Asks for the nodes of the cluster.
+    /// Lists the nodes of the cluster.
     ///
     /// Source: `DescribeClusterRequest.json`, Kafka 4.3.
     DescribeClusterRequest (key 60, versions 0..=2) {
-        /// Whether to say what the requester may do.
+        /// Whether to include the client's authorized operations.
         include_cluster_authorized_operations: bool, since 0;
-        /// Kind of node asked for. A number, since one that nobody knows is answered with an error of its own.
+        /// The endpoint type to describe. A raw code, because unknown values get a specific error response.
         endpoint_type: i8 = ENDPOINT_TYPE_BROKER, since 1;
-        /// Whether to list fenced brokers too.
+        /// Whether to include fenced brokers.
         include_fenced_brokers: bool, since 2;
     }
 
-    /// The nodes.
+    /// The nodes of the cluster.
     ///
     /// Source: `DescribeClusterResponse.json`, Kafka 4.3.
     DescribeClusterResponse (key 60, versions 0..=2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why there is no answer.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// Kind of the nodes below.
+        /// The endpoint type that was described.
         endpoint_type: i8 = ENDPOINT_TYPE_BROKER, since 1;
-        /// The cluster.
+        /// The cluster id.
         cluster_id: String, since 0;
-        /// The active controller as controllers know it, any broker as brokers do; `None` if there is none.
+        /// The active controller, or an arbitrary broker if a broker responds; `None` if there is none.
         controller_id: Option<NodeId>, since 0;
-        /// The nodes, controllers too.
+        /// The brokers or controllers, depending on the endpoint type.
         brokers: Vec<DescribedNode>, since 0;
-        /// What the requester may do, a bit for each operation; the least number if it was not asked for.
+        /// Bit field of the client's authorized operations, or `i32::MIN` if not requested.
         cluster_authorized_operations: i32 = i32::MIN, since 0;
     }
 
     /// One node.
     DescribedNode (versions 0..=2) {
-        /// The node.
+        /// The node id.
         broker_id: NodeId, since 0;
         /// Host.
         host: String, since 0;
@@ -55,7 +55,7 @@ crate::messages! {
         port: i32, since 0;
         /// Rack.
         rack: Option<String>, since 0;
-        /// Whether it is a fenced broker.
+        /// Whether the node is a fenced broker.
         is_fenced: bool, since 2;
     }
 }

@@ -1,29 +1,29 @@
-//! DescribeConfigs: what a resource is configured to, and by which place.
+//! DescribeConfigs: lists the configs of a resource and their sources.
 //!
-//! Source: KIP-133; KIP-226 (version 1: places), KIP-569 (version 3: types and documentation).
+//! Source: KIP-133; KIP-226 (version 1: config sources), KIP-569 (version 3: types and documentation).
 
 use super::{ErrorCode, Request};
 
 crate::messages! {
-    /// Asks for configs.
+    /// Lists the configs of resources.
     ///
     /// Source: `DescribeConfigsRequest.json`, Kafka 4.3.
     DescribeConfigsRequest (key 32, versions 1..=4, flexible since 4) {
-        /// What the configs belong to.
+        /// The resources to describe.
         resources: Vec<DescribableResource>, since 0;
-        /// Whether to tell of every place that says something of a config.
+        /// Whether to include each config's value from every source.
         include_synonyms: bool, since 1;
-        /// Whether to tell what each is for.
+        /// Whether to include each config's documentation.
         include_documentation: bool, since 3;
     }
 
-    /// A resource that is asked for.
+    /// A resource to describe.
     DescribableResource (versions 0..=0) {
-        /// Kafka's number of the kind of resource, as in [`super::AlterableResource`].
+        /// Resource type code; see [`super::AlterableResource`].
         resource_type: i8, since 0;
-        /// Its name; empty for the default of its kind.
+        /// Resource name; empty for the default resource of this type.
         resource_name: String, since 0;
-        /// Keys that are asked for; `None` for all.
+        /// The keys to list, or `None` for all.
         configuration_keys: Option<Vec<String>>, since 0;
     }
 
@@ -31,21 +31,21 @@ crate::messages! {
     ///
     /// Source: `DescribeConfigsResponse.json`, Kafka 4.3.
     DescribeConfigsResponse (key 32, versions 1..=4, flexible since 4) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each resource.
+        /// One result per resource.
         results: Vec<DescribedResource>, since 0;
     }
 
     /// Configs of one resource.
     DescribedResource (versions 0..=4) {
-        /// Why they are not told.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// Kafka's number of the kind of resource.
+        /// Resource type code.
         resource_type: i8, since 0;
-        /// Its name.
+        /// Resource name.
         resource_name: String, since 0;
         /// The configs.
         configs: Vec<DescribedConfig>, since 0;
@@ -55,79 +55,79 @@ crate::messages! {
     DescribedConfig (versions 0..=4) {
         /// The key.
         name: String, since 0;
-        /// The value; `None` for a secret.
+        /// The value, or `None` if it is sensitive.
         value: Option<String>, since 0;
-        /// Whether it cannot be changed.
+        /// Whether the config is read-only.
         read_only: bool, since 0;
-        /// Kafka's number of the place that counts; see [`ConfigSource`].
+        /// The source of the effective value; see [`ConfigSource`].
         config_source: ConfigSource = ConfigSource::Unknown, since 1 or dropped;
-        /// Whether it is a secret.
+        /// Whether the config is sensitive.
         is_sensitive: bool, since 0;
-        /// What each place says, that which counts first.
+        /// The value from each source, in order of precedence.
         synonyms: Vec<ConfigSynonym>, since 1 or dropped;
-        /// What its values are.
+        /// The data type.
         config_type: ConfigType = ConfigType::Unknown, since 3 or dropped;
-        /// What it is for.
+        /// The documentation.
         documentation: Option<String>, since 3 or dropped;
     }
 
-    /// What one place says of a config.
+    /// A config's value from one source.
     ConfigSynonym (versions 0..=4) {
-        /// The key in that place.
+        /// The key used by this source.
         name: String, since 0;
-        /// The value; `None` for a secret.
+        /// The value, or `None` if it is sensitive.
         value: Option<String>, since 0;
-        /// The place.
+        /// The source.
         source: ConfigSource = ConfigSource::Unknown, since 0;
     }
 }
 
 crate::codes! {
-    /// Places that configs stand in.
+    /// The source of a config value.
     ConfigSource: i8 {
-        /// The answer does not say.
+        /// Not specified in the response.
         Unknown = -1,
-        /// Dynamic, of a topic.
+        /// A dynamic topic config.
         Topic = 1,
-        /// Dynamic, of one broker.
+        /// A dynamic per-broker config.
         Broker = 2,
-        /// Dynamic, of all brokers.
+        /// A dynamic cluster-wide broker default.
         DefaultBroker = 3,
-        /// The node's own file.
+        /// The node's configuration file.
         StaticBroker = 4,
         /// Kafka's default.
         Default = 5,
-        /// A level of logging.
+        /// A dynamic logger level.
         BrokerLogger = 6,
-        /// Dynamic, of subscriptions to clients' metrics.
+        /// A dynamic client metrics subscription config.
         ClientMetrics = 7,
-        /// Dynamic, of a group.
+        /// A dynamic group config.
         Group = 8,
     }
 }
 
 crate::codes! {
-    /// What a config's values are.
+    /// The data type of a config.
     ConfigType: i8 {
-        /// Nobody says.
+        /// Not specified.
         Unknown = 0,
         /// `true` or `false`.
         Boolean = 1,
-        /// A text.
+        /// A string.
         String = 2,
-        /// A number of 32 bits.
+        /// A 32-bit integer.
         Int = 3,
-        /// A number of 16 bits.
+        /// A 16-bit integer.
         Short = 4,
-        /// A number of 64 bits.
+        /// A 64-bit integer.
         Long = 5,
-        /// A number with a fraction.
+        /// A floating-point number.
         Double = 6,
-        /// Texts, with commas between them.
+        /// A comma-separated list of strings.
         List = 7,
-        /// A class of Java.
+        /// A Java class name.
         Class = 8,
-        /// A secret.
+        /// A sensitive string.
         Password = 9,
     }
 }

@@ -1,95 +1,95 @@
-//! DescribeQuorum: who votes, who observes, and how far each of them has come.
+//! DescribeQuorum: lists the voters and observers and their replication progress.
 //!
-//! Source: KIP-595; KIP-836 (version 1: times); KIP-853 (version 2: directories, nodes, messages).
+//! Source: KIP-595; KIP-836 (version 1: timestamps); KIP-853 (version 2: directories, nodes, messages).
 
 use super::{ErrorCode, Request};
 use crate::control::VoterEndpoint;
 use crate::{Epoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 
 crate::messages! {
-    /// Asks the leader how its quorum fares.
+    /// Requests the quorum status from the leader.
     ///
     /// Source: `DescribeQuorumRequest.json`, Kafka 4.3.
     DescribeQuorumRequest (key 55, versions 0..=2) {
-        /// What to describe: the metadata log.
+        /// The topics to describe; only the metadata log is valid.
         topics: Vec<DescribeQuorumTopic>, since 0;
     }
 
     /// Partitions of one topic.
     DescribeQuorumTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The partitions.
         partitions: Vec<DescribeQuorumPartition>, since 0;
     }
 
     /// One partition.
     DescribeQuorumPartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
     }
 
-    /// How the quorum fares.
+    /// The quorum status.
     ///
     /// Source: `DescribeQuorumResponse.json`, Kafka 4.3.
     DescribeQuorumResponse (key 55, versions 0..=2) {
-        /// Why nothing at all is answered.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 2 or dropped;
-        /// What was asked for.
+        /// The results by topic.
         topics: Vec<DescribeQuorumTopicResponse>, since 0;
-        /// Where the voters are reached.
+        /// The voters' endpoints.
         nodes: Vec<QuorumNode>, since 2 or dropped;
     }
 
     /// Partitions of one topic.
     DescribeQuorumTopicResponse (versions 0..=2) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<DescribeQuorumPartitionResponse>, since 0;
     }
 
-    /// Who replicates one partition.
+    /// The quorum status of one partition.
     DescribeQuorumPartitionResponse (versions 0..=2) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why it is not described.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 2 or dropped;
-        /// The leader; `None` if nobody is known to lead.
+        /// The leader id, or `None` if unknown.
         leader_id: Option<NodeId>, since 0;
-        /// The latest epoch known.
+        /// The latest known epoch.
         leader_epoch: Epoch, since 0;
-        /// Offset before which everything is committed, −1 if it is not known.
+        /// The high watermark (exclusive), or −1 if unknown.
         high_watermark: Offset, since 0;
-        /// The voters, the leader among them.
+        /// The voters, including the leader.
         current_voters: Vec<QuorumReplica>, since 0;
-        /// The observers that fetched of late.
+        /// The observers that fetched recently.
         observers: Vec<QuorumReplica>, since 0;
     }
 
-    /// How far a replica has come.
+    /// The replication progress of one replica.
     QuorumReplica (versions 0..=2) {
-        /// The replica.
+        /// The replica id.
         replica_id: NodeId, since 0;
-        /// Its log directory; zero for none.
+        /// The replica's directory id, or zero if it has none.
         replica_directory_id: Uuid, since 2 or dropped;
-        /// End of its log, exclusive; −1 if it is not known.
+        /// The log end offset (exclusive), or −1 if unknown.
         log_end_offset: Offset, since 0;
-        /// When it fetched last by the leader's clock; −1 if it is not known.
+        /// Time of the last fetch on the leader's clock, or −1 if unknown.
         last_fetch_timestamp: Timestamp = Timestamp(-1), since 1 or dropped;
-        /// When it had last all that the leader had; −1 if it is not known.
+        /// Time at which the replica was last caught up with the leader, or −1 if unknown.
         last_caught_up_timestamp: Timestamp = Timestamp(-1), since 1 or dropped;
     }
 
-    /// Where a voter is reached.
+    /// The endpoints of one voter.
     QuorumNode (versions 0..=0) {
-        /// The voter.
+        /// The voter id.
         node_id: NodeId, since 0;
-        /// Its listeners.
+        /// The voter's listeners.
         listeners: Vec<VoterEndpoint>, since 0;
     }
 }

@@ -1,58 +1,58 @@
-//! ElectLeaders: other leaders for partitions, because somebody says so.
+//! ElectLeaders: triggers partition leader elections.
 //!
-//! Source: KIP-183; KIP-460 (version 1: unclean ones as well).
+//! Source: KIP-183; KIP-460 (version 1: unclean elections).
 
 use super::{ErrorCode, Request};
 use crate::PartitionId;
 
 crate::messages! {
-    /// Asks for elections.
+    /// Requests leader elections.
     ///
     /// Source: `ElectLeadersRequest.json`, Kafka 4.3.
     ElectLeadersRequest (key 43, versions 0..=2, flexible since 2) {
-        /// Kafka's number of the kind: 0 the preferred leader, 1 an unclean one for partitions without leader.
+        /// Election type: 0 for preferred, 1 for unclean (partitions without a leader).
         election_type: i8, since 1;
-        /// The partitions; `None` for all that need it.
+        /// The partitions, or `None` for all that need an election.
         topic_partitions: Option<Vec<TopicPartitions>>, since 0;
-        /// How long it may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
     }
 
     /// Partitions of one topic.
     TopicPartitions (versions 0..=2) {
-        /// Its name.
+        /// The topic name.
         topic: String, since 0;
-        /// Their indexes.
+        /// The partition indexes.
         partitions: Vec<PartitionId>, since 0;
     }
 
-    /// What became of the elections.
+    /// The election results.
     ///
     /// Source: `ElectLeadersResponse.json`, Kafka 4.3.
     ElectLeadersResponse (key 43, versions 0..=2, flexible since 2) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why there were none at all; in version 0 each partition says so.
+        /// The top-level error code. Version 0 reports it on each partition.
         error_code: ErrorCode = ErrorCode::None, since 1 or dropped;
-        /// Each topic.
+        /// The results by topic.
         replica_election_results: Vec<ElectedTopic>, since 0;
     }
 
-    /// What became of those of one topic.
+    /// The election results for one topic.
     ElectedTopic (versions 0..=2) {
-        /// Its name.
+        /// The topic name.
         topic: String, since 0;
-        /// Each partition.
+        /// The results by partition.
         partition_result: Vec<ElectedPartition>, since 0;
     }
 
-    /// What became of one.
+    /// The election result for one partition.
     ElectedPartition (versions 0..=2) {
-        /// Its index.
+        /// The partition index.
         partition_id: PartitionId, since 0;
-        /// Why nobody else leads it.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 }

@@ -1,4 +1,4 @@
-//! Envelope: a client's request that a broker hands on to the active controller, as it came.
+//! Envelope: a client request that a broker forwards unchanged to the active controller.
 //!
 //! Source: KIP-590.
 
@@ -7,49 +7,50 @@ use crate::messages::Message;
 use crate::wire::{Blob, Reader, Wire, WireError};
 
 crate::messages! {
-    /// A request within a request.
+    /// Wraps a forwarded request.
     ///
     /// Source: `EnvelopeRequest.json`, Kafka 4.3.
     EnvelopeRequest (key 58, versions 0..=0) {
-        /// The client's frame without its length: header and body.
+        /// The embedded request header and body, without the length prefix.
         request_data: Blob, since 0;
-        /// Who the client is, as its broker's principal builder writes it.
+        /// The client principal, serialized by the broker's principal builder.
         request_principal: Option<Blob>, since 0;
-        /// The client's address: the 4 or 16 bytes of its IP.
+        /// The client's IP address, as 4 or 16 bytes.
         client_host_address: Blob, since 0;
     }
 
-    /// The answer to the inner request, or why there is none.
+    /// Wraps the response to a forwarded request.
     ///
     /// Source: `EnvelopeResponse.json`, Kafka 4.3.
     EnvelopeResponse (key 58, versions 0..=0) {
-        /// The frame for the client without its length: header and body.
+        /// The embedded response header and body, without the length prefix.
         response_data: Option<Blob>, since 0;
-        /// Why the request was not handled; its own errors are in the inner answer.
+        /// The envelope's error code. Errors of the embedded request are in the embedded response.
         error_code: ErrorCode = ErrorCode::None, since 0;
     }
 }
 
 crate::messages! {
-    /// Who a forwarded request is from, as Kafka's default principal builder writes it behind its version, an int16.
+    /// The principal of a forwarded request. Kafka's default principal builder writes it after an int16
+    /// version.
     ///
     /// Source: `DefaultPrincipalData.json`, Kafka 4.3.
     ForwardedPrincipal (versions 0..=0, flexible since 0) {
-        /// Kind of principal, `User`.
+        /// The principal type, such as `User`.
         principal_type: String, since 0;
-        /// Its name.
+        /// The principal name.
         name: String, since 0;
-        /// Whether a delegation token let it in.
+        /// Whether the client authenticated with a delegation token.
         token_authenticated: bool, since 0;
     }
 }
 
 impl ForwardedPrincipal {
-    /// Reads what an envelope says of its client.
+    /// Decodes the `request_principal` of an envelope.
     ///
     /// # Errors
     ///
-    /// [`WireError`] when a principal builder of another kind has written it.
+    /// Returns [`WireError`] if a principal builder with a different format wrote the bytes.
     pub fn decode_data(bytes: &[u8]) -> Result<ForwardedPrincipal, WireError> {
         let mut reader = Reader::new(bytes);
         let version = i16::read(&mut reader, "version")?;

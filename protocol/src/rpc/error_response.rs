@@ -1,68 +1,72 @@
-//! Answers that say nothing but an error, in every place that an API has for one.
+//! Builds error responses, with the error code in every position that the API defines for one.
 
 use std::collections::BTreeSet;
 
 use super::{AnyRequest, AnyResponse, ErrorCode};
 use crate::{Uuid, rpc};
 
-/// The answer to a request of which nothing was done, for the same reason for all that it names.
-pub fn with_error(request: &AnyRequest, error_code: ErrorCode) -> AnyResponse {
-    with_words(request, error_code, None)
+/// Builds the response to a request that failed entirely, with the same error for each resource.
+pub fn error_response(request: &AnyRequest, error_code: ErrorCode) -> AnyResponse {
+    error_response_with_message(request, error_code, None)
 }
 
-/// Like [`with_error`], with an error message for the APIs whose clients show one.
-pub fn with_words(request: &AnyRequest, error_code: ErrorCode, words: Option<&str>) -> AnyResponse {
+/// Like [`error_response`], with an error message for the APIs whose clients show one.
+pub fn error_response_with_message(
+    request: &AnyRequest,
+    error_code: ErrorCode,
+    message: Option<&str>,
+) -> AnyResponse {
     use AnyRequest as Q;
     use AnyResponse as A;
-    /// Most answers have one place, for an error of the whole.
-    macro_rules! of_the_whole {
+    /// Most responses have a single top-level error code.
+    macro_rules! top_level_errors {
         ($($name:ident ($response:ident)),*; with message: $($worded:ident ($worded_response:ident)),*) => {
             match request {
                 $( Q::$worded(_) => A::$worded(rpc::$worded_response {
                     error_code,
-                    error_message: words.map(str::to_owned),
+                    error_message: message.map(str::to_owned),
                     ..Default::default()
                 }), )*
                 Q::AlterPartitionReassignments(request) => {
-                    A::AlterPartitionReassignments(alter_reassignments(request, error_code, words))
+                    A::AlterPartitionReassignments(alter_reassignments(request, error_code, message))
                 }
                 $( Q::$name(_) => A::$name(rpc::$response {
                     error_code,
                     ..Default::default()
                 }), )*
-                Q::CreateTopics(request) => A::CreateTopics(create_topics(request, error_code, words)),
-                Q::DeleteTopics(request) => A::DeleteTopics(delete_topics(request, error_code, words)),
-                Q::CreatePartitions(request) => A::CreatePartitions(create_partitions(request, error_code, words)),
+                Q::CreateTopics(request) => A::CreateTopics(create_topics(request, error_code, message)),
+                Q::DeleteTopics(request) => A::DeleteTopics(delete_topics(request, error_code, message)),
+                Q::CreatePartitions(request) => A::CreatePartitions(create_partitions(request, error_code, message)),
                 Q::ElectLeaders(request) => A::ElectLeaders(elect_leaders(request, error_code)),
                 Q::IncrementalAlterConfigs(request) => {
-                    let named = request.resources.iter();
-                    let named = named.map(|one| (one.resource_type, &one.resource_name));
+                    let names = request.resources.iter();
+                    let names = names.map(|one| (one.resource_type, &one.resource_name));
                     A::IncrementalAlterConfigs(rpc::IncrementalAlterConfigsResponse {
-                        responses: resources(named, error_code, words),
+                        responses: resources(names, error_code, message),
                         ..Default::default()
                     })
                 }
                 Q::AlterConfigs(request) => {
-                    let named = request.resources.iter();
-                    let named = named.map(|one| (one.resource_type, &one.resource_name));
+                    let names = request.resources.iter();
+                    let names = names.map(|one| (one.resource_type, &one.resource_name));
                     A::AlterConfigs(rpc::AlterConfigsResponse {
-                        responses: resources(named, error_code, words),
+                        responses: resources(names, error_code, message),
                         ..Default::default()
                     })
                 }
-                Q::DescribeConfigs(request) => A::DescribeConfigs(describe_configs(request, error_code, words)),
-                Q::CreateAcls(request) => A::CreateAcls(create_acls(request, error_code, words)),
-                Q::DeleteAcls(request) => A::DeleteAcls(delete_acls(request, error_code, words)),
+                Q::DescribeConfigs(request) => A::DescribeConfigs(describe_configs(request, error_code, message)),
+                Q::CreateAcls(request) => A::CreateAcls(create_acls(request, error_code, message)),
+                Q::DeleteAcls(request) => A::DeleteAcls(delete_acls(request, error_code, message)),
                 Q::AlterClientQuotas(request) => {
                     A::AlterClientQuotas(alter_client_quotas(request, error_code))
                 }
                 Q::AlterUserScramCredentials(request) => {
-                    A::AlterUserScramCredentials(alter_scram(request, error_code, words))
+                    A::AlterUserScramCredentials(alter_scram(request, error_code, message))
                 }
             }
         };
     }
-    of_the_whole!(
+    top_level_errors!(
         Fetch(FetchResponse),
         SaslHandshake(SaslHandshakeResponse),
         ApiVersions(ApiVersionsResponse),
@@ -101,12 +105,12 @@ pub fn with_words(request: &AnyRequest, error_code: ErrorCode, words: Option<&st
 fn create_topics(
     request: &rpc::CreateTopicsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::CreateTopicsResponse {
     let topics = request.topics.iter().map(|topic| rpc::CreatedTopic {
         name: topic.name.clone(),
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         ..Default::default()
     });
     rpc::CreateTopicsResponse {
@@ -118,7 +122,7 @@ fn create_topics(
 fn delete_topics(
     request: &rpc::DeleteTopicsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::DeleteTopicsResponse {
     let by_name = request
         .topic_names
@@ -134,7 +138,7 @@ fn delete_topics(
             name,
             topic_id,
             error_code,
-            error_message: words.map(str::to_owned),
+            error_message: message.map(str::to_owned),
             ..Default::default()
         });
     rpc::DeleteTopicsResponse {
@@ -146,12 +150,12 @@ fn delete_topics(
 fn create_partitions(
     request: &rpc::CreatePartitionsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::CreatePartitionsResponse {
     let results = request.topics.iter().map(|topic| rpc::GrownTopic {
         name: topic.name.clone(),
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         ..Default::default()
     });
     rpc::CreatePartitionsResponse {
@@ -160,11 +164,12 @@ fn create_partitions(
     }
 }
 
-/// Lists every partition: the Java client raises `UnknownServerException` if one is missing, whatever the top-level error is.
+/// Lists every partition: the Java client raises `UnknownServerException` if one is missing, whatever the
+/// top-level error is.
 fn alter_reassignments(
     request: &rpc::AlterPartitionReassignmentsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::AlterPartitionReassignmentsResponse {
     let responses = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| rpc::ReassignedPartition {
@@ -180,7 +185,7 @@ fn alter_reassignments(
     });
     rpc::AlterPartitionReassignmentsResponse {
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         responses: responses.collect(),
         ..Default::default()
     }
@@ -208,13 +213,13 @@ fn elect_leaders(request: &rpc::ElectLeadersRequest, error_code: ErrorCode) -> r
 }
 
 fn resources<'a>(
-    named: impl Iterator<Item = (i8, &'a String)>,
+    names: impl Iterator<Item = (i8, &'a String)>,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> Vec<rpc::AlteredResource> {
-    let responses = named.map(|(resource_type, name)| rpc::AlteredResource {
+    let responses = names.map(|(resource_type, name)| rpc::AlteredResource {
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         resource_type,
         resource_name: name.clone(),
         ..Default::default()
@@ -225,11 +230,11 @@ fn resources<'a>(
 fn describe_configs(
     request: &rpc::DescribeConfigsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::DescribeConfigsResponse {
     let results = request.resources.iter().map(|resource| rpc::DescribedResource {
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         resource_type: resource.resource_type,
         resource_name: resource.resource_name.clone(),
         ..Default::default()
@@ -243,11 +248,11 @@ fn describe_configs(
 fn create_acls(
     request: &rpc::CreateAclsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::CreateAclsResponse {
     let results = request.creations.iter().map(|_| rpc::CreatedAcl {
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         ..Default::default()
     });
     rpc::CreateAclsResponse {
@@ -259,11 +264,11 @@ fn create_acls(
 fn delete_acls(
     request: &rpc::DeleteAclsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::DeleteAclsResponse {
     let filter_results = request.filters.iter().map(|_| rpc::FilteredAcls {
         error_code,
-        error_message: words.map(str::to_owned),
+        error_message: message.map(str::to_owned),
         ..Default::default()
     });
     rpc::DeleteAclsResponse {
@@ -290,17 +295,17 @@ fn alter_client_quotas(
 fn alter_scram(
     request: &rpc::AlterUserScramCredentialsRequest,
     error_code: ErrorCode,
-    words: Option<&str>,
+    message: Option<&str>,
 ) -> rpc::AlterUserScramCredentialsResponse {
-    let deleted = request.deletions.iter().map(|one| &one.name);
-    let users = deleted.chain(request.upsertions.iter().map(|one| &one.name));
+    let deleted = request.deletions.iter().map(|entry| &entry.name);
+    let users = deleted.chain(request.upsertions.iter().map(|entry| &entry.name));
     let results = users
         .collect::<BTreeSet<_>>()
         .into_iter()
         .map(|user| rpc::AlteredUser {
             user: user.clone(),
             error_code,
-            error_message: words.map(str::to_owned),
+            error_message: message.map(str::to_owned),
             ..Default::default()
         });
     rpc::AlterUserScramCredentialsResponse {
@@ -320,28 +325,30 @@ mod tests {
 
     const ERROR: ErrorCode = ErrorCode::NotController;
 
-    /// Every version of the answer can be written.
-    fn is_written<R: Message>(request: &AnyRequest) {
-        let answer = with_error(request, ERROR);
+    /// Asserts that the error response can be encoded in every version.
+    fn assert_encodes<R: Message>(request: &AnyRequest) {
+        let response = error_response(request, ERROR);
         for version in R::VERSIONS {
-            assert!(answer.frame(version, 1).is_ok(), "{} {version}", R::NAME);
+            assert!(response.frame(version, 1).is_ok(), "{} {version}", R::NAME);
         }
     }
 
     #[test]
-    fn it_is_an_answer_in_every_version() {
-        is_written::<FetchRequest>(&AnyRequest::Fetch(FetchRequest::default()));
-        is_written::<BrokerHeartbeatRequest>(&AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest::default()));
+    fn error_response_encodes_in_every_version() {
+        assert_encodes::<FetchRequest>(&AnyRequest::Fetch(FetchRequest::default()));
+        assert_encodes::<BrokerHeartbeatRequest>(&AnyRequest::BrokerHeartbeat(
+            BrokerHeartbeatRequest::default(),
+        ));
         let request = ElectLeadersRequest {
             topic_partitions: Some(vec![TopicPartitions::default()]),
             ..Default::default()
         };
-        is_written::<ElectLeadersRequest>(&AnyRequest::ElectLeaders(request));
+        assert_encodes::<ElectLeadersRequest>(&AnyRequest::ElectLeaders(request));
     }
 
     #[test]
-    fn a_request_in_an_envelope_is_not_opened() {
-        let response = with_error(&AnyRequest::Envelope(EnvelopeRequest::default()), ERROR);
+    fn envelope_error_has_no_inner_response() {
+        let response = error_response(&AnyRequest::Envelope(EnvelopeRequest::default()), ERROR);
         let AnyResponse::Envelope(envelope) = response else {
             panic!("{response:?}");
         };
@@ -359,11 +366,15 @@ mod tests {
             }],
             ..Default::default()
         });
-        let AnyResponse::AlterPartitionReassignments(response) = with_error(&request, ERROR) else {
+        let AnyResponse::AlterPartitionReassignments(response) = error_response(&request, ERROR) else {
             panic!("wrong API");
         };
         let topic = &response.responses[0];
-        let errors: Vec<_> = topic.partitions.iter().map(|one| one.error_code).collect();
+        let errors: Vec<_> = topic
+            .partitions
+            .iter()
+            .map(|partition| partition.error_code)
+            .collect();
         assert_eq!(
             (response.error_code, &*topic.name, errors),
             (ERROR, "orders", vec![ERROR; 2])
@@ -371,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_are_refused_one_by_one() {
+    fn create_topics_error_is_set_per_topic() {
         let topic = |name: &str| CreatableTopic {
             name: name.to_owned(),
             ..Default::default()
@@ -380,14 +391,14 @@ mod tests {
             topics: vec![topic("a"), topic("b")],
             ..Default::default()
         };
-        let AnyResponse::CreateTopics(response) = with_error(&AnyRequest::CreateTopics(request), ERROR)
+        let AnyResponse::CreateTopics(response) = error_response(&AnyRequest::CreateTopics(request), ERROR)
         else {
-            panic!("not answered");
+            panic!("wrong API");
         };
-        let refused = response
+        let errors = response
             .topics
             .iter()
             .map(|topic| (&*topic.name, topic.error_code));
-        assert_eq!(refused.collect::<Vec<_>>(), [("a", ERROR), ("b", ERROR)]);
+        assert_eq!(errors.collect::<Vec<_>>(), [("a", ERROR), ("b", ERROR)]);
     }
 }

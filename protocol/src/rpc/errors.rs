@@ -1,12 +1,13 @@
-//! Error codes: what an answer says instead of, or besides, its content.
+//! Kafka's protocol error codes.
 //!
 //! Source: the protocol guide's table of error codes, Kafka 4.3.
 
 use std::fmt;
 
 crate::codes! {
-    /// Error code of an answer; [`ErrorCode::None`] for success. Prints by Kafka's name, `NOT_LEADER_OR_FOLLOWER` say.
-    #[expect(missing_docs, reason = "the names are Kafka's, which documents them")]
+    /// A response error code; [`ErrorCode::None`] on success. Displays as Kafka's name, e.g.
+    /// `NOT_LEADER_OR_FOLLOWER`.
+    #[expect(missing_docs, reason = "Kafka documents these names")]
     ErrorCode: i16 {
         UnknownServerError = -1, None = 0, OffsetOutOfRange = 1, CorruptMessage = 2,
         UnknownTopicOrPartition = 3, InvalidFetchSize = 4, LeaderNotAvailable = 5, NotLeaderOrFollower = 6,
@@ -71,15 +72,15 @@ impl fmt::Display for ErrorCode {
 mod tests {
     use super::ErrorCode;
 
-    /// `code NAME` of each, as Kafka 4.3.1 lists them.
-    const KAFKAS: &str = include_str!("../../../fixtures/rpc/errors.txt");
+    /// One `code NAME` line per error, as listed by Kafka 4.3.1.
+    const KAFKA_ERRORS: &str = include_str!("../../../fixtures/rpc/errors.txt");
 
     #[test]
-    fn codes_and_names_are_kafkas() {
-        let ours: Vec<String> = ErrorCode::ALL
+    fn codes_and_names_match_kafka() {
+        let actual: Vec<String> = ErrorCode::ALL
             .iter()
             .map(|error| format!("{} {error}", error.code()))
             .collect();
-        assert_eq!(ours, KAFKAS.lines().collect::<Vec<_>>());
+        assert_eq!(actual, KAFKA_ERRORS.lines().collect::<Vec<_>>());
     }
 }

@@ -1,155 +1,156 @@
-//! Fetch: records from an offset on. Followers and observers of the quorum replicate the metadata log by it.
+//! Fetch: reads records from an offset. Followers and observers use it to replicate the metadata log.
 //!
-//! Versions below 13 name topics instead of their ids; the metadata log is not served by them.
+//! Versions below 13 use topic names instead of ids and cannot fetch the metadata log.
 
 use super::{ErrorCode, LeaderIdAndEpoch, Request, SnapshotId};
 use crate::wire::LogBytes;
 use crate::{Epoch, NodeId, Offset, PartitionId, ProducerId, Uuid};
 
 crate::messages! {
-    /// Asks for records.
+    /// Requests records.
     ///
     /// Source: `FetchRequest.json`, Kafka 4.3.
     FetchRequest (key 1, versions 13..=18, flexible since 12) {
-        /// The cluster that the requester believes to be in; a leader of another one refuses.
+        /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 13, tag 0;
-        /// The replica that fetches, `None` for a consumer. A replica sets this and `replica_state`: each version has one.
+        /// The replica id, or `None` for a consumer. Replicas also set `replica_state`; each version sends
+        /// one.
         replica_id: Option<NodeId>, since 13, until 14 or dropped;
-        /// The replica that fetches.
+        /// The fetching replica.
         replica_state: ReplicaState, since 15 or dropped, tag 1;
-        /// How long the answer may wait for more bytes, in milliseconds.
+        /// Maximum time to wait for `min_bytes`, in milliseconds.
         max_wait_ms: i32, since 13;
-        /// Bytes to wait for.
+        /// Minimum number of bytes to wait for.
         min_bytes: i32, since 13;
-        /// Most bytes of the answer; one batch is answered whatever its length.
+        /// Maximum response size in bytes. The first batch is returned even if it is larger.
         max_bytes: i32 = i32::MAX, since 13;
-        /// 0: records of open transactions too, 1: not those.
+        /// 0 for `read_uncommitted`, 1 for `read_committed`.
         isolation_level: i8, since 13;
-        /// Fetch session, 0 for none.
+        /// The fetch session id, or 0 for none.
         session_id: i32, since 13;
-        /// Epoch of the session, −1 for none.
+        /// The fetch session epoch, or −1 for none.
         session_epoch: i32 = -1, since 13;
-        /// What to fetch.
+        /// The topics to fetch.
         topics: Vec<FetchTopic>, since 13;
-        /// What a session shall forget.
+        /// The partitions to remove from the fetch session.
         forgotten_topics_data: Vec<ForgottenTopic>, since 13;
-        /// Rack of a consumer.
+        /// The consumer's rack.
         rack_id: String, since 13;
     }
 
-    /// Which replica fetches.
+    /// Identifies the fetching replica.
     ReplicaState (versions 0..=0) {
-        /// The replica, `None` for a consumer.
+        /// The replica id, or `None` for a consumer.
         replica_id: Option<NodeId>, since 0;
-        /// Epoch of its broker, −1 if it has none.
+        /// The broker epoch, or −1 if there is none.
         replica_epoch: i64 = -1, since 0;
     }
 
     /// Partitions of one topic.
     FetchTopic (versions 13..=18) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 13;
-        /// Its partitions.
+        /// The partitions to fetch.
         partitions: Vec<FetchPartition>, since 13;
     }
 
-    /// From where to read one partition.
+    /// The fetch position in one partition.
     FetchPartition (versions 13..=18) {
-        /// The partition.
+        /// The partition index.
         partition: PartitionId, since 13;
-        /// Epoch of the leader that the requester knows.
+        /// The leader epoch known to the requester.
         current_leader_epoch: Epoch = Epoch(-1), since 13;
-        /// Offset of the first record wanted.
+        /// Offset of the first record to fetch.
         fetch_offset: Offset, since 13;
-        /// Epoch of the record before it, −1 for none.
+        /// Epoch of the last fetched record, or −1 if there is none.
         last_fetched_epoch: Epoch = Epoch(-1), since 13;
-        /// Start of the follower's log, −1 if it is none.
+        /// The follower's log start offset, or −1 if the requester is not a follower.
         log_start_offset: Offset = Offset(-1), since 13;
-        /// Most bytes of this partition.
+        /// Maximum number of bytes to fetch from this partition.
         partition_max_bytes: i32, since 13;
-        /// Log directory of the replica (KIP-853); zero for none.
+        /// The replica's directory id (KIP-853), or zero if it has none.
         replica_directory_id: Uuid, since 17 or dropped, tag 0;
-        /// High watermark that the follower knows, −1 for none, the greatest number if it does not say (KIP-1166).
+        /// The follower's high watermark; −1 if unknown, `i64::MAX` if not provided (KIP-1166).
         high_watermark: Offset = Offset(i64::MAX), since 18 or dropped, tag 1;
     }
 
-    /// Partitions that a session shall forget.
+    /// Partitions to remove from a fetch session.
     ForgottenTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 0;
-        /// Its partitions.
+        /// The partition indexes.
         partitions: Vec<PartitionId>, since 0;
     }
 
-    /// Records, or why there are none.
+    /// The fetched records.
     ///
     /// Source: `FetchResponse.json`, Kafka 4.3.
     FetchResponse (key 1, versions 13..=18, flexible since 12) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 13;
-        /// Why nothing at all is answered.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 13;
-        /// Fetch session, 0 for none.
+        /// The fetch session id, or 0 for none.
         session_id: i32, since 13;
-        /// What was asked for.
+        /// The results by topic.
         responses: Vec<FetchTopicResponse>, since 13;
-        /// Where the leaders named below are reached.
+        /// Endpoints of the leaders referenced in the response.
         node_endpoints: Vec<NodeEndpoint>, since 16 or dropped, tag 0;
     }
 
     /// Partitions of one topic.
     FetchTopicResponse (versions 0..=0) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<FetchPartitionResponse>, since 0;
     }
 
     /// Records of one partition.
     FetchPartitionResponse (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why there are no records.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// Offset before which everything is committed, −1 if it is not known.
+        /// The high watermark (exclusive), or −1 if unknown.
         high_watermark: Offset, since 0;
-        /// Offset before which no transaction is open.
+        /// The last stable offset; no transaction is open below it.
         last_stable_offset: Offset = Offset(-1), since 0;
-        /// Offset of the first record that the leader has.
+        /// The leader's log start offset.
         log_start_offset: Offset = Offset(-1), since 0;
-        /// Set if the requester's log and the leader's part: the last epoch and offset that they may share.
+        /// Set if the requester's log diverges: the last epoch and end offset that both logs may share.
         diverging_epoch: EpochEndOffset, since 0, tag 0;
-        /// Who leads.
+        /// The current leader and epoch.
         current_leader: LeaderIdAndEpoch, since 0, tag 1;
-        /// Set if the leader has no record at the offset any more: the checkpoint to fetch instead.
+        /// The snapshot to fetch instead, set if the offset is no longer in the leader's log.
         snapshot_id: SnapshotId, since 0, tag 2;
-        /// Transactions that were aborted.
+        /// The aborted transactions.
         aborted_transactions: Option<Vec<AbortedTransaction>> = Some(Vec::new()), since 0;
-        /// A replica that a consumer should rather read from.
+        /// The replica that a consumer should prefer for its next fetch.
         preferred_read_replica: Option<NodeId>, since 0;
-        /// Record batches; the last one may be cut off.
+        /// Record batches. The last one may be truncated.
         records: Option<LogBytes>, since 0;
     }
 
-    /// Where an epoch ends in the leader's log.
+    /// The end offset of an epoch in the leader's log.
     EpochEndOffset (versions 0..=0) {
         /// The epoch, −1 for none.
         epoch: Epoch = Epoch(-1), since 0;
-        /// Its end, exclusive.
+        /// The end offset, exclusive.
         end_offset: Offset = Offset(-1), since 0;
     }
 
     /// An aborted transaction.
     AbortedTransaction (versions 0..=0) {
-        /// Who wrote it.
+        /// The producer id.
         producer_id: ProducerId, since 0;
-        /// Its first offset.
+        /// First offset of the transaction.
         first_offset: Offset, since 0;
     }
 
-    /// Where a node is reached.
+    /// The endpoint of a node.
     NodeEndpoint (versions 0..=0) {
-        /// The node.
+        /// The node id.
         node_id: NodeId, since 0;
         /// Host.
         host: String, since 0;
@@ -165,7 +166,7 @@ impl Request for FetchRequest {
 }
 
 impl FetchRequest {
-    /// The replica that fetches, in whichever field this version has it. Tools that read along have negative ids.
+    /// Returns the replica id from whichever field this version uses. Tools send negative ids and get `None`.
     pub fn replica(&self) -> Option<NodeId> {
         let replica = self.replica_state.replica_id.or(self.replica_id);
         replica.filter(|id| *id >= NodeId(0))

@@ -1,41 +1,41 @@
-//! A frame: its length, a header, and the body of a request or response.
+//! Framing: a length prefix, a header, and a request or response body.
 
 use bytes::Bytes;
 
 use super::{Api, ApiVersionsRequest, Request};
 use crate::messages::{EncodeError, Message, read_tags};
-use crate::wire::{Form, Reader, Wire, WireError, WireProblem};
+use crate::wire::{Reader, Wire, WireError, WireErrorKind, WireFormat};
 
-/// The form of what a header holds apart from its tagged section.
-const NOT_FLEXIBLE: Form = Form {
+/// The format of a header's fields, excluding its tagged section.
+const NOT_FLEXIBLE: WireFormat = WireFormat {
     version: 0,
     flexible: false,
 };
-/// Room that most frames do with.
-const FRAME_BYTES: usize = 2048;
-/// A tagged section without fields.
+/// Initial buffer capacity in bytes, enough for most frames.
+const INITIAL_FRAME_CAPACITY: usize = 2048;
+/// An empty tagged section.
 const NO_TAGS: u8 = 0;
 
-/// Header of a request (version 1, and 2 where the request is flexible).
+/// A request header: version 1, or version 2 for flexible requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestHeader {
-    /// The API.
+    /// The API key.
     pub api_key: i16,
-    /// Version of the request, and of its answer.
+    /// Version of the request and its response.
     pub api_version: i16,
-    /// Comes back in the answer.
+    /// The correlation id, echoed in the response.
     pub correlation_id: i32,
-    /// Who asks, for logs and quotas.
+    /// The client id, used for logging and quotas.
     pub client_id: Option<String>,
 }
 
 impl RequestHeader {
-    /// Reads the header at the start of a frame's content; the body follows. The reader is best one of
-    /// [`Reader::of_frame`].
+    /// Decodes the header at the start of a frame's content, leaving the reader at the body. Create the
+    /// reader with [`Reader::for_frame`].
     ///
     /// # Errors
     ///
-    /// [`WireError`] when the bytes are no header, or the API is none of [`APIS`](super::APIS).
+    /// Returns [`WireError`] if the header is malformed or the API is not in [`APIS`](super::APIS).
     pub fn decode(reader: &mut Reader<'_>) -> Result<RequestHeader, WireError> {
         let header = RequestHeader {
             api_key: i16::read(reader, "api_key")?,
@@ -43,8 +43,8 @@ impl RequestHeader {
             correlation_id: i32::read(reader, "correlation_id")?,
             client_id: Wire::read_in(NOT_FLEXIBLE, reader, "client_id")?,
         };
-        let Some(api) = Api::of(header.api_key) else {
-            return Err(reader.error(WireProblem::OutOfRange {
+        let Some(api) = Api::from_key(header.api_key) else {
+            return Err(reader.error(WireErrorKind::OutOfRange {
                 field: "api_key",
                 value: i64::from(header.api_key),
             }));
@@ -56,11 +56,11 @@ impl RequestHeader {
     }
 }
 
-/// A whole frame with a request.
+/// Encodes a request as a complete frame.
 ///
 /// # Errors
 ///
-/// [`EncodeError`] when the version lacks a field that is set, or the frame would be longer than 2 GiB.
+/// Returns [`EncodeError`] if the version does not have a field that is set, or the frame exceeds 2 GiB.
 pub fn request_frame<R: Request>(
     request: &R,
     version: i16,
@@ -68,7 +68,7 @@ pub fn request_frame<R: Request>(
     client_id: Option<&str>,
 ) -> Result<Vec<u8>, EncodeError> {
     frame(|out| {
-        i16::try_from(R::KEY).expect("keys of APIs are small").write(out);
+        i16::try_from(R::KEY).expect("API keys fit in an i16").write(out);
         version.write(out);
         correlation_id.write(out);
         client_id.map(str::to_owned).write_in(NOT_FLEXIBLE, out)?;
@@ -79,11 +79,11 @@ pub fn request_frame<R: Request>(
     })
 }
 
-/// A whole frame with the answer to a request of this version.
+/// Encodes a response as a complete frame, at the request's version.
 ///
 /// # Errors
 ///
-/// As [`request_frame`].
+/// See [`request_frame`].
 pub fn response_frame<R: Request>(
     response: &R::Response,
     version: i16,
@@ -98,13 +98,14 @@ pub fn response_frame<R: Request>(
     })
 }
 
-/// A client that asks for versions does not know yet what the server speaks: the header stays as it always was.
+/// ApiVersions responses always use header version 0, since the client does not know the server's versions
+/// yet.
 fn has_flexible_response_header<R: Request>(version: i16) -> bool {
     R::form(version).flexible && R::KEY != ApiVersionsRequest::KEY
 }
 
 fn frame(content: impl FnOnce(&mut Vec<u8>) -> Result<(), EncodeError>) -> Result<Vec<u8>, EncodeError> {
-    let mut out = Vec::with_capacity(FRAME_BYTES);
+    let mut out = Vec::with_capacity(INITIAL_FRAME_CAPACITY);
     out.extend([0; 4]);
     content(&mut out)?;
     let length = out.len() - 4;
@@ -113,33 +114,33 @@ fn frame(content: impl FnOnce(&mut Vec<u8>) -> Result<(), EncodeError>) -> Resul
     Ok(out)
 }
 
-/// Why an answer cannot be used.
+/// An error decoding a response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ResponseError {
-    /// It is none to the request.
-    #[error("the answer is to request {found}, expected {expected}")]
+    /// The correlation id does not match the request.
+    #[error("response has correlation id {found}, expected {expected}")]
     Correlation {
-        /// As it was sent.
+        /// The id in the request.
         expected: i32,
-        /// As it came back.
+        /// The id in the response.
         found: i32,
     },
-    /// It is malformed.
-    #[error("the answer is malformed {0}")]
+    /// The response is malformed.
+    #[error("malformed response {0}")]
     Wire(#[from] WireError),
 }
 
-/// The answer in a frame's content, to the request with this version and correlation id.
+/// Decodes a frame's content as the response to the request with this version and correlation id.
 ///
 /// # Errors
 ///
-/// [`ResponseError`] when the bytes are no such answer.
+/// Returns [`ResponseError`] if the response is malformed or has a different correlation id.
 pub fn decode_response<R: Request>(
     bytes: &Bytes,
     version: i16,
     correlation_id: i32,
 ) -> Result<R::Response, ResponseError> {
-    let mut reader = Reader::sharing(bytes);
+    let mut reader = Reader::zero_copy(bytes);
     let found = i32::read(&mut reader, "correlation_id")?;
     if found != correlation_id {
         return Err(ResponseError::Correlation {

@@ -1,85 +1,85 @@
-//! LeaderAndIsr: the active controller tells a broker in ZooKeeper mode which partitions it hosts, and who leads them.
+//! LeaderAndIsr: the active controller sends a ZooKeeper-mode broker the state of the partitions it hosts.
 //!
-//! Versions below 7 do not say that the controller is one of KRaft, which a broker that is migrated must know.
+//! Versions below 7 lack the KRaft controller flag, which a migrating broker requires.
 //!
-//! Source: KIP-516 (topic ids, type), KIP-704 (recovery), KIP-866 (version 7). Gone in 4.0.
+//! Source: KIP-516 (topic ids, type), KIP-704 (leader recovery), KIP-866 (version 7). Removed in Kafka 4.0.
 
 use super::{ErrorCode, Request};
 use crate::wire::Packed;
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
 crate::codes! {
-    /// How much of what there is a request to a broker in ZooKeeper mode tells.
+    /// Whether a control request contains the full state or only changes.
     ControlRequestType: i8 {
-        /// Does not say.
+        /// Not specified.
         Unknown = 0,
-        /// What has changed.
+        /// Only the changes.
         Incremental = 1,
-        /// Everything: whatever the broker has besides is to go.
+        /// The full state. The broker discards anything that is not listed.
         Full = 2,
     }
 }
 
 crate::messages! {
-    /// Says which partitions a broker hosts.
+    /// Updates the state of the partitions that a broker hosts.
     ///
     /// Source: `LeaderAndIsrRequest.json`, Kafka 3.9.
     LeaderAndIsrRequest (key 4, versions 7..=7) {
-        /// The controller.
+        /// The controller id.
         controller_id: NodeId, since 7;
-        /// Whether it is one of KRaft.
+        /// Whether the sender is a KRaft controller.
         is_kraft_controller: bool, since 7;
-        /// The epoch that it has in ZooKeeper.
+        /// The controller epoch in ZooKeeper.
         controller_epoch: i32, since 7;
-        /// The epoch of the broker's registration.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 7;
-        /// Whether these are all partitions that the broker hosts.
+        /// Whether the request lists all partitions that the broker hosts.
         request_type: ControlRequestType = ControlRequestType::Unknown, since 7;
-        /// The partitions.
+        /// The partition states by topic.
         topic_states: Packed<LeaderAndIsrTopic>, since 7;
-        /// Where their leaders are reached.
+        /// Endpoints of the partitions' leaders.
         live_leaders: Vec<LiveLeader>, since 7;
     }
 
     /// Partitions of one topic.
     LeaderAndIsrTopic (versions 7..=7) {
-        /// The topic's name.
+        /// The topic name.
         topic_name: String, since 7;
-        /// Its id.
+        /// The topic id.
         topic_id: Uuid, since 7;
-        /// Its partitions.
+        /// The partition states.
         partition_states: Vec<LeaderAndIsrPartition>, since 7;
     }
 
-    /// What a partition is like.
+    /// The state of one partition.
     LeaderAndIsrPartition (versions 7..=7) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 7;
-        /// The epoch of the controller that decided so.
+        /// Epoch of the controller that set this state.
         controller_epoch: i32, since 7;
-        /// The leader, `None` for none.
+        /// The leader id, or `None` if there is no leader.
         leader: Option<NodeId>, since 7;
-        /// The leader's epoch.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch, since 7;
         /// The in-sync replicas.
         isr: Vec<NodeId>, since 7;
-        /// The partition's epoch.
+        /// The partition epoch.
         partition_epoch: PartitionEpoch, since 7;
-        /// Its replicas.
+        /// The replicas.
         replicas: Vec<NodeId>, since 7;
-        /// Those that are being added.
+        /// The replicas that a reassignment is adding.
         adding_replicas: Vec<NodeId>, since 7;
-        /// Those that are being removed.
+        /// The replicas that a reassignment is removing.
         removing_replicas: Vec<NodeId>, since 7;
-        /// Whether the replica may be created although a log directory of the broker failed.
+        /// Whether the replica may be created even if the broker has a failed log directory.
         is_new: bool, since 7;
-        /// 1 while the leader recovers from an unclean election, else 0.
+        /// 1 if the leader is recovering from an unclean election, otherwise 0.
         leader_recovery_state: i8, since 7;
     }
 
-    /// Where a leader is reached.
+    /// The endpoint of a leader.
     LiveLeader (versions 0..=0) {
-        /// The leader.
+        /// The leader id.
         broker_id: NodeId, since 0;
         /// Host.
         host_name: String, since 0;
@@ -87,29 +87,29 @@ crate::messages! {
         port: i32, since 0;
     }
 
-    /// What came of it.
+    /// The results of applying the partition states.
     ///
     /// Source: `LeaderAndIsrResponse.json`, Kafka 3.9.
     LeaderAndIsrResponse (key 4, versions 7..=7) {
-        /// Why nothing at all was done.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 7;
-        /// The partitions.
+        /// The results by topic.
         topics: Vec<LeaderAndIsrTopicError>, since 7;
     }
 
     /// Partitions of one topic.
     LeaderAndIsrTopicError (versions 7..=7) {
-        /// The topic.
+        /// The topic id.
         topic_id: Uuid, since 7;
-        /// Its partitions.
+        /// The results by partition.
         partition_errors: Vec<LeaderAndIsrPartitionError>, since 7;
     }
 
-    /// What came of one partition.
+    /// The result for one partition.
     LeaderAndIsrPartitionError (versions 7..=7) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 7;
-        /// Why the broker neither leads nor follows.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 7;
     }
 }

@@ -20,7 +20,7 @@ crate::messages! {
 
     /// A topic to describe.
     MetadataRequestTopic (versions 0..=0) {
-        /// Topic id; zero if the topic is named.
+        /// Topic id; zero if the topic is requested by name.
         topic_id: Uuid, since 0;
         /// Topic name.
         name: Option<String>, since 0;
@@ -62,7 +62,7 @@ crate::messages! {
         name: Option<String>, since 0;
         /// Topic id.
         topic_id: Uuid, since 0;
-        /// Whether Kafka itself owns the topic.
+        /// Whether the topic is internal.
         is_internal: bool, since 0;
         /// Partitions of the topic.
         partitions: Vec<MetadataResponsePartition>, since 0;
@@ -76,7 +76,7 @@ crate::messages! {
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// Partition number.
         partition_index: PartitionId, since 0;
-        /// Leader; `None` if there is none, or if it lacks this listener.
+        /// Leader; `None` if there is none or it does not have this listener.
         leader_id: Option<NodeId>, since 0;
         /// Current leader epoch.
         leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;

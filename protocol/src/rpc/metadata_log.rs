@@ -1,17 +1,17 @@
-//! The metadata log, as requests of its quorum name it: one topic with one partition, and nothing beside it.
+//! Helpers for quorum RPCs, whose topic lists contain only the metadata log's single partition.
 
 use super::*;
 use crate::PartitionId;
 
-/// A topic in a request or an answer of the quorum.
+/// A topic entry in a quorum request or response.
 pub trait QuorumTopic: Sized {
-    /// What is said of a partition.
+    /// The partition entry type.
     type Partition;
 
-    /// The list that names the metadata log alone.
+    /// Builds a topic list that contains only the metadata log.
     fn metadata_log(partition: Self::Partition) -> Vec<Self>;
 
-    /// What the list says of the metadata log, if it names that log and nothing else.
+    /// Returns the metadata log's entry, or `None` unless it is the only entry in the list.
     fn only_metadata_log(topics: &[Self]) -> Option<&Self::Partition>;
 }
 
@@ -55,17 +55,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_that_names_more_than_the_metadata_log_or_something_else_is_not_of_it() {
-        let of_log = VoteTopic::metadata_log(VotePartition::default());
-        assert!(VoteTopic::only_metadata_log(&of_log).is_some());
+    fn only_metadata_log_rejects_extra_or_other_entries() {
+        let valid = VoteTopic::metadata_log(VotePartition::default());
+        assert!(VoteTopic::only_metadata_log(&valid).is_some());
 
-        let twice = [&of_log[..], &of_log[..]].concat();
+        let two_topics = [&valid[..], &valid[..]].concat();
         let (mut two_partitions, mut other_partition, mut other_topic) =
-            (of_log.clone(), of_log.clone(), of_log);
+            (valid.clone(), valid.clone(), valid);
         two_partitions[0].partitions.push(VotePartition::default());
         other_partition[0].partitions[0].partition_index = PartitionId(1);
         other_topic[0].topic_name = "orders".to_owned();
-        for topics in [twice, two_partitions, other_partition, other_topic, Vec::new()] {
+        for topics in [
+            two_topics,
+            two_partitions,
+            other_partition,
+            other_topic,
+            Vec::new(),
+        ] {
             assert_eq!(VoteTopic::only_metadata_log(&topics), None, "{topics:?}");
         }
     }

@@ -1,4 +1,4 @@
-//! The requests of Kafka's protocol that controllers are spoken to with, and their answers.
+//! Requests and responses of the Kafka APIs that controllers use.
 //!
 //! ```text
 //!  frame     int32 length, then:
@@ -6,11 +6,12 @@
 //!  response  correlation id [tagged section]                                body
 //! ```
 //!
-//! The tagged sections stand in flexible versions alone, and never in an answer to [`ApiVersionsRequest`]. The client
-//! id is a string as in messages that are not flexible, always. One file per API, or per few that share their parts;
-//! each a table of fields. [`APIS`] lists all but the four that only the data check sends to brokers.
+//! Headers have a tagged section only in flexible versions, and never in the response to
+//! [`ApiVersionsRequest`]. The client id is always a non-compact string. Each file defines one API or a group
+//! of related APIs. [`APIS`] lists all of them except the four that only the data check sends to brokers.
 //!
-//! Source: Kafka protocol guide; KIP-482 (flexible versions), KIP-511 (ApiVersions), KIP-595 and KIP-853 (the quorum).
+//! Source: Kafka protocol guide; KIP-482 (flexible versions), KIP-511 (ApiVersions), KIP-595 and KIP-853 (the
+//! quorum).
 
 mod acls;
 mod allocate_producer_ids;
@@ -74,7 +75,7 @@ pub use describe_configs::*;
 pub use describe_quorum::*;
 pub use elect_leaders::*;
 pub use envelope::*;
-pub use error_response::{with_error, with_words};
+pub use error_response::{error_response, error_response_with_message};
 pub use errors::ErrorCode;
 pub use fetch::*;
 pub use fetch_snapshot::*;
@@ -106,24 +107,24 @@ pub const METADATA_TOPIC: &str = "__cluster_metadata";
 /// Id of the metadata log's topic.
 pub const METADATA_TOPIC_ID: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
-/// A request, and what is answered.
+/// A request message with its response type.
 pub trait Request: Message {
-    /// The answer, of the same version.
+    /// The response, which uses the request's version.
     type Response: Message;
 }
 
 crate::messages! {
-    /// Who leads the quorum, as far as whoever answers knows.
+    /// The quorum leader and epoch known to the responding node.
     LeaderIdAndEpoch (versions 0..=0) {
-        /// The leader; `None` while there is none.
+        /// The leader id, or `None` if there is no known leader.
         leader_id: Option<NodeId>, since 0;
-        /// The latest epoch known.
+        /// The latest known epoch.
         leader_epoch: Epoch = Epoch(-1), since 0;
     }
 
-    /// Where a leader that an answer names is reached.
+    /// The endpoint of a leader referenced in a response.
     LeaderEndpoint (versions 0..=0) {
-        /// The leader.
+        /// The leader id.
         node_id: NodeId, since 0;
         /// Host.
         host: String, since 0;
@@ -131,17 +132,17 @@ crate::messages! {
         port: u16, since 0;
     }
 
-    /// Which checkpoint: everything before an offset, as it was in an epoch; both −1 for none.
+    /// Identifies a snapshot by end offset and epoch. Both are −1 if there is no snapshot.
     SnapshotId (versions 0..=0) {
-        /// Offset after the last record that it stands for.
+        /// End offset of the snapshot, exclusive.
         end_offset: Offset = Offset(-1), since 0;
-        /// Epoch of that record.
+        /// Epoch of the last record that the snapshot covers.
         epoch: Epoch = Epoch(-1), since 0;
     }
 }
 
 impl SnapshotId {
-    /// The checkpoint, if it names one.
+    /// Returns the snapshot id, or `None` if it is unset.
     pub fn id(&self) -> Option<OffsetAndEpoch> {
         let id = OffsetAndEpoch {
             epoch: self.epoch,

@@ -1,4 +1,5 @@
-//! OffsetForLeaderEpoch: the offset at which a leader epoch ends in the leader's log. Only leaders serve this API.
+//! OffsetForLeaderEpoch: the offset at which a leader epoch ends in the leader's log. Only leaders serve this
+//! API.
 //!
 //! Source: KIP-101, KIP-279, KIP-320.
 

@@ -1,86 +1,88 @@
-//! OnlineMigration: how the migration of a cluster that runs stands, and its end, or the way back. No API of Kafka's:
-//! only controllers of this program have it.
+//! OnlineMigration: describes, finalizes or rolls back an online migration. This is not a Kafka API; only
+//! kraft-bridge controllers serve it.
 //!
-//! They are upgraded one by one, also in the middle of a migration, so that builds have to understand each other: a field that is
-//! added takes a tag, and its default says what was so without it. Whatever can't be said so takes another version.
+//! Controllers get rolling upgrades, even during a migration, so different builds must stay compatible. Add
+//! new fields as tagged fields whose default preserves the previous behavior. Any other change requires a new
+//! version.
 
 use super::{ErrorCode, Request};
 use crate::{NodeId, Offset};
 
 crate::codes! {
-    /// What the active controller is to do before it tells how the migration stands.
-    MigrationOrder: i8 {
-        /// Nothing.
-        Tell = 0,
-        /// End it for good.
+    /// The action that the active controller performs before it returns the migration status.
+    MigrationAction: i8 {
+        /// Only return the status.
+        Describe = 0,
+        /// Finalize the migration. This is irreversible.
         Finalize = 1,
-        /// Give the cluster back to ZooKeeper.
-        GoBack = 2,
+        /// Roll back to ZooKeeper.
+        Rollback = 2,
     }
 
-    /// How far a migration is, as the metadata log says.
+    /// The migration phase, according to the metadata log.
     MigrationPhase: i8 {
-        /// None was ever begun.
+        /// No migration was started.
         None = 0,
-        /// The cluster is copied, and both stores hold it.
+        /// The metadata has been copied and is in both ZooKeeper and KRaft.
         Migration = 1,
-        /// The copy is waited for.
+        /// The initial copy is pending.
         PreMigration = 2,
-        /// It is final.
+        /// The migration is finalized.
         PostMigration = 3,
-        /// ZooKeeper gets what it lacks, and its brokers the controller role.
-        GoingBack = 4,
-        /// The cluster is ZooKeeper's alone.
-        GoneBack = 5,
+        /// ZooKeeper is catching up, and controller leadership is being released to the brokers.
+        RollingBack = 4,
+        /// The rollback is complete. ZooKeeper is the only source of truth.
+        RolledBack = 5,
     }
 }
 
 crate::messages! {
-    /// Asks the active controller how the migration stands.
+    /// Requests the migration status from the active controller.
     ///
-    /// Source: none of Kafka's; the key is the last that fits into a byte, far from those that Kafka gives out.
+    /// The API key is the largest that fits in a signed byte, far from the keys that Kafka assigns.
     OnlineMigrationRequest (key 127, versions 0..=0) {
-        /// What to do first, if nothing stands in the way.
-        order: MigrationOrder = MigrationOrder::Tell, since 0;
-        /// The word that ending it takes, as the active controller has given it.
-        confirmation: Option<String>, since 0;
+        /// The action to perform first, if there are no blockers.
+        action: MigrationAction = MigrationAction::Describe, since 0;
+        /// The confirmation token from the active controller, required to finalize.
+        confirmation_token: Option<String>, since 0;
     }
 
-    /// How it stands.
+    /// The migration status.
     OnlineMigrationResponse (key 127, versions 0..=0) {
-        /// Why nothing is told, or not done what was ordered.
+        /// The error code, set if the status is unavailable or the action failed.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// How far it is.
+        /// The current phase.
         phase: MigrationPhase = MigrationPhase::None, since 0;
-        /// Where the committed log ends.
-        log_end: Offset = Offset(-1), since 0;
-        /// Up to where ZooKeeper holds it; −1 if it is not written.
-        zookeeper_end: Offset = Offset(-1), since 0;
+        /// End offset of the committed log, exclusive.
+        committed_offset: Offset = Offset(-1), since 0;
+        /// Offset up to which the log has been written to ZooKeeper, or −1 if it is not being written.
+        zookeeper_offset: Offset = Offset(-1), since 0;
         /// Registered brokers that still run in ZooKeeper mode.
         zookeeper_brokers: Vec<NodeId>, since 0;
-        /// Those of them that have not acknowledged yet what they host and who leads it.
-        untold_brokers: Vec<NodeId>, since 0;
+        /// ZooKeeper-mode brokers that have not acknowledged their control requests yet.
+        brokers_pending_ack: Vec<NodeId>, since 0;
         /// Registered brokers that run in KRaft mode.
         kraft_brokers: Vec<NodeId>, since 0;
         /// Registered brokers that are fenced, in either mode.
         fenced_brokers: Vec<NodeId>, since 0;
-        /// What has to be done before it can go on, or end.
-        obstacles: Vec<String>, since 0;
-        /// The one of them for which nothing at all may be written to ZooKeeper.
-        refusal: Option<String>, since 0;
-        /// How long ago both stores were last found equal as a whole, in milliseconds; −1 if they never were.
+        /// Blockers that must be resolved before the migration can proceed or be finalized.
+        blockers: Vec<String>, since 0;
+        /// The blocker that prevents all writes to ZooKeeper, if any.
+        write_blocker: Option<String>, since 0;
+        /// Milliseconds since the last successful full parity check, or −1 if there was none.
         parity_age_ms: i64 = -1, since 0;
-        /// Why they do not count as equal now.
-        unequal: Option<String>, since 0;
-        /// The word that ending the migration takes as it is now.
-        confirmation: Option<String>, since 0;
-        /// Whether the active controller speaks to ZooKeeper; without `zookeeper.metadata.migration.enable` it does not.
-        speaks_to_zookeeper: bool, since 0;
-        /// Whether the log follows ZooKeeper, and nothing but brokers is waited for.
-        shadows: bool, since 0, tag 0;
-        /// Brokers under `/brokers/ids`, whether or not they are in migration mode. Empty except in the shadow phase.
+        /// The reason why ZooKeeper and KRaft are not considered in sync, if any.
+        parity_problem: Option<String>, since 0;
+        /// The confirmation token required to finalize the migration in its current state.
+        confirmation_token: Option<String>, since 0;
+        /// Whether the active controller has `zookeeper.metadata.migration.enable` set.
+        migration_enabled: bool, since 0;
+        /// Whether the log is shadowing ZooKeeper and the migration is only waiting for brokers.
+        is_shadowing: bool, since 0, tag 0;
+        /// Brokers under `/brokers/ids`, whether or not they are in migration mode. Empty except in the
+        /// shadow phase.
         live_zookeeper_brokers: Vec<NodeId>, since 0, tag 1;
         /// Brokers that have replicas according to ZooKeeper. Empty except in the shadow phase.
         assigned_brokers: Vec<NodeId>, since 0, tag 2;

@@ -1,100 +1,100 @@
-//! AlterPartitionReassignments and ListPartitionReassignments: replicas move from brokers to others.
+//! AlterPartitionReassignments and ListPartitionReassignments: move replicas between brokers.
 //!
-//! Source: KIP-455; KIP-860 (version 1: the replication factor must stay, if asked for).
+//! Source: KIP-455; KIP-860 (version 1: option to forbid replication factor changes).
 
 use super::{ErrorCode, Request};
 use crate::{NodeId, PartitionId};
 
 crate::messages! {
-    /// Asks for partitions to get other replicas, or for their reassignment to be cancelled.
+    /// Starts or cancels partition reassignments.
     ///
     /// Source: `AlterPartitionReassignmentsRequest.json`, Kafka 4.3.
     AlterPartitionReassignmentsRequest (key 45, versions 0..=1, flexible since 0) {
-        /// How long it may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
-        /// Whether partitions may get another number of replicas.
+        /// Whether a reassignment may change the replication factor.
         allow_replication_factor_change: bool = true, since 1;
-        /// Topics of the partitions.
+        /// The topics to reassign.
         topics: Vec<ReassignableTopic>, since 0;
     }
 
     /// Partitions of one topic.
     ReassignableTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic name.
         name: String, since 0;
-        /// Its partitions.
+        /// The partitions to reassign.
         partitions: Vec<ReassignablePartition>, since 0;
     }
 
-    /// What replicas one partition shall have.
+    /// The target replicas of one partition.
     ReassignablePartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// The replicas, the preferred leader first; `None` cancels what is under way.
+        /// The replicas, with the preferred leader first. `None` cancels an ongoing reassignment.
         replicas: Option<Vec<NodeId>>, since 0;
     }
 
-    /// Whether reassignments have begun, or were cancelled.
+    /// The results of starting or cancelling reassignments.
     ///
     /// Source: `AlterPartitionReassignmentsResponse.json`, Kafka 4.3.
     AlterPartitionReassignmentsResponse (key 45, versions 0..=1, flexible since 0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// As it was asked for.
+        /// The value from the request.
         allow_replication_factor_change: bool = true, since 1 or dropped;
-        /// Why nothing at all was done.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
-        /// What was asked for.
+        /// The results by topic.
         responses: Vec<ReassignedTopic>, since 0;
     }
 
     /// Partitions of one topic.
     ReassignedTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic name.
         name: String, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<ReassignedPartition>, since 0;
     }
 
-    /// What became of one partition.
+    /// The result for one partition.
     ReassignedPartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why it stays as it is.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 
-    /// Asks which reassignments are under way.
+    /// Lists ongoing reassignments.
     ///
     /// Source: `ListPartitionReassignmentsRequest.json`, Kafka 4.3.
     ListPartitionReassignmentsRequest (key 46, versions 0..=0, flexible since 0) {
-        /// How long it may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
-        /// Of which partitions; `None` for all.
+        /// The partitions to list, or `None` for all.
         topics: Option<Vec<ListedTopic>>, since 0;
     }
 
     /// Partitions of one topic.
     ListedTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic name.
         name: String, since 0;
-        /// Its partitions.
+        /// The partition indexes.
         partition_indexes: Vec<PartitionId>, since 0;
     }
 
-    /// The reassignments that are under way.
+    /// The ongoing reassignments.
     ///
     /// Source: `ListPartitionReassignmentsResponse.json`, Kafka 4.3.
     ListPartitionReassignmentsResponse (key 46, versions 0..=0, flexible since 0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why there is no answer.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
         /// Topics with reassignments.
         topics: Vec<OngoingTopic>, since 0;
@@ -102,21 +102,21 @@ crate::messages! {
 
     /// Reassignments of one topic.
     OngoingTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic name.
         name: String, since 0;
-        /// Its partitions.
+        /// The partitions being reassigned.
         partitions: Vec<OngoingPartition>, since 0;
     }
 
     /// The reassignment of one partition.
     OngoingPartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// All replicas at present, old and new.
+        /// The current replicas, both old and new.
         replicas: Vec<NodeId>, since 0;
-        /// Those that are being added.
+        /// The replicas being added.
         adding_replicas: Vec<NodeId>, since 0;
-        /// Those that are being removed.
+        /// The replicas being removed.
         removing_replicas: Vec<NodeId>, since 0;
     }
 }

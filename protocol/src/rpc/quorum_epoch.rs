@@ -1,4 +1,4 @@
-//! BeginQuorumEpoch and EndQuorumEpoch: a leader tells the voters that it leads, and that it steps down.
+//! BeginQuorumEpoch and EndQuorumEpoch: a leader announces its election or resignation to the voters.
 //!
 //! Source: KIP-595; KIP-853 (version 1: flexible, directory ids and endpoints).
 
@@ -7,121 +7,121 @@ use crate::control::VoterEndpoint;
 use crate::{Epoch, NodeId, PartitionId, Uuid};
 
 crate::messages! {
-    /// Tells a voter who leads.
+    /// Announces a new leader to a voter.
     ///
     /// Source: `BeginQuorumEpochRequest.json`, Kafka 4.3.
     BeginQuorumEpochRequest (key 53, versions 0..=1, flexible since 1) {
-        /// The cluster that the leader believes to be in; a voter of another one refuses.
+        /// The leader's cluster id. The voter rejects a mismatch.
         cluster_id: Option<String>, since 0;
-        /// The voter that is told, `None` if the leader does not say.
+        /// The id of the receiving voter, or `None` if not specified.
         voter_id: Option<NodeId>, since 1 or dropped;
-        /// What is led: the metadata log.
+        /// The topics; only the metadata log is valid.
         topics: Vec<BeginEpochTopic>, since 0;
-        /// Where the leader is reached, each listener.
+        /// The leader's endpoints, one per listener.
         leader_endpoints: Vec<VoterEndpoint>, since 1 or dropped;
     }
 
     /// Partitions of one topic.
     BeginEpochTopic (versions 0..=1) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The partitions.
         partitions: Vec<BeginEpochPartition>, since 0;
     }
 
-    /// Who leads a partition.
+    /// The new leader of one partition.
     BeginEpochPartition (versions 0..=1) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Log directory of the voter that is told; zero for any.
+        /// Directory id of the receiving voter, or zero for any.
         voter_directory_id: Uuid, since 1 or dropped;
-        /// The leader.
+        /// The leader id.
         leader_id: NodeId, since 0;
-        /// Its epoch.
+        /// The leader epoch.
         leader_epoch: Epoch, since 0;
     }
 
-    /// Whom the voter takes for the leader now.
+    /// The leader and epoch that the voter now knows.
     ///
     /// Source: `BeginQuorumEpochResponse.json`, Kafka 4.3.
     BeginQuorumEpochResponse (key 53, versions 0..=1, flexible since 1) {
-        /// Why nothing at all is answered.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// What was told.
+        /// The results by topic.
         topics: Vec<QuorumEpochTopic>, since 0;
-        /// Where the leaders named below are reached.
+        /// Endpoints of the leaders referenced in the response.
         node_endpoints: Vec<LeaderEndpoint>, since 1 or dropped, tag 0;
     }
 
-    /// Tells a voter that the leader steps down, and who should rather stand for election.
+    /// Announces the leader's resignation and its preferred successors to a voter.
     ///
     /// Source: `EndQuorumEpochRequest.json`, Kafka 4.3.
     EndQuorumEpochRequest (key 54, versions 0..=1, flexible since 1) {
-        /// The cluster that the leader believes to be in; a voter of another one refuses.
+        /// The leader's cluster id. The voter rejects a mismatch.
         cluster_id: Option<String>, since 0;
-        /// What is led no more: the metadata log.
+        /// The topics; only the metadata log is valid.
         topics: Vec<EndEpochTopic>, since 0;
-        /// Where the leader is reached, each listener.
+        /// The leader's endpoints, one per listener.
         leader_endpoints: Vec<VoterEndpoint>, since 1 or dropped;
     }
 
     /// Partitions of one topic.
     EndEpochTopic (versions 0..=1) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The partitions.
         partitions: Vec<EndEpochPartition>, since 0;
     }
 
-    /// Who steps down, and for whom. A leader sets both lists: each version has one of them.
+    /// The resigning leader and its successors. The leader sets both lists; each version sends one.
     EndEpochPartition (versions 0..=1) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// The leader that steps down.
+        /// The id of the resigning leader.
         leader_id: NodeId, since 0;
-        /// Its epoch.
+        /// The leader epoch.
         leader_epoch: Epoch, since 0;
-        /// Voters, those whose logs go furthest first: they should stand first.
+        /// Voters by descending log end offset, the order in which they should start elections.
         preferred_successors: Vec<NodeId>, since 0, until 0 or dropped;
-        /// The same with their directories.
+        /// The preferred successors, with their directory ids.
         preferred_candidates: Vec<PreferredCandidate>, since 1 or dropped;
     }
 
-    /// A voter that should stand for election.
+    /// A preferred successor of a resigning leader.
     PreferredCandidate (versions 0..=0) {
-        /// The voter.
+        /// The voter id.
         candidate_id: NodeId, since 0;
-        /// Its log directory; zero for any.
+        /// The voter's directory id, or zero for any.
         candidate_directory_id: Uuid, since 0;
     }
 
-    /// Whom the voter takes for the leader now.
+    /// The leader and epoch that the voter now knows.
     ///
     /// Source: `EndQuorumEpochResponse.json`, Kafka 4.3.
     EndQuorumEpochResponse (key 54, versions 0..=1, flexible since 1) {
-        /// Why nothing at all is answered.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// What was told.
+        /// The results by topic.
         topics: Vec<QuorumEpochTopic>, since 0;
-        /// Where the leaders named below are reached.
+        /// Endpoints of the leaders referenced in the response.
         node_endpoints: Vec<LeaderEndpoint>, since 1 or dropped, tag 0;
     }
 
     /// Partitions of one topic.
     QuorumEpochTopic (versions 0..=0) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<QuorumEpochPartition>, since 0;
     }
 
-    /// Who leads one partition as far as the voter knows.
+    /// The leader and epoch that the voter knows for one partition.
     QuorumEpochPartition (versions 0..=0) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why the voter does not follow.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The leader; `None` if the voter knows of nobody.
+        /// The leader id, or `None` if unknown.
         leader_id: Option<NodeId>, since 0;
         /// The voter's epoch.
         leader_epoch: Epoch, since 0;

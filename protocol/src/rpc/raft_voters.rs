@@ -1,105 +1,105 @@
-//! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter: changes of the voter set, one voter at a time.
+//! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter: change the voter set, one voter at a time.
 //!
-//! Source: KIP-853; KIP-1186 (AddRaftVoter version 1: an answer before the change is committed).
+//! Source: KIP-853; KIP-1186 (AddRaftVoter version 1: respond before the change is committed).
 
 use super::{ErrorCode, Request};
 use crate::control::{KRaftVersionRange, VoterEndpoint};
 use crate::{Epoch, NodeId, Uuid};
 
 crate::messages! {
-    /// Asks the leader to make an observer a voter.
+    /// Promotes an observer to voter.
     ///
     /// Source: `AddRaftVoterRequest.json`, Kafka 4.3.
     AddRaftVoterRequest (key 80, versions 0..=1) {
-        /// The cluster that the requester believes to be in; a leader of another one refuses.
+        /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0;
-        /// How long the answer may take, in milliseconds.
+        /// Timeout in milliseconds.
         timeout_ms: i32, since 0;
-        /// The new voter.
+        /// The id of the new voter.
         voter_id: NodeId, since 0;
-        /// Its log directory.
+        /// The voter's directory id.
         voter_directory_id: Uuid, since 0;
-        /// Where it is reached.
+        /// The voter's endpoints.
         listeners: Vec<VoterEndpoint>, since 0;
-        /// Whether the answer waits until the change is committed; else it comes as soon as the leader has written it.
+        /// Whether to respond only after the change is committed, rather than after the leader writes it.
         ack_when_committed: bool = true, since 1;
     }
 
-    /// Whether the voter was added.
+    /// The result of adding a voter.
     ///
     /// Source: `AddRaftVoterResponse.json`, Kafka 4.3.
     AddRaftVoterResponse (key 80, versions 0..=1) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 
-    /// Asks the leader to take a voter's vote away.
+    /// Removes a voter from the voter set.
     ///
     /// Source: `RemoveRaftVoterRequest.json`, Kafka 4.3.
     RemoveRaftVoterRequest (key 81, versions 0..=0) {
-        /// The cluster that the requester believes to be in; a leader of another one refuses.
+        /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0;
-        /// The voter.
+        /// The voter id.
         voter_id: NodeId, since 0;
-        /// Its log directory.
+        /// The voter's directory id.
         voter_directory_id: Uuid, since 0;
     }
 
-    /// Whether the voter was removed.
+    /// The result of removing a voter.
     ///
     /// Source: `RemoveRaftVoterResponse.json`, Kafka 4.3.
     RemoveRaftVoterResponse (key 81, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 
-    /// Tells the leader where a voter is reached now, and which levels of `kraft.version` it supports.
+    /// Updates a voter's endpoints and supported `kraft.version` range.
     ///
     /// Source: `UpdateRaftVoterRequest.json`, Kafka 4.3.
     UpdateRaftVoterRequest (key 82, versions 0..=0) {
-        /// The cluster that the voter believes to be in; a leader of another one refuses.
+        /// The voter's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0;
-        /// Epoch of the leader that the voter knows, −1 for none.
+        /// The leader epoch known to the voter, or −1 if unknown.
         current_leader_epoch: Epoch, since 0;
-        /// The voter.
+        /// The voter id.
         voter_id: NodeId, since 0;
-        /// Its log directory.
+        /// The voter's directory id.
         voter_directory_id: Uuid, since 0;
-        /// Where it is reached.
+        /// The voter's endpoints.
         listeners: Vec<VoterEndpoint>, since 0;
-        /// Levels that it supports.
+        /// The supported `kraft.version` range.
         kraft_version_feature: KRaftVersionRange, since 0;
     }
 
-    /// Whether the voter's entry was changed.
+    /// The result of updating a voter.
     ///
     /// Source: `UpdateRaftVoterResponse.json`, Kafka 4.3.
     UpdateRaftVoterResponse (key 82, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// Who leads.
+        /// The current leader.
         current_leader: CurrentLeader, since 0, tag 0;
     }
 
-    /// Who leads the quorum, and where it is reached.
+    /// The quorum leader and its endpoint.
     CurrentLeader (versions 0..=0) {
-        /// The leader; `None` if nobody is known to lead.
+        /// The leader id, or `None` if unknown.
         leader_id: Option<NodeId>, since 0;
-        /// The latest epoch known.
+        /// The latest known epoch.
         leader_epoch: Epoch = Epoch(-1), since 0;
-        /// Host of the leader; empty if there is none.
+        /// The leader's host; empty if there is no leader.
         host: String, since 0;
-        /// Its port.
+        /// The leader's port.
         port: i32, since 0;
     }
 }

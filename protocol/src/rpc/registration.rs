@@ -1,38 +1,39 @@
-//! BrokerRegistration, ControllerRegistration and UnregisterBroker: nodes tell the active controller who they are.
+//! BrokerRegistration, ControllerRegistration and UnregisterBroker: node registration with the active
+//! controller.
 //!
-//! Source: KIP-631; KIP-866 (BrokerRegistration version 1: brokers of ZooKeeper mode); KIP-858 (version 2: log
-//! directories); KIP-966 (version 3: the epoch before a clean stop); KAFKA-17492 (version 4: features whose minimum
-//! is 0); KIP-919 (ControllerRegistration).
+//! Source: KIP-631; KIP-866 (BrokerRegistration version 1: ZooKeeper-mode brokers); KIP-858 (version 2: log
+//! directories); KIP-966 (version 3: the epoch before a clean shutdown); KAFKA-17492 (version 4: features
+//! with minimum level 0); KIP-919 (ControllerRegistration).
 
 use super::{ErrorCode, Request, SupportedFeature};
 use crate::{BrokerEpoch, NodeId, Uuid};
 
 crate::messages! {
-    /// Asks for a broker to be taken into the cluster.
+    /// Registers a broker.
     ///
     /// Source: `BrokerRegistrationRequest.json`, Kafka 4.3.
     BrokerRegistrationRequest (key 62, versions 0..=4) {
-        /// The broker.
+        /// The broker id.
         broker_id: NodeId, since 0;
-        /// The cluster that it believes to be in.
+        /// The broker's cluster id.
         cluster_id: String, since 0;
-        /// The run of its process.
+        /// The incarnation id of the broker process.
         incarnation_id: Uuid, since 0;
-        /// Where it is reached.
+        /// The broker's listeners.
         listeners: Vec<RegisteredListener>, since 0;
-        /// Features that it supports; before version 4 without those whose minimum is 0.
+        /// The supported features. Before version 4, features with minimum level 0 are omitted.
         features: Vec<SupportedFeature>, since 0;
         /// Rack.
         rack: Option<String>, since 0;
-        /// Whether it is in ZooKeeper mode, configured for Kafka's own migration.
+        /// Whether the broker runs in ZooKeeper mode with migration (KIP-866) enabled.
         is_migrating_zk_broker: bool, since 1;
-        /// Its log directories that are online.
+        /// The broker's online log directories.
         log_dirs: Vec<Uuid>, since 2 or dropped;
-        /// Its epoch until it stopped cleanly; −1 if it did not, or never ran.
+        /// The broker epoch before a clean shutdown; −1 after an unclean shutdown or on first start.
         previous_broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 3 or dropped;
     }
 
-    /// A listener, and how it is secured.
+    /// A listener and its security protocol.
     RegisteredListener (versions 0..=0) {
         /// Listener name.
         name: String, since 0;
@@ -40,67 +41,67 @@ crate::messages! {
         host: String, since 0;
         /// Port.
         port: u16, since 0;
-        /// Kafka's number of the security protocol: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
+        /// Security protocol: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
         security_protocol: i16, since 0;
     }
 
-    /// Whether the broker was taken in.
+    /// The result of registering a broker.
     ///
     /// Source: `BrokerRegistrationResponse.json`, Kafka 4.3.
     BrokerRegistrationResponse (key 62, versions 0..=4) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The epoch of its registration, −1 for none.
+        /// The assigned broker epoch, or −1 if none was assigned.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 0;
     }
 
-    /// Tells the active controller of a controller.
+    /// Registers a controller with the active controller.
     ///
     /// Source: `ControllerRegistrationRequest.json`, Kafka 4.3.
     ControllerRegistrationRequest (key 70, versions 0..=0) {
-        /// The controller.
+        /// The controller id.
         controller_id: NodeId, since 0;
-        /// The run of its process.
+        /// The incarnation id of the controller process.
         incarnation_id: Uuid, since 0;
-        /// Whether it is configured for Kafka's own migration.
+        /// Whether the controller has Apache Kafka's ZooKeeper migration (KIP-866) enabled.
         zk_migration_ready: bool, since 0;
-        /// Where it is reached.
+        /// The controller's listeners.
         listeners: Vec<RegisteredListener>, since 0;
-        /// Features that it supports.
+        /// The supported features.
         features: Vec<SupportedFeature>, since 0;
     }
 
-    /// Whether the controller was written down.
+    /// The result of registering a controller.
     ///
     /// Source: `ControllerRegistrationResponse.json`, Kafka 4.3.
     ControllerRegistrationResponse (key 70, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 
-    /// Asks for a broker to be forgotten.
+    /// Unregisters a broker.
     ///
     /// Source: `UnregisterBrokerRequest.json`, Kafka 4.3.
     UnregisterBrokerRequest (key 64, versions 0..=0) {
-        /// The broker.
+        /// The broker id.
         broker_id: NodeId, since 0;
     }
 
-    /// Whether the broker was forgotten.
+    /// The result of unregistering a broker.
     ///
     /// Source: `UnregisterBrokerResponse.json`, Kafka 4.3.
     UnregisterBrokerResponse (key 64, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Why it was not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 }

@@ -1,67 +1,67 @@
-//! StopReplica: the active controller tells a broker in ZooKeeper mode which replicas it hosts no more.
+//! StopReplica: the active controller stops or deletes replicas on a ZooKeeper-mode broker.
 //!
-//! Versions below 4 do not say that the controller is one of KRaft, which a broker that is migrated must know.
+//! Versions below 4 lack the KRaft controller flag, which a migrating broker requires.
 //!
-//! Source: KIP-570 (an epoch of each partition), KIP-866 (version 4). Gone in 4.0.
+//! Source: KIP-570 (per-partition leader epoch), KIP-866 (version 4). Removed in Kafka 4.0.
 
 use super::{ErrorCode, Request};
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionId};
 
-/// Leader epoch of a replica whose topic is deleted, so that it goes whatever epoch the broker knows.
+/// Sentinel leader epoch for a deleted topic. It overrides any epoch that the broker has.
 pub const EPOCH_DURING_DELETE: LeaderEpoch = LeaderEpoch(-2);
 
 crate::messages! {
-    /// Says which replicas a broker is to give up.
+    /// Stops replicas on a broker.
     ///
     /// Source: `StopReplicaRequest.json`, Kafka 3.9.
     StopReplicaRequest (key 5, versions 4..=4) {
-        /// The controller.
+        /// The controller id.
         controller_id: NodeId, since 4;
-        /// Whether it is one of KRaft.
+        /// Whether the sender is a KRaft controller.
         is_kraft_controller: bool, since 4;
-        /// The epoch that it has in ZooKeeper.
+        /// The controller epoch in ZooKeeper.
         controller_epoch: i32, since 4;
-        /// The epoch of the broker's registration.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 4;
-        /// The replicas.
+        /// The replicas to stop, by topic.
         topic_states: Vec<StopReplicaTopic>, since 4;
     }
 
     /// Replicas of one topic.
     StopReplicaTopic (versions 4..=4) {
-        /// The topic's name.
+        /// The topic name.
         topic_name: String, since 4;
-        /// Its partitions.
+        /// The partitions to stop.
         partition_states: Vec<StopReplicaPartition>, since 4;
     }
 
-    /// A replica that goes.
+    /// A replica to stop.
     StopReplicaPartition (versions 4..=4) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 4;
-        /// The epoch of its leader, or [`EPOCH_DURING_DELETE`].
+        /// The leader epoch, or [`EPOCH_DURING_DELETE`].
         leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 4;
-        /// Whether its log goes too.
+        /// Whether to also delete the replica's log.
         delete_partition: bool, since 4;
     }
 
-    /// What came of it.
+    /// The results of stopping replicas.
     ///
     /// Source: `StopReplicaResponse.json`, Kafka 3.9.
     StopReplicaResponse (key 5, versions 4..=4) {
-        /// Why nothing at all was done.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 4;
-        /// The replicas.
+        /// One result per partition.
         partition_errors: Vec<StopReplicaPartitionError>, since 4;
     }
 
-    /// What came of one replica.
+    /// The result for one replica.
     StopReplicaPartitionError (versions 4..=4) {
-        /// The topic's name.
+        /// The topic name.
         topic_name: String, since 4;
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 4;
-        /// Why it is still there.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 4;
     }
 }

@@ -1,26 +1,26 @@
-//! UpdateMetadata: the active controller tells a broker in ZooKeeper mode what to answer clients that ask for metadata.
+//! UpdateMetadata: the active controller updates the metadata cache of a ZooKeeper-mode broker.
 //!
-//! Versions below 8 do not say that the controller is one of KRaft, which a broker that is migrated must know.
+//! Versions below 8 lack the KRaft controller flag, which a migrating broker requires.
 //!
-//! Source: KIP-516 (topic ids), KIP-866 (version 8). Gone in 4.0.
+//! Source: KIP-516 (topic ids), KIP-866 (version 8). Removed in Kafka 4.0.
 
 use super::{ControlRequestType, ErrorCode, Request};
-use crate::wire::{Packed, Reader, Wire, WireError, WireProblem};
+use crate::wire::{Packed, Reader, Wire, WireError, WireErrorKind};
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
-/// Who leads a partition, as brokers in ZooKeeper mode are told.
+/// A partition's leader, as sent to ZooKeeper-mode brokers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub enum LeaderOrDeleted {
-    /// Nobody.
+    /// The partition has no leader.
     #[default]
     Nobody,
-    /// This broker.
+    /// The given broker is the leader.
     Broker(NodeId),
-    /// The partition is no more.
+    /// The partition is deleted.
     Deleted,
 }
 
-const NOBODY: i32 = -1;
+const NO_LEADER: i32 = -1;
 const DELETED: i32 = -2;
 
 impl From<Option<NodeId>> for LeaderOrDeleted {
@@ -32,7 +32,7 @@ impl From<Option<NodeId>> for LeaderOrDeleted {
 impl Wire for LeaderOrDeleted {
     fn write(&self, out: &mut Vec<u8>) {
         let id = match self {
-            LeaderOrDeleted::Nobody => NOBODY,
+            LeaderOrDeleted::Nobody => NO_LEADER,
             LeaderOrDeleted::Broker(id) => id.0,
             LeaderOrDeleted::Deleted => DELETED,
         };
@@ -41,10 +41,10 @@ impl Wire for LeaderOrDeleted {
 
     fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         match i32::read(reader, field)? {
-            NOBODY => Ok(LeaderOrDeleted::Nobody),
+            NO_LEADER => Ok(LeaderOrDeleted::Nobody),
             DELETED => Ok(LeaderOrDeleted::Deleted),
             id if id >= 0 => Ok(LeaderOrDeleted::Broker(NodeId(id))),
-            id => Err(reader.error(WireProblem::OutOfRange {
+            id => Err(reader.error(WireErrorKind::OutOfRange {
                 field,
                 value: i64::from(id),
             })),
@@ -53,61 +53,61 @@ impl Wire for LeaderOrDeleted {
 }
 
 crate::messages! {
-    /// Says what there is in the cluster.
+    /// Updates a broker's view of partitions and live brokers.
     ///
     /// Source: `UpdateMetadataRequest.json`, Kafka 3.9.
     UpdateMetadataRequest (key 6, versions 8..=8) {
-        /// The controller.
+        /// The controller id.
         controller_id: NodeId, since 8;
-        /// Whether it is one of KRaft.
+        /// Whether the sender is a KRaft controller.
         is_kraft_controller: bool, since 8;
-        /// The epoch that it has in ZooKeeper.
+        /// The controller epoch in ZooKeeper.
         controller_epoch: i32, since 8;
-        /// The epoch of the broker's registration.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1), since 8;
-        /// The partitions.
+        /// The partition states by topic.
         topic_states: Packed<UpdateMetadataTopic>, since 8;
-        /// Every broker that is alive.
+        /// All live brokers.
         live_brokers: Vec<LiveBroker>, since 8;
-        /// Whether these are all partitions that there are.
+        /// Whether the request lists all partitions in the cluster.
         request_type: ControlRequestType = ControlRequestType::Unknown, since 8, tag 0;
     }
 
     /// Partitions of one topic.
     UpdateMetadataTopic (versions 8..=8) {
-        /// The topic's name.
+        /// The topic name.
         topic_name: String, since 8;
-        /// Its id.
+        /// The topic id.
         topic_id: Uuid, since 8;
-        /// Its partitions.
+        /// The partition states.
         partition_states: Vec<UpdateMetadataPartition>, since 8;
     }
 
-    /// What a partition is like.
+    /// The state of one partition.
     UpdateMetadataPartition (versions 8..=8) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 8;
-        /// The epoch of the controller that decided so.
+        /// Epoch of the controller that set this state.
         controller_epoch: i32, since 8;
         /// The leader.
         leader: LeaderOrDeleted, since 8;
-        /// The leader's epoch.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch, since 8;
         /// The in-sync replicas.
         isr: Vec<NodeId>, since 8;
-        /// The partition's epoch.
+        /// The partition epoch.
         partition_epoch: PartitionEpoch, since 8;
-        /// Its replicas.
+        /// The replicas.
         replicas: Vec<NodeId>, since 8;
-        /// Those whose brokers are not alive.
+        /// The replicas on brokers that are not live.
         offline_replicas: Vec<NodeId>, since 8;
     }
 
-    /// A broker that is alive.
+    /// A live broker.
     LiveBroker (versions 8..=8) {
-        /// The broker.
+        /// The broker id.
         id: NodeId, since 8;
-        /// Where it is reached.
+        /// The broker's endpoints.
         endpoints: Vec<LiveBrokerEndpoint>, since 8;
         /// Rack.
         rack: Option<String>, since 8;
@@ -121,15 +121,15 @@ crate::messages! {
         host: String, since 8;
         /// Listener name.
         listener: String, since 8;
-        /// Kafka's number of the security protocol: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
+        /// Security protocol: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
         security_protocol: i16, since 8;
     }
 
-    /// Whether the broker has taken it in.
+    /// The result of a metadata update.
     ///
     /// Source: `UpdateMetadataResponse.json`, Kafka 3.9.
     UpdateMetadataResponse (key 6, versions 8..=8) {
-        /// Why it has not.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 8;
     }
 }

@@ -1,4 +1,4 @@
-//! AlterUserScramCredentials: passwords of users, as far as a server need know them.
+//! AlterUserScramCredentials: sets and deletes SCRAM credentials.
 //!
 //! Source: KIP-554.
 
@@ -6,56 +6,56 @@ use super::{ErrorCode, Request};
 use crate::wire::Blob;
 
 crate::messages! {
-    /// Asks for credentials to be removed and set.
+    /// Deletes and sets SCRAM credentials.
     ///
     /// Source: `AlterUserScramCredentialsRequest.json`, Kafka 4.3.
     AlterUserScramCredentialsRequest (key 51, versions 0..=0) {
-        /// Those to be removed.
+        /// The credentials to delete.
         deletions: Vec<ScramDeletion>, since 0;
-        /// Those to be set.
+        /// The credentials to insert or update.
         upsertions: Vec<ScramUpsertion>, since 0;
     }
 
-    /// A credential to be removed.
+    /// A credential to delete.
     ScramDeletion (versions 0..=0) {
-        /// The user.
+        /// The user name.
         name: String, since 0;
-        /// Kafka's number of the mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512. One that nobody knows is answered with an
-        /// error of its own.
+        /// Mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512. A raw code, because unknown values get a specific
+        /// error response.
         mechanism: i8, since 0;
     }
 
-    /// A credential to be set.
+    /// A credential to insert or update.
     ScramUpsertion (versions 0..=0) {
-        /// The user.
+        /// The user name.
         name: String, since 0;
-        /// Kafka's number of the mechanism.
+        /// The mechanism code.
         mechanism: i8, since 0;
-        /// Rounds of the password hash.
+        /// Iteration count of the password hash.
         iterations: i32, since 0;
         /// Salt of the password hash.
         salt: Blob, since 0;
-        /// The password hash: who has it can log in.
+        /// The salted password. It is sufficient to authenticate, so treat it as a secret.
         salted_password: Blob, since 0;
     }
 
-    /// Which credentials were changed.
+    /// The results of changing credentials.
     ///
     /// Source: `AlterUserScramCredentialsResponse.json`, Kafka 4.3.
     AlterUserScramCredentialsResponse (key 51, versions 0..=0) {
-        /// How long the client is held back, in milliseconds.
+        /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
-        /// Each user.
+        /// One result per user.
         results: Vec<AlteredUser>, since 0;
     }
 
-    /// What became of one user's credentials.
+    /// The result for one user.
     AlteredUser (versions 0..=0) {
-        /// The user.
+        /// The user name.
         user: String, since 0;
-        /// Why they were not changed.
+        /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The same in words.
+        /// The error message, if any.
         error_message: Option<String>, since 0;
     }
 }

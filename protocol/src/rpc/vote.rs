@@ -1,4 +1,4 @@
-//! Vote: a candidate asks for the votes of an epoch, a prospective candidate whether it would get them.
+//! Vote: a candidate requests votes for an epoch, or a prospective candidate requests pre-votes.
 //!
 //! Source: KIP-595; KIP-853 (version 1: directory ids and endpoints); KIP-996 (version 2: pre-vote).
 
@@ -6,74 +6,74 @@ use super::{ErrorCode, LeaderEndpoint, Request};
 use crate::{Epoch, NodeId, Offset, PartitionId, Uuid};
 
 crate::messages! {
-    /// Asks a voter for its vote.
+    /// Requests a vote or pre-vote.
     ///
     /// Source: `VoteRequest.json`, Kafka 4.3.
     VoteRequest (key 52, versions 0..=2) {
-        /// The cluster that the requester believes to be in; a voter of another one refuses.
+        /// The requester's cluster id. The voter rejects a mismatch.
         cluster_id: Option<String>, since 0;
-        /// The voter that is asked, `None` if the requester does not say.
+        /// The id of the receiving voter, or `None` if not specified.
         voter_id: Option<NodeId>, since 1 or dropped;
-        /// What is voted on: the metadata log.
+        /// The topics; only the metadata log is valid.
         topics: Vec<VoteTopic>, since 0;
     }
 
     /// Partitions of one topic.
     VoteTopic (versions 0..=2) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The partitions.
         partitions: Vec<VotePartition>, since 0;
     }
 
-    /// Who wants to lead a partition, and how far its log goes.
+    /// The candidate for one partition, and the end of its log.
     VotePartition (versions 0..=2) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// The epoch that the vote is for; in a pre-vote the requester's present one.
+        /// The epoch of the election. In a pre-vote, the requester's current epoch.
         replica_epoch: Epoch, since 0;
-        /// Who asks.
+        /// The requester's id.
         replica_id: NodeId, since 0;
-        /// Log directory of who asks; zero for none.
+        /// The requester's directory id, or zero if it has none.
         replica_directory_id: Uuid, since 1 or dropped;
-        /// Log directory of the voter that is asked; zero for any.
+        /// Directory id of the receiving voter, or zero for any.
         voter_directory_id: Uuid, since 1 or dropped;
-        /// Epoch of the last record of the requester's log.
+        /// Epoch of the last record in the requester's log.
         last_offset_epoch: Epoch, since 0;
-        /// End of the requester's log, exclusive.
+        /// The requester's log end offset, exclusive.
         last_offset: Offset, since 0;
-        /// Asks what the answer would be, and binds nobody. An older version would take it for a vote, so it is refused
-        /// there.
+        /// Whether this is a non-binding pre-vote. Older versions would treat it as a real vote, so encoding
+        /// it for them fails.
         pre_vote: bool, since 2;
     }
 
-    /// Whether the vote was granted.
+    /// The result of a vote request.
     ///
     /// Source: `VoteResponse.json`, Kafka 4.3.
     VoteResponse (key 52, versions 0..=2) {
-        /// Why nothing at all is answered.
+        /// The top-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// What was asked for.
+        /// The results by topic.
         topics: Vec<VoteTopicResponse>, since 0;
-        /// Where the leaders named below are reached.
+        /// Endpoints of the leaders referenced in the response.
         node_endpoints: Vec<LeaderEndpoint>, since 1 or dropped, tag 0;
     }
 
     /// Partitions of one topic.
     VoteTopicResponse (versions 0..=2) {
-        /// The topic.
+        /// The topic name.
         topic_name: String, since 0;
-        /// Its partitions.
+        /// The results by partition.
         partitions: Vec<VotePartitionResponse>, since 0;
     }
 
-    /// The vote on one partition.
+    /// The vote for one partition.
     VotePartitionResponse (versions 0..=2) {
-        /// The partition.
+        /// The partition index.
         partition_index: PartitionId, since 0;
-        /// Why there is no vote.
+        /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// Who leads as far as the voter knows; `None` if it knows of nobody.
+        /// The leader known to the voter, or `None` if unknown.
         leader_id: Option<NodeId>, since 0;
         /// The voter's epoch.
         leader_epoch: Epoch, since 0;

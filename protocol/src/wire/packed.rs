@@ -1,43 +1,44 @@
-//! An array that is kept as its bytes.
+//! An array stored in encoded form.
 
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use super::{Form, Reader, Wire, WireError, WireProblem, write_unsigned_varint};
+use super::{Reader, Wire, WireError, WireErrorKind, WireFormat, write_unsigned_varint};
 use crate::messages::EncodeError;
 
-/// An array of a flexible message, each element written as it is added: for arrays of a million elements that go to many
-/// servers at once. Copies share the bytes.
+/// An array in a flexible message whose elements are encoded as they are added. Intended for arrays with
+/// millions of elements that are sent to many brokers. Clones share the bytes.
 ///
-/// The elements are of one version only, the highest that their table knows.
+/// Elements are always encoded at their highest version.
 pub struct Packed<T> {
     count: u32,
     bytes: Arc<Vec<u8>>,
-    of: PhantomData<fn() -> T>,
+    marker: PhantomData<fn() -> T>,
 }
 
 impl<T> Packed<T> {
-    /// How many elements there are.
+    /// Returns the number of elements.
     pub fn len(&self) -> usize {
         self.count as usize
     }
 
-    /// Whether there is none.
+    /// Returns true if there are no elements.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 }
 
 impl<T: Wire> Packed<T> {
-    /// The elements, each read anew.
+    /// Iterates over the elements, decoding each one on demand.
     pub fn iter(&self) -> impl Iterator<Item = T> + '_ {
-        // What an element may take in memory was settled before it came in.
+        // The memory budget was already enforced when the elements were added.
         let mut reader = Reader {
             budget: usize::MAX,
             ..Reader::new(&self.bytes)
         };
-        (0..self.count).map(move |_| T::read(&mut reader, "element").expect("whatever is packed can be read"))
+        (0..self.count)
+            .map(move |_| T::read(&mut reader, "element").expect("packed elements are always valid"))
     }
 }
 
@@ -51,7 +52,7 @@ impl<T: Wire> FromIterator<T> for Packed<T> {
         Packed {
             count,
             bytes: Arc::new(bytes),
-            of: PhantomData,
+            marker: PhantomData,
         }
     }
 }
@@ -63,25 +64,25 @@ impl<T: Wire> Wire for Packed<T> {
     }
 
     fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
-        let null = || WireProblem::Null { field };
+        let null = || WireErrorKind::Null { field };
         let count = reader.compact_length()?.ok_or_else(|| reader.error(null()))?;
         let mut bytes = Vec::new();
         for _ in 0..count {
-            // An element is read to see that it can be, and where it ends; it is not kept.
-            let mut ahead = reader.clone();
-            T::read(&mut ahead, field)?;
-            let length = ahead.position() - reader.position();
-            reader.claim::<u8>(length, field)?;
+            // Decode the element only to validate it and find its length.
+            let mut lookahead = reader.clone();
+            T::read(&mut lookahead, field)?;
+            let length = lookahead.position() - reader.position();
+            reader.charge::<u8>(length, field)?;
             bytes.extend_from_slice(reader.take(length as u64)?);
         }
         Ok(Packed {
             count,
             bytes: Arc::new(bytes),
-            of: PhantomData,
+            marker: PhantomData,
         })
     }
 
-    fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         assert!(form.flexible, "only flexible messages have packed arrays");
         self.write(out);
         Ok(())
@@ -93,7 +94,7 @@ impl<T> Clone for Packed<T> {
         Packed {
             count: self.count,
             bytes: Arc::clone(&self.bytes),
-            of: PhantomData,
+            marker: PhantomData,
         }
     }
 }
@@ -103,7 +104,7 @@ impl<T> Default for Packed<T> {
         Packed {
             count: 0,
             bytes: Arc::default(),
-            of: PhantomData,
+            marker: PhantomData,
         }
     }
 }
@@ -134,20 +135,20 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_written_as_the_array_of_its_elements_and_gives_them_back(names: Vec<String>) {
+        fn packed_encodes_like_vec_and_round_trips(names: Vec<String>) {
             let packed: Packed<String> = names.iter().cloned().collect();
-            let (mut bytes, mut of_array) = (Vec::new(), Vec::new());
+            let (mut bytes, mut vec_bytes) = (Vec::new(), Vec::new());
             packed.write(&mut bytes);
-            names.write(&mut of_array);
-            prop_assert_eq!(&bytes, &of_array);
+            names.write(&mut vec_bytes);
+            prop_assert_eq!(&bytes, &vec_bytes);
             prop_assert_eq!(packed.iter().collect::<Vec<_>>(), names);
             prop_assert_eq!(Packed::read(&mut Reader::new(&bytes), "names"), Ok(packed));
         }
     }
 
     #[test]
-    fn an_element_that_is_none_is_found_when_the_array_is_read() {
+    fn read_rejects_malformed_element() {
         let error = Packed::<String>::read(&mut Reader::new(&[3, 2, b'a', 2, 0xff]), "names").unwrap_err();
-        assert_eq!(error.problem, WireProblem::NotUtf8);
+        assert_eq!(error.problem, WireErrorKind::NotUtf8);
     }
 }

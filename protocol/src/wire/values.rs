@@ -1,4 +1,4 @@
-//! Strings, byte strings and arrays: a length, then what it counts.
+//! Length-prefixed values: strings, byte strings and arrays.
 //!
 //! | | flexible | not flexible | null |
 //! |---|---|---|---|
@@ -10,20 +10,20 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use super::{Form, Reader, Wire, WireError, WireProblem, write_unsigned_varint};
+use super::{Reader, Wire, WireError, WireErrorKind, WireFormat, write_unsigned_varint};
 use crate::messages::EncodeError;
 use crate::{NodeId, NodeIds};
 
-/// The form of everything that is written without a message around it.
-const FLEXIBLE: Form = Form {
+/// The format used for values outside a message.
+const FLEXIBLE: WireFormat = WireFormat {
     version: 0,
     flexible: true,
 };
 
-/// Room for a blob's length and what comes behind it, for which megabytes would be moved otherwise.
-const AROUND_A_BLOB: usize = 64;
+/// Extra capacity for a blob's length prefix and the fields after it, to avoid reallocating megabytes.
+const BLOB_EXTRA_CAPACITY: usize = 64;
 
-/// How wide a length is where it is no varint.
+/// The width of a length prefix in non-flexible versions.
 #[derive(Clone, Copy)]
 enum Width {
     Short,
@@ -31,7 +31,7 @@ enum Width {
 }
 
 fn write_length(
-    form: Form,
+    form: WireFormat,
     width: Width,
     length: Option<usize>,
     out: &mut Vec<u8>,
@@ -51,7 +51,7 @@ fn write_length(
 }
 
 fn read_length(
-    form: Form,
+    form: WireFormat,
     width: Width,
     reader: &mut Reader<'_>,
     field: &'static str,
@@ -66,7 +66,7 @@ fn read_length(
     match length {
         -1 => Ok(None),
         length => u32::try_from(length).map(Some).map_err(|_| {
-            reader.error(WireProblem::OutOfRange {
+            reader.error(WireErrorKind::OutOfRange {
                 field,
                 value: i64::from(length),
             })
@@ -74,14 +74,19 @@ fn read_length(
     }
 }
 
-fn write_bytes(form: Form, width: Width, bytes: Option<&[u8]>, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+fn write_bytes(
+    form: WireFormat,
+    width: Width,
+    bytes: Option<&[u8]>,
+    out: &mut Vec<u8>,
+) -> Result<(), EncodeError> {
     write_length(form, width, bytes.map(<[u8]>::len), out)?;
     out.extend_from_slice(bytes.unwrap_or_default());
     Ok(())
 }
 
 fn read_bytes<'a>(
-    form: Form,
+    form: WireFormat,
     width: Width,
     reader: &mut Reader<'a>,
     field: &'static str,
@@ -90,16 +95,16 @@ fn read_bytes<'a>(
         return Ok(None);
     };
     let bytes = reader.take(u64::from(length))?;
-    reader.claim::<u8>(bytes.len(), field)?;
+    reader.charge::<u8>(bytes.len(), field)?;
     Ok(Some(bytes))
 }
 
-/// Without a message around it, a value is written and read as a flexible one has it.
-macro_rules! as_in_a_flexible_message {
+/// Implements `write` and `read` using the flexible format.
+macro_rules! default_to_flexible {
     () => {
         fn write(&self, out: &mut Vec<u8>) {
             self.write_in(FLEXIBLE, out)
-                .expect("a flexible message has room for any length");
+                .expect("the flexible format supports any length");
         }
 
         fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
@@ -109,16 +114,16 @@ macro_rules! as_in_a_flexible_message {
 }
 
 fn not_null<T>(value: Option<T>, reader: &Reader<'_>, field: &'static str) -> Result<T, WireError> {
-    value.ok_or_else(|| reader.error(WireProblem::Null { field }))
+    value.ok_or_else(|| reader.error(WireErrorKind::Null { field }))
 }
 
-/// Text, owned or, where a sender says the same again and again, borrowed for good.
+/// Implements `Wire` for a string type. `Cow<'static, str>` avoids allocating constant strings.
 macro_rules! text {
     ($type:ty) => {
         impl Wire for Option<$type> {
-            as_in_a_flexible_message!();
+            default_to_flexible!();
 
-            fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+            fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
                 write_bytes(
                     form,
                     Width::Short,
@@ -127,29 +132,37 @@ macro_rules! text {
                 )
             }
 
-            fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+            fn read_in(
+                form: WireFormat,
+                reader: &mut Reader<'_>,
+                field: &'static str,
+            ) -> Result<Self, WireError> {
                 let Some(bytes) = read_bytes(form, Width::Short, reader, field)? else {
                     return Ok(None);
                 };
                 let length = bytes.len();
-                if length > reader.text_max {
-                    return Err(reader.error(WireProblem::TextTooLong { field, length }));
+                if length > reader.string_bytes_max {
+                    return Err(reader.error(WireErrorKind::StringTooLong { field, length }));
                 }
                 match std::str::from_utf8(bytes) {
                     Ok(text) => Ok(Some(text.to_owned().into())),
-                    Err(_) => Err(reader.error(WireProblem::NotUtf8)),
+                    Err(_) => Err(reader.error(WireErrorKind::NotUtf8)),
                 }
             }
         }
 
         impl Wire for $type {
-            as_in_a_flexible_message!();
+            default_to_flexible!();
 
-            fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+            fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
                 write_bytes(form, Width::Short, Some(self.as_bytes()), out)
             }
 
-            fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+            fn read_in(
+                form: WireFormat,
+                reader: &mut Reader<'_>,
+                field: &'static str,
+            ) -> Result<Self, WireError> {
                 not_null(Option::read_in(form, reader, field)?, reader, field)
             }
         }
@@ -163,7 +176,7 @@ text!(Cow<'static, str>);
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Blob(pub Vec<u8>);
 
-/// A byte string from a log or checkpoint. Such are megabytes long, and share the memory of the frame that they came in.
+/// A byte string from a log or snapshot. These can be megabytes long, so they share the frame's buffer.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct LogBytes(pub Bytes);
 
@@ -183,30 +196,38 @@ macro_rules! byte_string {
         }
 
         impl Wire for Option<$type> {
-            as_in_a_flexible_message!();
+            default_to_flexible!();
 
-            fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+            fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
                 match self {
                     Some(bytes) => bytes.write_in(form, out),
                     None => write_length(form, Width::Long, None, out),
                 }
             }
 
-            fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+            fn read_in(
+                form: WireFormat,
+                reader: &mut Reader<'_>,
+                field: &'static str,
+            ) -> Result<Self, WireError> {
                 let bytes = read_bytes(form, Width::Long, reader, field)?;
                 Ok(bytes.map(|bytes| $type($take(reader, bytes))))
             }
         }
 
         impl Wire for $type {
-            as_in_a_flexible_message!();
+            default_to_flexible!();
 
-            fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
-                out.reserve(self.0.len() + AROUND_A_BLOB);
+            fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+                out.reserve(self.0.len() + BLOB_EXTRA_CAPACITY);
                 write_bytes(form, Width::Long, Some(&self.0), out)
             }
 
-            fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+            fn read_in(
+                form: WireFormat,
+                reader: &mut Reader<'_>,
+                field: &'static str,
+            ) -> Result<Self, WireError> {
                 not_null(Option::read_in(form, reader, field)?, reader, field)
             }
         }
@@ -222,9 +243,9 @@ byte_string!(
     }
 );
 
-/// The length of an array whose elements are read next; never more than bytes are left.
+/// Reads an array length and checks it against the remaining input and the memory budget.
 fn read_count<T>(
-    form: Form,
+    form: WireFormat,
     reader: &mut Reader<'_>,
     field: &'static str,
 ) -> Result<Option<usize>, WireError> {
@@ -232,29 +253,29 @@ fn read_count<T>(
         return Ok(None);
     };
     let left = reader.remaining();
-    // Every element takes at least one byte, so a longer array can't be there.
+    // Every element takes at least one byte.
     let count = usize::try_from(length).unwrap_or(usize::MAX);
     if count > left {
-        return Err(reader.error(WireProblem::Truncated {
+        return Err(reader.error(WireErrorKind::Truncated {
             needed: u64::from(length),
             left,
         }));
     }
-    reader.claim::<T>(count, field)?;
+    reader.charge::<T>(count, field)?;
     Ok(Some(count))
 }
 
 impl<T: Wire> Wire for Option<Vec<T>> {
-    as_in_a_flexible_message!();
+    default_to_flexible!();
 
-    fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         match self {
             Some(items) => items.write_in(form, out),
             None => write_length(form, Width::Long, None, out),
         }
     }
 
-    fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+    fn read_in(form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         let Some(count) = read_count::<T>(form, reader, field)? else {
             return Ok(None);
         };
@@ -267,29 +288,29 @@ impl<T: Wire> Wire for Option<Vec<T>> {
 }
 
 impl<T: Wire> Wire for Vec<T> {
-    as_in_a_flexible_message!();
+    default_to_flexible!();
 
-    fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         write_length(form, Width::Long, Some(self.len()), out)?;
         self.iter().try_for_each(|item| item.write_in(form, out))
     }
 
-    fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+    fn read_in(form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         not_null(Option::read_in(form, reader, field)?, reader, field)
     }
 }
 
-/// An array of ids, which partitions have several of: read as a whole.
+/// Partitions have several id lists, so these are decoded in bulk.
 impl Wire for Option<NodeIds> {
-    as_in_a_flexible_message!();
+    default_to_flexible!();
 
-    fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         write_length(form, Width::Long, self.as_ref().map(|ids| ids.len()), out)?;
         self.iter().flatten().for_each(|id| id.write(out));
         Ok(())
     }
 
-    fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+    fn read_in(form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         let Some(count) = read_count::<NodeId>(form, reader, field)? else {
             return Ok(None);
         };
@@ -301,15 +322,15 @@ impl Wire for Option<NodeIds> {
 }
 
 impl Wire for NodeIds {
-    as_in_a_flexible_message!();
+    default_to_flexible!();
 
-    fn write_in(&self, form: Form, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         write_length(form, Width::Long, Some(self.len()), out)?;
         self.iter().for_each(|id| id.write(out));
         Ok(())
     }
 
-    fn read_in(form: Form, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
+    fn read_in(form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         not_null(Option::read_in(form, reader, field)?, reader, field)
     }
 }

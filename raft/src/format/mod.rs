@@ -1,18 +1,20 @@
-//! Makes the directories of a node that has never run: identity, bootstrap records and, if given, its log.
+//! Formats the log directories of a new node: identity, bootstrap records and an optional snapshot.
 //!
 //! ```text
 //! <log dir>/
 //!   meta.properties                      identity, written last
 //!   bootstrap.checkpoint                 feature levels
-//!   __cluster_metadata-0/                in the metadata log directory only, if there is anything to put there
-//!     <end offset>-<epoch>.checkpoint    the snapshot, or 0-0 with nothing but the voters
-//!     <end offset>.log                   an empty segment: where the log goes on
+//!   __cluster_metadata-0/                only in the metadata log directory, and only if not empty
+//!     <end offset>-<epoch>.checkpoint    the snapshot, or 0-0 with only the voters
+//!     <end offset>.log                   an empty segment: the log continues here
 //!     partition.metadata, quorum-state
 //! ```
 //!
-//! A directory appears whole or not at all, see `staging.rs`. Everything that is created is private to its owner.
+//! Each directory is formatted atomically (see the `staging` module). Only the owner can access the new
+//! files.
 //!
-//! Source: what `kafka-storage format` writes (KIP-785, KIP-853), and what a JVM node leaves after it loaded a snapshot.
+//! Source: the output of `kafka-storage format` (KIP-785, KIP-853), and the files of an Apache Kafka node
+//! that has loaded a snapshot.
 
 mod staging;
 
@@ -21,40 +23,41 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::control::Voter;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp, Uuid};
-use staging::Staged;
+use staging::StagedDirectory;
 
 use crate::storage::atomic_file::{FileError, write_new};
 use crate::storage::file_names;
 use crate::storage::meta_properties::{MetaProperties, MetaPropertiesError};
 use crate::storage::private::{create_directory, create_file};
-use crate::storage::quorum_state::{Form, QuorumState};
-use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
+use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
-/// Epoch of a log that nobody has led yet, later than that of any log that was begun before.
-pub fn first_epoch(now: Timestamp) -> Epoch {
+/// Returns the initial epoch of a new log: minutes since 1970, so that a log formatted later has a higher
+/// epoch.
+pub fn initial_epoch(now: Timestamp) -> Epoch {
     const MINUTE: i64 = 60_000;
-    // Half of all epochs are left for those who lead.
+    // The fallback leaves half of the epoch range for elections.
     let minutes = i32::try_from(now.0 / MINUTE).unwrap_or(i32::MAX / 2);
     Epoch(minutes.max(1))
 }
 
-/// A node to be formatted.
+/// The parameters for formatting a node.
 #[derive(Clone, Debug)]
 pub struct NodeFormat {
-    /// Its id.
+    /// The node id.
     pub node_id: NodeId,
-    /// Its cluster's id.
+    /// The cluster id.
     pub cluster_id: String,
     /// Directory that holds `__cluster_metadata-0`.
     pub metadata_log_dir: PathBuf,
-    /// All log directories to format, that one included, each with its id.
+    /// All log directories to format, including the metadata log directory, with their ids.
     pub log_dirs: Vec<(PathBuf, Uuid)>,
-    /// Whether the directories may hold a broker's topics already (a node that is broker and controller).
-    pub beside_topics: bool,
-    /// Who votes.
+    /// True if the directories may already contain topic partitions (combined mode).
+    pub allow_topic_data: bool,
+    /// The initial voters.
     pub voters: VoterSet,
-    /// Timestamp of whatever is written. Its minute is the epoch of the snapshot: of two logs the one with the later timestamp wins each
-    /// election, and takes the place of the other.
+    /// Timestamp of all records written. It also determines the snapshot's epoch (see [`initial_epoch`]), so
+    /// a log with a later timestamp wins elections and replaces an earlier one.
     pub timestamp: Timestamp,
     /// Encoded bootstrap records.
     pub bootstrap: Vec<Vec<u8>>,
@@ -67,12 +70,12 @@ pub enum VoterSet {
     Static(Vec<NodeId>),
     /// In the log (`kraft.version` 1, KIP-853).
     Dynamic(Vec<Voter>),
-    /// Nowhere yet: the node waits to be added to a quorum.
+    /// Not known yet: the node will be added to an existing quorum.
     Unknown,
 }
 
 impl VoterSet {
-    /// The ids of those that are known.
+    /// Returns the ids of the known voters.
     pub fn ids(&self) -> Vec<NodeId> {
         match self {
             VoterSet::Static(ids) => ids.clone(),
@@ -82,52 +85,53 @@ impl VoterSet {
     }
 }
 
-/// What was written into the metadata partition.
+/// The snapshot that was written into the metadata partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Snapshot {
+pub struct InitialSnapshot {
     /// End offset and epoch.
     pub id: OffsetAndEpoch,
-    /// Data records.
+    /// Number of data records.
     pub records: u64,
 }
 
-/// Why a node could not be formatted.
+/// An error from formatting a node.
 #[derive(Debug, thiserror::Error)]
 pub enum FormatError {
-    /// The target is in use, or something else is there.
+    /// The directory is in use or contains other files.
     #[error("{}: {problem}; nothing was written", path.display())]
     Occupied {
         /// The directory.
         path: PathBuf,
-        /// What is there and what to do.
+        /// The conflict and how to resolve it.
         problem: String,
     },
-    /// A file operation failed; what was begun is removed at the next attempt.
+    /// A file operation failed. The next attempt removes any partial output.
     #[error(transparent)]
     File(#[from] FileError),
-    /// The identity file that is there already can't be read.
+    /// The existing `meta.properties` is invalid.
     #[error("{}: {error}", path.display())]
     Identity {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The parse error.
         error: MetaPropertiesError,
     },
     /// A snapshot must have at least one record.
-    #[error("a snapshot without records would be taken for an empty cluster; nothing was written")]
+    #[error("the snapshot has no records and would look like an empty cluster; nothing was written")]
     NoRecords,
 }
 
-/// Whether the node's directories could be formatted: for checking every node before the first one is written.
+/// Checks that the node's directories can be formatted, so that all nodes can be checked before any is
+/// written.
 ///
-/// Removes what a killed attempt left.
+/// Removes the partial output of an interrupted attempt.
 ///
 /// # Errors
 ///
-/// [`FormatError`] as [`format_with_snapshot`] would fail with.
+/// [`FormatError`] if [`format_with_snapshot`] would reject a directory.
 pub fn check(node: &NodeFormat) -> Result<(), FormatError> {
     for (path, directory_id) in &node.log_dirs {
-        Staged::prepare(node, path, *directory_id)?;
+        StagedDirectory::prepare(node, path, *directory_id)?;
     }
     Ok(())
 }
@@ -136,14 +140,14 @@ pub fn check(node: &NodeFormat) -> Result<(), FormatError> {
 ///
 /// # Errors
 ///
-/// [`FormatError`]; the metadata log directory is as it was then.
+/// [`FormatError`]; the metadata log directory is left unchanged.
 pub fn format_with_snapshot(
     node: &NodeFormat,
     records: &mut dyn Iterator<Item = Vec<u8>>,
-) -> Result<Snapshot, FormatError> {
+) -> Result<InitialSnapshot, FormatError> {
     let mut snapshot = Err(FormatError::NoRecords);
     format_directories(node, |partition| {
-        let written = write_snapshot(node, partition, records)?;
+        let written = write_initial_snapshot(node, partition, records)?;
         let finished = (written.records > 0)
             .then_some(written)
             .ok_or(FormatError::NoRecords)?;
@@ -154,11 +158,11 @@ pub fn format_with_snapshot(
     snapshot
 }
 
-/// Formats a node of a new cluster: no snapshot, but the voters if the log is to list them.
+/// Formats a node of a new cluster. Only a dynamic quorum gets a snapshot, which contains just the voters.
 ///
 /// # Errors
 ///
-/// As [`format_with_snapshot`].
+/// As for [`format_with_snapshot`].
 pub fn format_empty(node: &NodeFormat) -> Result<(), FormatError> {
     let VoterSet::Dynamic(voters) = &node.voters else {
         return format_directories(node, |_| Ok(()));
@@ -169,25 +173,25 @@ pub fn format_empty(node: &NodeFormat) -> Result<(), FormatError> {
             offset: Offset(0),
             epoch: Epoch(0),
         };
-        let path = partition.join(file_names::checkpoint(id));
-        let header = CheckpointHeader {
+        let path = partition.join(file_names::snapshot(id));
+        let header = SnapshotMetadata {
             epoch: id.epoch,
             timestamp: node.timestamp,
             last_contained_log_timestamp: node.timestamp,
             voters: Some(voters.clone()),
         };
-        write_checkpoint(&path, header, &mut std::iter::empty()).map(|_| ())
+        write_snapshot_file(&path, header, &mut std::iter::empty()).map(|_| ())
     })
 }
 
-/// Formats the directories one after the other, the metadata log directory last.
+/// Formats the directories in turn, the metadata log directory last.
 fn format_directories(
     node: &NodeFormat,
     mut fill_partition: impl FnMut(&Path) -> Result<(), FormatError>,
 ) -> Result<(), FormatError> {
     let mut staged = Vec::new();
     for (path, directory_id) in &node.log_dirs {
-        staged.extend(Staged::prepare(node, path, *directory_id)?);
+        staged.extend(StagedDirectory::prepare(node, path, *directory_id)?);
     }
     staged.sort_by_key(|directory| directory.path() == node.metadata_log_dir);
     for directory in staged {
@@ -214,26 +218,26 @@ fn identity(node: &NodeFormat, directory_id: Uuid) -> MetaProperties {
 }
 
 fn write_bootstrap(node: &NodeFormat, directory: &Path) -> Result<(), FormatError> {
-    let header = CheckpointHeader {
+    let header = SnapshotMetadata {
         epoch: Epoch(0),
         timestamp: node.timestamp,
         last_contained_log_timestamp: Timestamp(0),
         voters: None,
     };
     let path = directory.join(file_names::BOOTSTRAP_CHECKPOINT);
-    write_checkpoint(&path, header, &mut node.bootstrap.iter().cloned()).map(|_| ())
+    write_snapshot_file(&path, header, &mut node.bootstrap.iter().cloned()).map(|_| ())
 }
 
-fn write_snapshot(
+fn write_initial_snapshot(
     node: &NodeFormat,
     partition: &Path,
     records: &mut dyn Iterator<Item = Vec<u8>>,
-) -> Result<Snapshot, FormatError> {
+) -> Result<InitialSnapshot, FormatError> {
     create_directory(partition)?;
-    // The name holds the number of records, which only the writing tells.
-    let unnamed = partition.join("snapshot");
-    let header = CheckpointHeader {
-        epoch: first_epoch(node.timestamp),
+    // The final name contains the record count, which is known only after writing.
+    let temporary = partition.join("snapshot");
+    let header = SnapshotMetadata {
+        epoch: initial_epoch(node.timestamp),
         timestamp: node.timestamp,
         last_contained_log_timestamp: node.timestamp,
         voters: match &node.voters {
@@ -241,14 +245,14 @@ fn write_snapshot(
             VoterSet::Static(_) | VoterSet::Unknown => None,
         },
     };
-    let records = write_checkpoint(&unnamed, header, records)?;
+    let records = write_snapshot_file(&temporary, header, records)?;
     let offset = Offset(i64::try_from(records).expect("a file holds fewer than 2^63 records"));
     let id = OffsetAndEpoch {
         offset,
-        epoch: first_epoch(node.timestamp),
+        epoch: initial_epoch(node.timestamp),
     };
-    crate::storage::atomic_file::rename(&unnamed, &partition.join(file_names::checkpoint(id)))?;
-    Ok(Snapshot { id, records })
+    crate::storage::atomic_file::rename(&temporary, &partition.join(file_names::snapshot(id)))?;
+    Ok(InitialSnapshot { id, records })
 }
 
 fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch) -> Result<(), FormatError> {
@@ -259,8 +263,8 @@ fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch
         metadata.as_bytes(),
     )?;
     let form = match &node.voters {
-        VoterSet::Static(voters) => Form::StaticVoters(voters.clone()),
-        VoterSet::Dynamic(_) | VoterSet::Unknown => Form::DynamicVoters {
+        VoterSet::Static(voters) => QuorumStateFormat::StaticVoters(voters.clone()),
+        VoterSet::Dynamic(_) | VoterSet::Unknown => QuorumStateFormat::DynamicVoters {
             voted_directory: Uuid::ZERO,
         },
     };
@@ -277,15 +281,15 @@ fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch
     Ok(())
 }
 
-/// Writes and syncs a checkpoint; returns its number of data records.
-fn write_checkpoint(
+/// Writes and syncs a snapshot file. Returns the number of data records.
+fn write_snapshot_file(
     path: &Path,
-    header: CheckpointHeader,
+    header: SnapshotMetadata,
     records: &mut dyn Iterator<Item = Vec<u8>>,
 ) -> Result<u64, FormatError> {
     let file = create_file(path)?;
     let write = || -> io::Result<u64> {
-        let mut writer = CheckpointWriter::new(BufWriter::with_capacity(1 << 18, file), header)?;
+        let mut writer = SnapshotWriter::new(BufWriter::with_capacity(1 << 18, file), header)?;
         for record in records {
             writer.push(&record)?;
         }

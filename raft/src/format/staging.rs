@@ -1,12 +1,12 @@
-//! How a directory appears whole or not at all.
+//! Formats a directory atomically.
 //!
-//! | the target | how |
+//! | target | method |
 //! |---|---|
-//! | is absent or empty | everything is built in `<target>.kraft-bridge-partial` beside it, which is renamed |
-//! | is a mount point, or holds a broker's topics | everything is built in `.kraft-bridge-partial` inside it, then moved piece by piece, the identity last; Kafka refuses a directory without identity |
+//! | absent or empty | the files are staged in the sibling `<target>.kraft-bridge-partial`, which is then renamed |
+//! | a mount point, or contains topic partitions | the files are staged in `.kraft-bridge-partial` inside it and moved one by one, `meta.properties` last, because Kafka rejects a directory without it |
 //!
-//! A killed attempt leaves one of those names behind, or a complete directory. The next attempt removes the former,
-//! and takes the latter as done if it is what it would have written itself.
+//! An interrupted attempt leaves either a staging directory, which the next attempt removes, or a complete
+//! directory, which the next attempt skips if it has the expected content.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -15,41 +15,49 @@ use std::{fs, io};
 use kraft_bridge_protocol::Uuid;
 
 use super::{FormatError, NodeFormat, identity};
-use crate::storage::atomic_file::{FileError, give_tree, rename, sibling, sync_directory, write_new};
+use crate::storage::atomic_file::{
+    FileError, copy_owner_recursive, rename, sibling, sync_directory, write_new,
+};
 use crate::storage::file_names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION};
 use crate::storage::meta_properties::MetaProperties;
 use crate::storage::private;
 
-const PARTIAL: &str = ".kraft-bridge-partial";
-/// The identity on its last step into place: while it is there, the attempt is not finished.
-const IDENTITY_ASIDE: &str = "meta.properties.kraft-bridge-partial";
+const STAGING_NAME: &str = ".kraft-bridge-partial";
+/// Temporary name of `meta.properties`. Its presence marks an unfinished attempt.
+const STAGED_META_PROPERTIES: &str = "meta.properties.kraft-bridge-partial";
 
-/// A directory that may be written, and how.
+/// A directory that has been checked and can be formatted.
 #[derive(Debug)]
-pub(super) struct Staged {
+pub(super) struct StagedDirectory {
     target: PathBuf,
     identity: MetaProperties,
-    whole: bool,
+    rename_directory: bool,
 }
 
-impl Staged {
-    /// Checks the target and removes what a killed attempt left; `None` when it is formatted already, by us and alike.
+impl StagedDirectory {
+    /// Checks the target and removes the partial output of an interrupted attempt. Returns `None` if the
+    /// target is already formatted with the same identity.
     pub(super) fn prepare(
         node: &NodeFormat,
         target: &Path,
         directory_id: Uuid,
-    ) -> Result<Option<Staged>, FormatError> {
-        remove_all(&sibling(target, PARTIAL))?;
+    ) -> Result<Option<StagedDirectory>, FormatError> {
+        remove_all(&sibling(target, STAGING_NAME))?;
         let identity = identity(node, directory_id);
         let entries = entries(target)?;
         if entries
             .iter()
-            .any(|name| name == PARTIAL || name == IDENTITY_ASIDE)
+            .any(|name| name == STAGING_NAME || name == STAGED_META_PROPERTIES)
         {
-            for name in [METADATA_PARTITION, BOOTSTRAP_CHECKPOINT, PARTIAL, IDENTITY_ASIDE] {
+            for name in [
+                METADATA_PARTITION,
+                BOOTSTRAP_CHECKPOINT,
+                STAGING_NAME,
+                STAGED_META_PROPERTIES,
+            ] {
                 remove_all(&target.join(name))?;
             }
-            return Staged::prepare(node, target, directory_id);
+            return StagedDirectory::prepare(node, target, directory_id);
         }
         let is_metadata = target == node.metadata_log_dir;
         if !is_metadata
@@ -57,17 +65,17 @@ impl Staged {
                 .iter()
                 .all(|name| name == META_PROPERTIES || name == BOOTSTRAP_CHECKPOINT)
         {
-            let written = read_identity(target)?;
-            if written.as_ref() == Some(&identity) {
+            let existing = read_identity(target)?;
+            if existing.as_ref() == Some(&identity) {
                 return Ok(None);
             }
         }
-        refuse_what_is_there(node, target, &entries, is_metadata)?;
-        let whole = entries.is_empty() && !is_mount_point(target)?;
-        Ok(Some(Staged {
+        check_unoccupied(node, target, &entries, is_metadata)?;
+        let rename_directory = entries.is_empty() && !is_mount_point(target)?;
+        Ok(Some(StagedDirectory {
             target: target.to_owned(),
             identity,
-            whole,
+            rename_directory,
         }))
     }
 
@@ -75,23 +83,23 @@ impl Staged {
         &self.target
     }
 
-    /// Writes the directory: `fill` makes everything but the identity.
+    /// Formats the directory. `fill` writes everything except `meta.properties`.
     pub(super) fn write(
         self,
         fill: impl FnOnce(&Path) -> Result<(), FormatError>,
     ) -> Result<(), FormatError> {
-        let staging = if self.whole {
-            sibling(&self.target, PARTIAL)
+        let staging = if self.rename_directory {
+            sibling(&self.target, STAGING_NAME)
         } else {
-            self.target.join(PARTIAL)
+            self.target.join(STAGING_NAME)
         };
-        let written = self.write_staged(&staging, fill);
-        if written.is_err()
+        let result = self.write_staged(&staging, fill);
+        if result.is_err()
             && let Err(error) = remove_all(&staging)
         {
-            tracing::warn!(%error, "what was begun is left behind; the next attempt removes it");
+            tracing::warn!(%error, "Failed to remove staging directory; the next attempt will remove it");
         }
-        written
+        result
     }
 
     fn write_staged(
@@ -102,14 +110,14 @@ impl Staged {
         private::create_directory(staging)?;
         fill(staging)?;
         write_new(&staging.join(META_PROPERTIES), self.identity.encode().as_bytes())?;
-        give_tree(staging, &self.target)?;
+        copy_owner_recursive(staging, &self.target)?;
         sync_tree(staging)?;
-        if self.whole {
+        if self.rename_directory {
             return Ok(rename(staging, &self.target)?);
         }
-        // A broker's own identity stays; prepare-broker is what changes it.
-        let aside = self.target.join(IDENTITY_ASIDE);
-        rename(&staging.join(META_PROPERTIES), &aside)?;
+        // Keep a broker's existing meta.properties: only `prepare-broker` changes it.
+        let staged_identity = self.target.join(STAGED_META_PROPERTIES);
+        rename(&staging.join(META_PROPERTIES), &staged_identity)?;
         for name in [METADATA_PARTITION, BOOTSTRAP_CHECKPOINT] {
             if staging.join(name).exists() {
                 rename(&staging.join(name), &self.target.join(name))?;
@@ -118,14 +126,14 @@ impl Staged {
         fs::remove_dir(staging).map_err(FileError::at(staging, "remove"))?;
         let identity = self.target.join(META_PROPERTIES);
         if identity.exists() {
-            fs::remove_file(&aside).map_err(FileError::at(&aside, "remove"))?;
+            fs::remove_file(&staged_identity).map_err(FileError::at(&staged_identity, "remove"))?;
             return Ok(sync_directory(&self.target)?);
         }
-        Ok(rename(&aside, &identity)?)
+        Ok(rename(&staged_identity, &identity)?)
     }
 }
 
-fn refuse_what_is_there(
+fn check_unoccupied(
     node: &NodeFormat,
     target: &Path,
     entries: &[String],
@@ -135,20 +143,20 @@ fn refuse_what_is_there(
         path: target.to_owned(),
         problem,
     };
-    if !node.beside_topics {
+    if !node.allow_topic_data {
         let foreign = entries.iter().find(|name| *name != "lost+found");
         return match foreign {
             None => Ok(()),
             Some(name) => Err(occupied(format!(
-                "is not empty (it holds {name}); move it away or choose another. If brokers have run with a metadata log in it, \
-                 keep it: it is the cluster's metadata"
+                "directory is not empty (it contains {name}); move it or choose another directory. If \
+                 brokers have run with a metadata log in it, keep it: it is the cluster's metadata"
             ))),
         };
     }
     if is_metadata && let Some(name) = entries.iter().find(|name| *name == METADATA_PARTITION) {
         return Err(occupied(format!(
-            "holds {name} of an earlier attempt; move it away, unless brokers have run with it: then it is the cluster's \
-             metadata, and the cluster must not be migrated again"
+            "directory contains {name} from an earlier attempt; move it away. If brokers have run with it, \
+             keep it and do not migrate again: it is the cluster's metadata"
         )));
     }
     let Some(identity) = read_identity(target)? else {
@@ -160,7 +168,7 @@ fn refuse_what_is_there(
         .is_none_or(|cluster_id| *cluster_id == node.cluster_id);
     if identity.node_id != Some(node.node_id) || !same_cluster {
         return Err(occupied(
-            "belongs to another node or cluster, as its meta.properties says".to_owned(),
+            "directory belongs to another node or cluster according to its meta.properties".to_owned(),
         ));
     }
     Ok(())
@@ -178,7 +186,7 @@ fn read_identity(directory: &Path) -> Result<Option<MetaProperties>, FormatError
     }
 }
 
-/// Names in a directory, sorted; none if it does not exist.
+/// Returns the sorted names in a directory, or an empty list if it does not exist.
 fn entries(directory: &Path) -> Result<Vec<String>, FormatError> {
     let listing = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -196,13 +204,13 @@ fn is_mount_point(directory: &Path) -> Result<bool, FormatError> {
     let device = |path: &Path| match fs::metadata(path) {
         Ok(metadata) => Ok(Some(metadata.dev())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(FileError::at(path, "look at")(error)),
+        Err(error) => Err(FileError::at(path, "stat")(error)),
     };
     let parent = directory.parent().filter(|parent| !parent.as_os_str().is_empty());
-    let Some(own) = device(directory)? else {
+    let Some(directory_device) = device(directory)? else {
         return Ok(false);
     };
-    Ok(device(parent.unwrap_or(Path::new(".")))? != Some(own))
+    Ok(device(parent.unwrap_or(Path::new(".")))? != Some(directory_device))
 }
 
 fn remove_all(path: &Path) -> Result<(), FormatError> {
@@ -219,7 +227,7 @@ fn remove_all(path: &Path) -> Result<(), FormatError> {
     }
 }
 
-/// Makes the entries of a directory and of those below it durable; their files are synced already.
+/// Syncs a directory and its subdirectories. The files are already synced.
 fn sync_tree(directory: &Path) -> Result<(), FormatError> {
     for name in entries(directory)? {
         let path = directory.join(name);

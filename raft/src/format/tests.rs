@@ -1,4 +1,4 @@
-//! What formatting writes, refuses and leaves behind.
+//! Tests for formatting log directories.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,16 +14,16 @@ fn node(root: &Path) -> NodeFormat {
         cluster_id: "cluster".to_owned(),
         metadata_log_dir: data.clone(),
         log_dirs: vec![(data, Uuid::from_u128(0x77))],
-        beside_topics: false,
+        allow_topic_data: false,
         voters: VoterSet::Static(vec![NodeId(3000)]),
         timestamp: Timestamp(1_700_000_000_000),
         bootstrap: vec![b"feature".to_vec()],
     }
 }
 
-fn node_beside(root: &Path, beside_topics: bool) -> NodeFormat {
+fn node_with_topics(root: &Path, allow_topic_data: bool) -> NodeFormat {
     NodeFormat {
-        beside_topics,
+        allow_topic_data,
         ..node(root)
     }
 }
@@ -34,7 +34,7 @@ fn records() -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Every file below a directory with its content.
+/// Returns the content of every file below a directory.
 fn tree(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(directory).unwrap() {
@@ -49,7 +49,7 @@ fn tree(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
-fn a_snapshot_is_named_after_its_records_and_read_back_whole() {
+fn snapshot_is_named_by_record_count_and_reads_back() {
     let root = tempfile::tempdir().unwrap();
     let node = node(root.path());
     let snapshot = format_with_snapshot(&node, &mut records().into_iter()).unwrap();
@@ -63,7 +63,7 @@ fn a_snapshot_is_named_after_its_records_and_read_back_whole() {
     assert_eq!(
         names,
         [
-            // The minute of the node's timestamp.
+            // The epoch is the node's timestamp in minutes.
             "00000000000000003000-0028333333.checkpoint",
             "00000000000000003000.log",
             "partition.metadata",
@@ -73,7 +73,7 @@ fn a_snapshot_is_named_after_its_records_and_read_back_whole() {
     let mut read = Vec::new();
     BatchFile::open(&partition.join(&names[0]))
         .unwrap()
-        .for_each_of_checkpoint(|_, entry| {
+        .for_each_in_snapshot(|_, entry| {
             if let Entry::Data(value) = entry {
                 read.push(value.to_vec());
             }
@@ -84,29 +84,29 @@ fn a_snapshot_is_named_after_its_records_and_read_back_whole() {
 }
 
 #[test]
-fn a_checkpoint_cut_anywhere_is_noticed() {
+fn truncated_snapshot_is_detected() {
     let root = tempfile::tempdir().unwrap();
     let node = node(root.path());
     let snapshot = format_with_snapshot(&node, &mut records().into_iter()).unwrap();
     let path = node
         .metadata_log_dir
         .join("__cluster_metadata-0")
-        .join(file_names::checkpoint(snapshot.id));
-    let whole = fs::read(&path).unwrap();
-    for end in (0..whole.len())
+        .join(file_names::snapshot(snapshot.id));
+    let content = fs::read(&path).unwrap();
+    for end in (0..content.len())
         .step_by(997)
-        .chain(whole.len() - 100..whole.len())
+        .chain(content.len() - 100..content.len())
     {
-        fs::write(&path, &whole[..end]).unwrap();
+        fs::write(&path, &content[..end]).unwrap();
         let read = BatchFile::open(&path)
             .unwrap()
-            .for_each_of_checkpoint(|_, _| Ok::<_, ReadError>(()));
-        assert!(read.is_err(), "cut at {end}");
+            .for_each_in_snapshot(|_, _| Ok::<_, ReadError>(()));
+        assert!(read.is_err(), "truncated at {end}");
     }
 }
 
 #[test]
-fn the_same_input_gives_the_same_bytes() {
+fn formatting_is_deterministic() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     for root in [&one, &two] {
         format_with_snapshot(&node(root.path()), &mut records().into_iter()).unwrap();
@@ -116,7 +116,7 @@ fn the_same_input_gives_the_same_bytes() {
 }
 
 #[test]
-fn a_directory_that_holds_anything_is_refused_and_left_alone() {
+fn non_empty_directory_is_rejected_and_unchanged() {
     let root = tempfile::tempdir().unwrap();
     let node = node(root.path());
     fs::create_dir(&node.metadata_log_dir).unwrap();
@@ -124,14 +124,14 @@ fn a_directory_that_holds_anything_is_refused_and_left_alone() {
     let before = tree(root.path());
     let error = format_with_snapshot(&node, &mut records().into_iter()).unwrap_err();
     assert!(
-        error.to_string().contains("is not empty (it holds something)"),
+        error.to_string().contains("is not empty (it contains something)"),
         "{error}"
     );
     assert_eq!(tree(root.path()), before);
 }
 
 #[test]
-fn a_formatted_directory_is_refused() {
+fn formatted_directory_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     let node = node(root.path());
     format_with_snapshot(&node, &mut records().into_iter()).unwrap();
@@ -140,9 +140,9 @@ fn a_formatted_directory_is_refused() {
 }
 
 #[test]
-fn beside_topics_the_brokers_files_stay_as_they_are() {
+fn existing_broker_files_are_unchanged() {
     let root = tempfile::tempdir().unwrap();
-    let node = node_beside(root.path(), true);
+    let node = node_with_topics(root.path(), true);
     let data = &node.metadata_log_dir;
     fs::create_dir_all(data.join("orders-0")).unwrap();
     fs::write(data.join("orders-0/00000000000000000000.log"), "messages").unwrap();
@@ -159,18 +159,18 @@ fn beside_topics_the_brokers_files_stay_as_they_are() {
 }
 
 #[test]
-fn what_is_written_into_a_directory_is_for_those_whom_it_was_made_for() {
+fn new_files_get_the_owner_of_the_directory() {
     for inside in [false, true] {
         let root = tempfile::tempdir().unwrap();
-        let node = node_beside(root.path(), inside);
+        let node = node_with_topics(root.path(), inside);
         let data = &node.metadata_log_dir;
         fs::create_dir(data).unwrap();
         if inside {
             fs::create_dir(data.join("orders-0")).unwrap();
         }
         fs::set_permissions(data, fs::Permissions::from_mode(0o700)).unwrap();
-        // Only the superuser can write for somebody else.
-        let _as_somebody = chown(data, Some(4711), Some(4711));
+        // This succeeds only when the test runs as root.
+        let _chown_result = chown(data, Some(4711), Some(4711));
         let owner = fs::metadata(data).unwrap().uid();
 
         format_with_snapshot(&node, &mut records().into_iter()).unwrap();
@@ -188,9 +188,9 @@ fn what_is_written_into_a_directory_is_for_those_whom_it_was_made_for() {
 }
 
 #[test]
-fn another_nodes_directory_is_refused() {
+fn directory_of_another_node_is_rejected() {
     let root = tempfile::tempdir().unwrap();
-    let node = node_beside(root.path(), true);
+    let node = node_with_topics(root.path(), true);
     fs::create_dir_all(&node.metadata_log_dir).unwrap();
     fs::write(
         node.metadata_log_dir.join("meta.properties"),
@@ -202,10 +202,10 @@ fn another_nodes_directory_is_refused() {
 }
 
 #[test]
-fn what_a_killed_attempt_left_is_removed_by_the_next_one() {
+fn partial_output_of_interrupted_attempt_is_removed() {
     for inside in [false, true] {
         let root = tempfile::tempdir().unwrap();
-        let node = node_beside(root.path(), inside);
+        let node = node_with_topics(root.path(), inside);
         let data = &node.metadata_log_dir;
         let partial = if inside {
             data.join(".kraft-bridge-partial")
@@ -221,7 +221,7 @@ fn what_a_killed_attempt_left_is_removed_by_the_next_one() {
 }
 
 #[test]
-fn an_empty_snapshot_is_refused_and_nothing_is_left() {
+fn empty_snapshot_is_rejected_and_leaves_no_files() {
     let root = tempfile::tempdir().unwrap();
     let error = format_with_snapshot(&node(root.path()), &mut std::iter::empty()).unwrap_err();
     assert!(matches!(error, FormatError::NoRecords));
@@ -229,7 +229,7 @@ fn an_empty_snapshot_is_refused_and_nothing_is_left() {
 }
 
 #[test]
-fn a_new_cluster_with_voters_in_the_log_gets_a_checkpoint_of_nothing_but_voters() {
+fn new_dynamic_quorum_gets_a_voters_only_snapshot() {
     let root = tempfile::tempdir().unwrap();
     let voter = Voter {
         voter_id: NodeId(3000),

@@ -1,28 +1,28 @@
-//! How the log grows, becomes durable, and shrinks.
+//! Appending to, flushing and truncating the log.
 
 use std::sync::Arc;
 
 use kraft_bridge_protocol::batch::{BATCH_BYTES_MAX, Batch, BatchBuilder, BatchError, BatchHeader};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 
-use super::error::{LogError, Unsound};
+use super::error::{CorruptionError, LogError};
 use super::io::DiskFile;
-use super::segment::{Segment, continuing};
+use super::segment::{Segment, decode_next_batch};
 use super::{EpochHistory, Log};
 use crate::storage::atomic_file::FileError;
 
-/// What was appended.
+/// The result of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Appended {
+pub struct AppendInfo {
     /// Offset of the first record.
     pub base_offset: Offset,
-    /// Offset behind the last one.
+    /// Offset after the last record.
     pub end_offset: Offset,
-    /// Bytes, of whole batches.
+    /// Total size of the appended batches in bytes.
     pub bytes: usize,
 }
 
-/// The part of a flush that waits for the disk; may be done by another thread while the log goes on.
+/// The blocking part of a flush. It can run on another thread while appends continue.
 #[derive(Debug)]
 pub struct Flush {
     file: Arc<dyn DiskFile>,
@@ -30,41 +30,41 @@ pub struct Flush {
     truncations: u64,
 }
 
-/// A flush that was done, for [`Log::finish_flush`].
+/// The result of a flush, to be passed to [`Log::finish_flush`].
 #[derive(Debug)]
-pub struct Flushed {
+pub struct FlushResult {
     end: Offset,
     truncations: u64,
-    outcome: Result<(), FileError>,
+    result: Result<(), FileError>,
 }
 
 impl Flush {
-    /// Waits until the disk has what was appended before the flush began.
-    pub fn perform(self) -> Flushed {
-        Flushed {
+    /// Blocks until everything appended before the flush began is on disk.
+    pub fn perform(self) -> FlushResult {
+        FlushResult {
             end: self.end,
             truncations: self.truncations,
-            outcome: self.file.sync(),
+            result: self.file.sync(),
         }
     }
 }
 
 impl Log {
-    /// Appends one batch as leader: the records pushed so far, at the log's end, stamped with the epoch.
+    /// Appends `records` as one batch at the log end offset, as the leader of `epoch`.
     ///
-    /// The epoch must be in the election state on disk before.
+    /// The epoch must already be persisted in the election state.
     ///
     /// # Errors
     ///
-    /// [`LogError::Refused`] when the batch is longer than the quorum carries, or its epoch out of order:
-    /// nothing was written then. [`LogError::File`], [`LogError::Broken`].
+    /// [`LogError::InvalidBatch`] if the batch is too large or its epoch is out of order, in which case
+    /// nothing is written; [`LogError::File`], [`LogError::Failed`].
     pub fn append(
         &mut self,
         records: &mut BatchBuilder,
         epoch: Epoch,
         timestamp: Timestamp,
         control: bool,
-    ) -> Result<Appended, LogError> {
+    ) -> Result<AppendInfo, LogError> {
         let bytes = records.finish(BatchHeader {
             base_offset: self.end_offset(),
             epoch,
@@ -74,21 +74,21 @@ impl Log {
         self.append_fetched(&bytes)
     }
 
-    /// Appends batches as a leader sent them, offsets and epochs as they are. A last batch that is cut off is
-    /// left out.
+    /// Appends batches fetched from the leader, keeping their offsets and epochs. Ignores an incomplete last
+    /// batch.
     ///
     /// # Errors
     ///
-    /// [`LogError::Refused`] when a batch is unsound or does not continue the log: nothing was written then.
-    /// [`LogError::File`], [`LogError::Broken`].
-    pub fn append_fetched(&mut self, bytes: &[u8]) -> Result<Appended, LogError> {
+    /// [`LogError::InvalidBatch`] if a batch is corrupt or does not continue the log, in which case nothing
+    /// is written; [`LogError::File`], [`LogError::Failed`].
+    pub fn append_fetched(&mut self, bytes: &[u8]) -> Result<AppendInfo, LogError> {
         let base_offset = self.end_offset();
-        let batches = self.check(bytes)?;
+        let batches = self.validate_batches(bytes)?;
         let length = batches.iter().map(Batch::length).sum();
-        self.change(|log| {
+        self.mutate(|log| {
             log.write_rolling(&bytes[..length], &batches)
-                .inspect_err(|_| log.give_up_tail())?;
-            Ok(Appended {
+                .inspect_err(|_| log.discard_unsynced())?;
+            Ok(AppendInfo {
                 base_offset,
                 end_offset: log.end_offset(),
                 bytes: length,
@@ -96,55 +96,55 @@ impl Log {
         })
     }
 
-    /// Writes batches, which lie back to back in `bytes`, into as many segments as they take.
+    /// Writes the batches, which are contiguous in `bytes`, and rolls segments as needed.
     fn write_rolling(&mut self, mut bytes: &[u8], mut batches: &[Batch<'_>]) -> Result<(), FileError> {
         while let [first, ..] = batches {
             if self.needs_roll(first) {
                 self.roll()?;
             }
-            let (run, later) = batches.split_at(self.fitting(batches));
+            let (run, remaining) = batches.split_at(self.count_fitting(batches));
             let length = run.iter().map(Batch::length).sum();
             self.write(&bytes[..length], run)?;
-            (bytes, batches) = (&bytes[length..], later);
+            (bytes, batches) = (&bytes[length..], remaining);
         }
         Ok(())
     }
 
-    /// The whole batches in `bytes`, each continuing what comes before.
-    fn check<'a>(&self, bytes: &'a [u8]) -> Result<Vec<Batch<'a>>, LogError> {
+    /// Decodes the complete batches in `bytes` and checks that they continue the log.
+    fn validate_batches<'a>(&self, bytes: &'a [u8]) -> Result<Vec<Batch<'a>>, LogError> {
         let mut batches = Vec::new();
         let OffsetAndEpoch {
-            epoch: mut least,
+            epoch: mut min_epoch,
             offset: mut expected,
         } = self.end();
-        let most = self.epoch_max();
+        let max_epoch = self.epoch_max();
         let mut rest = bytes;
         while !rest.is_empty() {
-            let batch = match continuing(rest, expected, least, most) {
-                Err(Unsound::Batch(BatchError::Truncated { .. })) if !batches.is_empty() => break,
+            let batch = match decode_next_batch(rest, expected, min_epoch, max_epoch) {
+                Err(CorruptionError::Batch(BatchError::Truncated { .. })) if !batches.is_empty() => break,
                 checked => checked,
             };
-            let refused = |problem| LogError::Refused {
+            let reject = |problem| LogError::InvalidBatch {
                 offset: expected,
                 problem,
             };
-            let batch = batch.map_err(refused)?;
+            let batch = batch.map_err(reject)?;
             if batch.length() > BATCH_BYTES_MAX {
-                return Err(refused(Unsound::TooLong(batch.length())));
+                return Err(reject(CorruptionError::TooLong(batch.length())));
             }
             rest = &rest[batch.length()..];
-            (expected, least) = (batch.end_offset(), batch.header.epoch);
+            (expected, min_epoch) = (batch.end_offset(), batch.header.epoch);
             batches.push(batch);
         }
         Ok(batches)
     }
 
-    /// The epoch that the node has reached: no batch can be of a later one.
+    /// Returns the highest epoch that a batch may have: the node's current epoch.
     fn epoch_max(&self) -> Epoch {
         self.epoch().unwrap_or(Epoch(i32::MAX))
     }
 
-    /// Whether the active segment holds something already and does not take this batch.
+    /// Returns true if the active segment is not empty and `batch` would exceed its limits.
     fn needs_roll(&self, batch: &Batch<'_>) -> bool {
         let active = self.active();
         let Some(first) = active.first_timestamp else {
@@ -153,8 +153,8 @@ impl Log {
         !self.fits(active.length + batch.length() as u64, first, batch)
     }
 
-    /// How many of the batches, the first of which the active segment takes, go there with one write.
-    fn fitting(&self, batches: &[Batch<'_>]) -> usize {
+    /// Returns how many of `batches` fit in the active segment. The first is assumed to fit.
+    fn count_fitting(&self, batches: &[Batch<'_>]) -> usize {
         let mut length = self.active().length;
         let first = self
             .active()
@@ -167,18 +167,18 @@ impl Log {
         batches.iter().take_while(fits).count().max(1)
     }
 
-    /// Whether the active segment may be so long, with this batch as its last.
+    /// Returns true if the active segment is within its limits at `length` bytes, ending with `last`.
     fn fits(&self, length: u64, first: Timestamp, last: &Batch<'_>) -> bool {
         let age = last.header.timestamp.0.saturating_sub(first.0);
-        // The indexes hold offsets relative to the base in 32 bits.
-        let reach = last.end_offset().0 - self.active().base.0;
+        // The indexes store offsets relative to the base offset in 32 bits.
+        let relative_end = last.end_offset().0 - self.active().base.0;
         length <= u64::from(self.config.segment_bytes)
             && age <= self.config.segment_ms
-            && reach <= i64::from(i32::MAX)
+            && relative_end <= i64::from(i32::MAX)
     }
 
     fn write(&mut self, bytes: &[u8], batches: &[Batch<'_>]) -> Result<(), FileError> {
-        let active = self.segments.last_mut().expect("there is always a segment");
+        let active = self.segments.last_mut().expect("the log always has a segment");
         active.append(bytes, batches)?;
         let mut new_epoch = false;
         for batch in batches {
@@ -187,9 +187,9 @@ impl Log {
         if new_epoch { self.write_epochs() } else { Ok(()) }
     }
 
-    /// Ends the active segment, durably, and begins the next.
+    /// Syncs and closes the active segment and creates the next one.
     fn roll(&mut self) -> Result<(), FileError> {
-        self.active().cut_tail()?;
+        self.active().trim()?;
         self.durable_end = self.end_offset();
         self.record_durable_end()?;
         self.active().write_indexes(&*self.disk)?;
@@ -198,7 +198,7 @@ impl Log {
         Ok(())
     }
 
-    /// Begins to make everything appended so far durable: one wait for as many batches as have gathered.
+    /// Starts a flush of everything appended so far, so that one sync covers all pending batches.
     pub fn begin_flush(&self) -> Flush {
         Flush {
             file: self.active().file(),
@@ -207,15 +207,15 @@ impl Log {
         }
     }
 
-    /// Takes note of a flush; returns what is durable now.
+    /// Applies the result of a flush and returns the new durable end offset.
     ///
     /// # Errors
     ///
-    /// [`LogError::File`] when the disk failed: the log takes nothing more then. [`LogError::Broken`] if it
-    /// did before.
-    pub fn finish_flush(&mut self, flushed: Flushed) -> Result<Offset, LogError> {
-        self.change(|log| {
-            flushed.outcome.inspect_err(|_| log.give_up_tail())?;
+    /// [`LogError::File`] if the sync failed, after which the log rejects all writes; [`LogError::Failed`]
+    /// after an earlier failure.
+    pub fn finish_flush(&mut self, flushed: FlushResult) -> Result<Offset, LogError> {
+        self.mutate(|log| {
+            flushed.result.inspect_err(|_| log.discard_unsynced())?;
             if flushed.truncations == log.truncations {
                 log.durable_end = log.durable_end.max(flushed.end);
                 log.record_durable_end()?;
@@ -224,11 +224,11 @@ impl Log {
         })
     }
 
-    /// Cuts off what is not durable after a write or sync failed, so that a restart does not take it for what
-    /// is on disk: the system may go on showing bytes that it failed to write.
-    fn give_up_tail(&self) {
-        if let Err(error) = self.active().cut(self.durable_end) {
-            tracing::warn!(%error, "records that nobody was told of are left behind the failed write");
+    /// Truncates unsynced records after a failed write or sync. The page cache may still return bytes that
+    /// were never written, and a restart would treat them as durable.
+    fn discard_unsynced(&self) {
+        if let Err(error) = self.active().truncate_file(self.durable_end) {
+            tracing::warn!(%error, "Failed to truncate unacknowledged records after a write error");
         }
     }
 
@@ -236,26 +236,27 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// As [`Log::finish_flush`].
+    /// As for [`Log::finish_flush`].
     pub fn flush(&mut self) -> Result<Offset, LogError> {
         let flushed = self.begin_flush().perform();
         self.finish_flush(flushed)
     }
 
-    /// Cuts the log so that it ends at or before `end`, durably: a batch that holds `end` goes as a whole.
-    /// Returns the new end.
+    /// Durably truncates the log to `end`, or to the start of the batch that contains `end`. Returns the new
+    /// log end offset.
     ///
     /// # Errors
     ///
-    /// [`LogError::BelowHighWatermark`] when committed records would go, [`LogError::OutOfRange`] when the
-    /// log starts later: nothing was cut then. [`LogError::File`], [`LogError::Broken`].
+    /// [`LogError::BelowHighWatermark`] if committed records would be removed and [`LogError::OutOfRange`] if
+    /// `end` is below the log start offset; both leave the log unchanged. [`LogError::File`],
+    /// [`LogError::Failed`].
     pub fn truncate(&mut self, end: Offset) -> Result<Offset, LogError> {
         if end >= self.end_offset() {
             return Ok(self.end_offset());
         }
         self.check_range(end)?;
-        let kept = self.segment_of(end);
-        let offset = self.segments[kept].end_if_cut(end)?;
+        let kept = self.segment_index(end);
+        let offset = self.segments[kept].end_after_truncation(end)?;
         let high_watermark = self.high_watermark;
         if offset < high_watermark && !mutant!(CutsCommitted) {
             return Err(LogError::BelowHighWatermark {
@@ -263,10 +264,10 @@ impl Log {
                 high_watermark,
             });
         }
-        self.change(|log| {
+        self.mutate(|log| {
             log.truncations += 1;
             log.lower_durable_end(offset)?;
-            // Newest first and each durably: what is left is a prefix whenever this stops.
+            // Delete newest first and sync each deletion, so that a crash leaves a prefix.
             while log.segments.len() > kept + 1 {
                 log.active().remove(&*log.disk)?;
                 log.segments.pop();
@@ -278,22 +279,21 @@ impl Log {
         })
     }
 
-    /// Throws the whole log away, durably, because a checkpoint in service stands for more: it goes on at the
-    /// checkpoint's end.
+    /// Durably deletes all segments and restarts the log at the end offset of a snapshot that is ahead of it.
     ///
     /// # Errors
     ///
-    /// [`LogError::Checkpoint`] when there is no such checkpoint, or the log reaches it: nothing was removed
-    /// then. [`LogError::File`], [`LogError::Broken`].
-    pub fn truncate_to_checkpoint(&mut self, id: OffsetAndEpoch) -> Result<(), LogError> {
-        let refused = |problem| Err(LogError::Checkpoint { id, problem });
-        if self.checkpoints.get(id).is_none() {
-            return refused("there is none of this id");
+    /// [`LogError::Snapshot`] if the snapshot does not exist or is not ahead of the log, in which case
+    /// nothing is deleted; [`LogError::File`], [`LogError::Failed`].
+    pub fn truncate_to_snapshot(&mut self, id: OffsetAndEpoch) -> Result<(), LogError> {
+        let reject = |problem| Err(LogError::Snapshot { id, problem });
+        if self.snapshots.get(id).is_none() {
+            return reject("not found");
         }
         if !is_ahead(id, &self.epochs, self.end_offset()) {
-            return refused("the log reaches beyond it");
+            return reject("it is not ahead of the log");
         }
-        self.change(|log| {
+        self.mutate(|log| {
             log.truncations += 1;
             log.lower_durable_end(id.offset)?;
             for segment in log.segments.iter().rev() {
@@ -302,7 +302,7 @@ impl Log {
             log.segments = vec![Segment::create(&*log.disk, id.offset)?];
             log.epochs = EpochHistory::default();
             log.write_epochs()?;
-            log.checkpoints.remove_below(&*log.disk, id.offset)?;
+            log.snapshots.remove_below(&*log.disk, id.offset)?;
             log.disk.sync()?;
             log.start_offset = id.offset;
             log.durable_end = id.offset;
@@ -311,32 +311,32 @@ impl Log {
         })
     }
 
-    /// Gives up that records from `end` on are durable, before they are cut off.
+    /// Lowers the persisted durable end offset to `end`. Must precede a truncation.
     fn lower_durable_end(&mut self, end: Offset) -> Result<(), FileError> {
         if end < self.durable_end {
             self.durable_end = end;
-            self.durable_end_file.replace(end, self.joined_epoch())?;
+            self.durable_end_file.replace(end, self.appended_epoch())?;
         }
         Ok(())
     }
 
-    /// Ends the log as a JVM would find it after a clean stop: flushed, with the indexes of the last segment too.
+    /// Flushes the log and writes the active segment's indexes, as Apache Kafka does on a clean shutdown.
     ///
     /// # Errors
     ///
-    /// [`LogError::File`], [`LogError::Broken`].
+    /// [`LogError::File`], [`LogError::Failed`].
     pub fn close(mut self) -> Result<(), LogError> {
         self.flush()?;
-        self.change(|log| {
-            log.active().cut_tail()?;
+        self.mutate(|log| {
+            log.active().trim()?;
             Ok(log.active().write_indexes(&*log.disk)?)
         })?;
         Ok(self.disk.sync()?)
     }
 }
 
-/// Whether a checkpoint stands for more than a log with these epochs and this end.
-pub(super) fn is_ahead(checkpoint: OffsetAndEpoch, epochs: &EpochHistory, end: Offset) -> bool {
+/// Returns true if `snapshot` is ahead of a log with these epochs and this end offset.
+pub(super) fn is_ahead(snapshot: OffsetAndEpoch, epochs: &EpochHistory, end: Offset) -> bool {
     let epoch = epochs.last().unwrap_or(Epoch(0));
-    checkpoint > OffsetAndEpoch { epoch, offset: end }
+    snapshot > OffsetAndEpoch { epoch, offset: end }
 }

@@ -1,21 +1,24 @@
-//! `durable-end`: up to where the log was on disk, so that a start can tell damage from an interrupted write; and up to where it was
-//! known to be committed, so that no leader has that cut off after a start.
+//! `durable-end`: the last synced offset and the last known high watermark. Recovery uses the first to
+//! distinguish corruption from a torn write, and the second to protect committed records from truncation
+//! after a restart.
 //!
 //! ```text
-//! offset       20 characters    all below it was synced
-//! epoch        11 characters    of the election state at that time, -1 if the log had no record of it yet
+//! offset       20 characters    end offset of the synced records
+//! epoch        11 characters    current epoch, or -1 if the log had no record of it yet
 //! the same line again
-//! another note of the same form
-//! two more whose offset is the high watermark
+//! a second slot in the same format
+//! two more slots whose offset is the high watermark
 //! ```
 //!
-//! One note is written after each flush, the other after the next, so that a power cut that tears the one leaves
-//! the other; of two that are whole the higher end counts. They are not synced, so that a flush does not wait
-//! twice: what a killed process wrote is there, after a power cut an older end may be. Either way no more is
-//! claimed than holds, because before records are cut off both are lowered and synced; those of the high watermark need not be,
-//! below which nothing is cut off. A note whose lines differ says nothing.
+//! Flushes write the two slots alternately, so a power failure that tears one leaves the other. If both are
+//! valid, the higher offset wins. A slot whose lines differ is ignored.
 //!
-//! A JVM does not know the file, and may append and cut: [`Noted::known`] tells what it still says then.
+//! The slots are not synced, so that a flush needs only one sync. They survive a process crash but may be
+//! stale after a power failure. They never overstate, because both are lowered and synced before a
+//! truncation. The high watermark slots need no lowering, because the log is never truncated below them.
+//!
+//! Apache Kafka ignores this file and may append or truncate. See [`OffsetMark::valid_offset`] for what
+//! remains valid then.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -25,72 +28,73 @@ use kraft_bridge_protocol::{Epoch, Offset};
 use super::io::{self, Disk, DiskFile};
 use crate::storage::atomic_file::FileError;
 
-/// Name of the file, which means nothing to a JVM.
-pub(super) const NAME: &str = "durable-end";
+/// Name of the file. Apache Kafka ignores it.
+pub(super) const FILE_NAME: &str = "durable-end";
 
-/// Length of a note in bytes.
-const NOTE_BYTES: usize = 66;
+/// Size of a slot in bytes.
+const SLOT_BYTES: usize = 66;
 
-/// What the file says.
+/// The content of the file.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Notes {
-    /// Of the durable end.
-    pub(super) durable: Option<Noted>,
-    /// Of the high watermark.
-    pub(super) committed: Option<Noted>,
+pub(super) struct OffsetMarks {
+    /// The durable end offset, or `None` if neither slot is valid.
+    pub(super) durable: Option<OffsetMark>,
+    /// The high watermark, or `None` if neither slot is valid.
+    pub(super) committed: Option<OffsetMark>,
 }
 
-impl Notes {
-    /// Reads the file, if there is one.
-    pub(super) fn read(disk: &dyn Disk) -> Result<Notes, FileError> {
-        let content = io::read(disk, NAME)?.unwrap_or_default();
-        let (durable, committed) = content.split_at(content.len().min(2 * NOTE_BYTES));
-        Ok(Notes {
+impl OffsetMarks {
+    /// Reads the file. A missing file yields no marks.
+    pub(super) fn read(disk: &dyn Disk) -> Result<OffsetMarks, FileError> {
+        let content = io::read(disk, FILE_NAME)?.unwrap_or_default();
+        let (durable, committed) = content.split_at(content.len().min(2 * SLOT_BYTES));
+        Ok(OffsetMarks {
             durable: highest(durable),
             committed: highest(committed),
         })
     }
 }
 
-/// What two notes say.
+/// The offset and epoch stored in a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Noted {
+pub(super) struct OffsetMark {
     end: Offset,
     epoch: Option<Epoch>,
 }
 
-impl Noted {
-    /// All below was on disk, or committed. A log that was closed, by a JVM or this one, may have been cut since by a JVM, but
-    /// not while it stayed in an epoch of which it had records.
-    pub(super) fn known(self, is_closed: bool, epoch: Option<Epoch>) -> Option<Offset> {
+impl OffsetMark {
+    /// Returns the offset if it is still valid. After a clean shutdown Apache Kafka may have truncated the
+    /// log, unless the node is still in an epoch of which it had records.
+    pub(super) fn valid_offset(self, is_closed: bool, epoch: Option<Epoch>) -> Option<Offset> {
         (!is_closed || self.epoch == epoch).then_some(self.end)
     }
 
-    /// Nothing behind was told of, because only this log has appended since.
-    pub(super) fn untold_from(self, is_closed: bool) -> Option<Offset> {
+    /// Returns the offset from which no record was acknowledged, or `None` if Apache Kafka may have appended
+    /// since.
+    pub(super) fn unacknowledged_from(self, is_closed: bool) -> Option<Offset> {
         (!is_closed).then_some(self.end)
     }
 }
 
-/// The file, open.
+/// The open `durable-end` file.
 #[derive(Debug)]
-pub(super) struct DurableEnd {
+pub(super) struct DurableEndFile {
     file: Arc<dyn DiskFile>,
-    /// Where the next note goes.
+    /// Byte position of the next slot to write.
     position: usize,
 }
 
-impl DurableEnd {
-    /// Opens the file, or makes one that says nothing yet.
-    pub(super) fn open(disk: &dyn Disk) -> Result<DurableEnd, FileError> {
-        let file = match disk.open(NAME) {
-            Err(error) if error.source.kind() == ErrorKind::NotFound => disk.create(NAME)?,
+impl DurableEndFile {
+    /// Opens the file, or creates an empty one.
+    pub(super) fn open(disk: &dyn Disk) -> Result<DurableEndFile, FileError> {
+        let file = match disk.open(FILE_NAME) {
+            Err(error) if error.source.kind() == ErrorKind::NotFound => disk.create(FILE_NAME)?,
             opened => opened?,
         };
-        Ok(DurableEnd { file, position: 0 })
+        Ok(DurableEndFile { file, position: 0 })
     }
 
-    /// Takes note of what is durable and committed now.
+    /// Writes the current durable end offset and high watermark without syncing.
     pub(super) fn record(
         &mut self,
         end: Offset,
@@ -99,94 +103,96 @@ impl DurableEnd {
     ) -> Result<(), FileError> {
         let position = self.position as u64;
         self.file.write_at(position, encode(end, epoch).as_bytes())?;
-        let beyond = 2 * NOTE_BYTES as u64;
-        self.file
-            .write_at(beyond + position, encode(high_watermark, epoch).as_bytes())?;
-        self.position = NOTE_BYTES - self.position;
+        let committed_start = 2 * SLOT_BYTES as u64;
+        self.file.write_at(
+            committed_start + position,
+            encode(high_watermark, epoch).as_bytes(),
+        )?;
+        self.position = SLOT_BYTES - self.position;
         Ok(())
     }
 
-    /// The same, so that what was said before cannot come back: it would not hold any more.
+    /// Overwrites and syncs both durable end slots, so that a stale, higher offset cannot reappear.
     pub(super) fn replace(&self, end: Offset, epoch: Option<Epoch>) -> Result<(), FileError> {
-        let note = encode(end, epoch);
-        self.file.write_at(0, note.repeat(2).as_bytes())?;
+        let slot = encode(end, epoch);
+        self.file.write_at(0, slot.repeat(2).as_bytes())?;
         self.file.sync()
     }
 }
 
-/// What the notes say that are whole.
-fn highest(content: &[u8]) -> Option<Noted> {
-    content.chunks(NOTE_BYTES).take(2).filter_map(decode).max()
+/// Returns the highest valid mark in a pair of slots.
+fn highest(content: &[u8]) -> Option<OffsetMark> {
+    content.chunks(SLOT_BYTES).take(2).filter_map(decode).max()
 }
 
-/// Always as long, so that nothing of an earlier content is left.
+/// Encodes a slot at a fixed width, so that it fully overwrites the previous one.
 fn encode(end: Offset, epoch: Option<Epoch>) -> String {
     let line = format!("{:20} {:11}\n", end.0, epoch.map_or(-1, |epoch| epoch.0));
     line.repeat(2)
 }
 
-fn decode(content: &[u8]) -> Option<Noted> {
+fn decode(content: &[u8]) -> Option<OffsetMark> {
     let text = std::str::from_utf8(content).ok()?;
     let mut numbers = text.split_whitespace();
     let end = Offset(numbers.next()?.parse().ok()?);
     let epoch = numbers.next()?.parse().ok()?;
     let epoch = Some(Epoch(epoch)).filter(|epoch| epoch.0 >= 0);
-    (text == encode(end, epoch)).then_some(Noted { end, epoch })
+    (text == encode(end, epoch)).then_some(OffsetMark { end, epoch })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn noted(end: i64, epoch: i32) -> Noted {
-        Noted {
+    fn mark(end: i64, epoch: i32) -> OffsetMark {
+        OffsetMark {
             end: Offset(end),
             epoch: Some(Epoch(epoch)),
         }
     }
 
-    /// The file with these notes.
-    fn file(notes: [Noted; 2]) -> Vec<u8> {
-        notes
-            .map(|note| encode(note.end, note.epoch))
+    /// Encodes a file with these marks.
+    fn file(marks: [OffsetMark; 2]) -> Vec<u8> {
+        marks
+            .map(|slot| encode(slot.end, slot.epoch))
             .concat()
             .into_bytes()
     }
 
     #[test]
-    fn the_higher_of_two_notes_counts() {
-        let (lower, higher) = (noted(998, 7), noted(1000, 7));
+    fn higher_of_two_slots_wins() {
+        let (lower, higher) = (mark(998, 7), mark(1000, 7));
         assert_eq!(highest(&file([lower, higher])), Some(higher));
         assert_eq!(highest(&file([higher, lower])), Some(higher));
-        assert_eq!(highest(&file([noted(5, 8), noted(5, 7)])), Some(noted(5, 8)));
+        assert_eq!(highest(&file([mark(5, 8), mark(5, 7)])), Some(mark(5, 8)));
         assert_eq!(highest(b""), None);
     }
 
     #[test]
-    fn a_note_that_is_damaged_or_cut_anywhere_leaves_the_other() {
-        let (lower, higher) = (noted(1234, 7), noted(1235, 8));
-        let sound = file([lower, higher]);
-        assert_eq!(sound.len(), 2 * NOTE_BYTES);
-        for at in 0..sound.len() {
-            let left = if at < NOTE_BYTES { None } else { Some(lower) };
-            assert_eq!(highest(&sound[..at]), left, "cut at {at}");
-            let left = if at < NOTE_BYTES { higher } else { lower };
+    fn corrupt_or_truncated_slot_falls_back_to_the_other() {
+        let (lower, higher) = (mark(1234, 7), mark(1235, 8));
+        let valid = file([lower, higher]);
+        assert_eq!(valid.len(), 2 * SLOT_BYTES);
+        for index in 0..valid.len() {
+            let expected = if index < SLOT_BYTES { None } else { Some(lower) };
+            assert_eq!(highest(&valid[..index]), expected, "truncated at {index}");
+            let expected = if index < SLOT_BYTES { higher } else { lower };
             for bit in 0..8 {
-                let mut damaged = sound.clone();
-                damaged[at] ^= 1 << bit;
-                assert_eq!(highest(&damaged), Some(left), "byte {at}, bit {bit}");
+                let mut corrupt = valid.clone();
+                corrupt[index] ^= 1 << bit;
+                assert_eq!(highest(&corrupt), Some(expected), "byte {index}, bit {bit}");
             }
         }
     }
 
     #[test]
-    fn of_a_log_that_a_jvm_may_have_had_it_says_only_what_it_said_in_the_same_epoch() {
-        let noted = noted(5, 3);
+    fn mark_of_closed_log_is_valid_only_in_the_same_epoch() {
+        let mark = mark(5, 3);
         let (now, later) = (Some(Epoch(3)), Some(Epoch(4)));
-        assert_eq!(noted.known(false, later), Some(Offset(5)));
-        assert_eq!(noted.known(true, now), Some(Offset(5)));
-        assert_eq!(noted.known(true, later), None);
-        assert_eq!(noted.untold_from(false), Some(Offset(5)));
-        assert_eq!(noted.untold_from(true), None);
+        assert_eq!(mark.valid_offset(false, later), Some(Offset(5)));
+        assert_eq!(mark.valid_offset(true, now), Some(Offset(5)));
+        assert_eq!(mark.valid_offset(true, later), None);
+        assert_eq!(mark.unacknowledged_from(false), Some(Offset(5)));
+        assert_eq!(mark.unacknowledged_from(true), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Why the log did not do what it was asked.
+//! Errors of the log.
 
 use std::path::PathBuf;
 
@@ -8,148 +8,150 @@ use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 use crate::storage::atomic_file::FileError;
 use crate::storage::quorum_state::QuorumStateError;
 
-/// Why the log did not do what it was asked.
+/// An error from a log operation.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// The system failed. After a failed write or sync the log takes nothing more: stop the node and start it
-    /// again.
+    /// An I/O error. After a failed write or sync the log rejects all writes until the node restarts.
     #[error(transparent)]
     File(#[from] FileError),
     /// An earlier write or sync failed.
-    #[error("{}: an earlier write failed, so that nothing more is written; restart the node", path.display())]
-    Broken {
+    #[error("{}: the log is read-only because an earlier write failed; restart the node", path.display())]
+    Failed {
         /// The directory.
         path: PathBuf,
     },
-    /// A part of the log that was durable once is damaged.
+    /// Previously durable data is corrupt.
     #[error(
-        "{}, byte {position}, offset {offset}: {problem}; sound records follow, so this is no interrupted write: \
-         restore the directory, or empty it while a majority of the other voters runs, and the node fetches it anew",
+        "{}, byte {position}, offset {offset}: {problem}. Valid records follow, so this is corruption and \
+         not a torn write. Restore the directory, or empty it while a majority of the other voters is \
+         running so that the node fetches the log again",
         path.display()
     )]
-    Damaged {
+    Corrupt {
         /// The segment.
         path: PathBuf,
-        /// Where in it.
+        /// Byte position in the segment.
         position: u64,
-        /// Offset that should stand there.
+        /// Offset expected at that position.
         offset: Offset,
-        /// What is wrong.
-        problem: Unsound,
+        /// The corruption found.
+        problem: CorruptionError,
     },
-    /// Records that were on disk once are missing at the end of the log.
+    /// Previously durable records are missing from the end of the log.
     #[error(
-        "{}, byte {position}, offset {offset}: the log ends here or is unsound, but was on disk up to offset \
-         {durable_end}: restore the directory, or empty it while a majority of the other voters runs, and the node \
-         fetches it anew. If this is a copy that was made while the node ran, and no voter has more, delete durable-end beside the \
-         file: what came after the copy is lost",
+        "{}, byte {position}, offset {offset}: the log is truncated or corrupt here, but was synced up to \
+         offset {durable_end}. Restore the directory, or empty it while a majority of the other voters is \
+         running so that the node fetches the log again. If this is a copy taken from a running node and no \
+         voter has a longer log, delete durable-end in the same directory; records written after the copy \
+         are lost",
         path.display()
     )]
-    Lost {
+    RecordsLost {
         /// The last segment.
         path: PathBuf,
-        /// Where its sound part ends.
+        /// Byte position at which its valid part ends.
         position: u64,
-        /// Offset that should stand there.
+        /// Offset expected at that position.
         offset: Offset,
-        /// All below it was on disk, as `durable-end` tells.
+        /// The durable end offset according to `durable-end`.
         durable_end: Offset,
     },
-    /// Between two segments records are missing or doubled.
-    #[error("{}: begins at offset {found}, but the segment before ends at {expected}; a file was removed or added", path.display())]
+    /// Two consecutive segments have a gap or overlap.
+    #[error("{}: segment starts at offset {found}, but the previous one ends at {expected}; a file was removed \
+         or added", path.display())]
     Discontinuous {
         /// The later segment.
         path: PathBuf,
-        /// Where the one before ends.
+        /// End offset of the previous segment.
         expected: Offset,
-        /// Its base offset.
+        /// Base offset of the later segment.
         found: Offset,
     },
-    /// What lies before the log is in no checkpoint.
-    #[error("{}: the log begins at offset {start} and no checkpoint reaches it", path.display())]
+    /// No snapshot covers the records before the log start offset.
+    #[error("{}: the log starts at offset {start}, but no snapshot covers the records before it", path.display())]
     StartMissing {
         /// The directory.
         path: PathBuf,
         /// Base offset of the first segment.
         start: Offset,
     },
-    /// A small file of the directory is not what it should be.
+    /// An auxiliary file in the directory has invalid content.
     #[error("{}: {problem}", path.display())]
     Content {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// Description of the problem.
         problem: &'static str,
     },
-    /// `quorum-state` cannot be read: without it the node could vote twice in an epoch.
+    /// `quorum-state` is invalid. Without it the node could vote twice in an epoch.
     #[error("{}: {source}", path.display())]
     QuorumState {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The parse error.
         source: QuorumStateError,
     },
-    /// A checkpoint cannot be read or must not be written.
-    #[error("checkpoint {}-{}: {problem}", id.offset, id.epoch)]
-    Checkpoint {
-        /// Which.
+    /// A snapshot cannot be read or created.
+    #[error("snapshot {}-{}: {problem}", id.offset, id.epoch)]
+    Snapshot {
+        /// The snapshot id.
         id: OffsetAndEpoch,
-        /// What is wrong.
+        /// Description of the problem.
         problem: &'static str,
     },
-    /// Batches that do not continue the log; nothing was written.
-    #[error("batch at offset {offset} refused: {problem}")]
-    Refused {
+    /// A batch is invalid or does not continue the log. Nothing was written.
+    #[error("rejected batch at offset {offset}: {problem}")]
+    InvalidBatch {
         /// Offset that the log expected.
         offset: Offset,
-        /// What is wrong.
-        problem: Unsound,
+        /// The reason for the rejection.
+        problem: CorruptionError,
     },
-    /// Committed records must stay.
-    #[error("cutting the log at {offset} would drop records below the high watermark {high_watermark}")]
+    /// A truncation would remove committed records.
+    #[error("cannot truncate the log to offset {offset}, which is below the high watermark {high_watermark}")]
     BelowHighWatermark {
-        /// Where the log would have ended.
+        /// The log end offset that would have resulted.
         offset: Offset,
-        /// All below it is committed.
+        /// The current high watermark.
         high_watermark: Offset,
     },
-    /// The log does not hold this offset.
-    #[error("offset {offset} is not in the log, which holds {start} to {end}")]
+    /// The offset is outside the log.
+    #[error("offset {offset} is out of range: the log spans {start} to {end}")]
     OutOfRange {
-        /// Asked for.
+        /// The requested offset.
         offset: Offset,
-        /// Where the log starts.
+        /// The log start offset.
         start: Offset,
-        /// Where it ends.
+        /// The log end offset.
         end: Offset,
     },
 }
 
-/// Why bytes are not the next batch of the log.
+/// The reason why bytes are not a valid next batch of the log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unsound {
-    /// Not a sound batch.
+pub enum CorruptionError {
+    /// The batch is malformed.
     #[error(transparent)]
     Batch(#[from] BatchError),
-    /// A batch of other offsets.
-    #[error("the batch begins at offset {found}, expected {expected}")]
+    /// The batch has an unexpected base offset.
+    #[error("the batch starts at offset {found}, expected {expected}")]
     Offset {
-        /// End of what comes before.
+        /// End offset of the previous batch.
         expected: Offset,
-        /// As found.
+        /// Base offset of the batch.
         found: Offset,
     },
-    /// Epochs never decrease, and none is above the node's own.
-    #[error("the batch is of epoch {found}, which is not from {least} to {most}")]
+    /// The epoch is below the previous batch's or above the node's current epoch.
+    #[error("the batch has epoch {found}, expected {min} to {max}")]
     Epoch {
-        /// Epoch of the batch before.
-        least: Epoch,
-        /// Epoch that the node has reached.
-        most: Epoch,
-        /// As found.
+        /// Epoch of the previous batch.
+        min: Epoch,
+        /// The node's current epoch.
+        max: Epoch,
+        /// Epoch of the batch.
         found: Epoch,
     },
-    /// Longer than a JVM would take it.
-    #[error("the batch has {0} bytes, more than the 8 MiB that the quorum carries")]
+    /// The batch exceeds Apache Kafka's size limit.
+    #[error("the batch has {0} bytes, but the limit is 8 MiB")]
     TooLong(usize),
 }

@@ -1,24 +1,24 @@
-//! A segment's sparse indexes: where to begin looking for an offset, or for a time.
+//! A segment's sparse indexes: the position from which to scan for an offset or a timestamp.
 //!
 //! ```text
-//! <base>.index       8 bytes an entry    i32 last offset of a batch − base, i32 position where the batch begins
-//! <base>.timeindex  12 bytes an entry    i64 timestamp, i32 offset − base of the batch that bears it
+//! <base>.index       8 bytes per entry    i32 last offset of a batch − base, i32 position where the batch begins
+//! <base>.timeindex  12 bytes per entry    i64 timestamp, i32 offset − base of the batch with that timestamp
 //! ```
 //!
-//! A batch gets an entry when more than 4096 bytes were appended since the entry before; the first batch
-//! never gets one. A time entry is added along with it if time went on, and one for the last batch of a
-//! segment that is complete. They are kept in memory and written when the segment is complete: whoever opens
-//! the directory next, JVM or not, makes them anew from the log.
+//! A batch gets an entry when more than 4096 bytes were appended since the previous entry; the first batch
+//! never gets one. A time entry is added along with it if the timestamp increased, and once more when the
+//! segment is closed. The indexes are kept in memory and written on close. Both Apache Kafka and kraft-bridge
+//! rebuild them from the log at startup.
 //!
-//! Source: Kafka documentation, `index.interval.bytes`; compared with a JVM's files in the tests.
+//! Source: Kafka documentation, `index.interval.bytes`; compared with Apache Kafka's files in the tests.
 
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::{Offset, Timestamp};
 
-/// Bytes of log between two entries (`index.interval.bytes`, which the metadata log does not let one change).
+/// Log bytes between two entries (`index.interval.bytes`, not configurable for the metadata log).
 pub(super) const INTERVAL_BYTES: u64 = 4096;
 
-/// Both indexes of one segment.
+/// The offset index and time index of a segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Index {
     base: Offset,
@@ -27,7 +27,7 @@ pub(super) struct Index {
     /// Timestamp, offset relative to the base.
     times: Vec<(i64, i32)>,
     bytes_since_entry: u64,
-    /// The highest timestamp so far and the first batch that bore it.
+    /// The highest timestamp so far, and the relative offset of the first batch with it.
     latest: Option<(i64, i32)>,
 }
 
@@ -42,8 +42,7 @@ impl Index {
         }
     }
 
-    /// Takes a batch that begins at `position`; offsets fit into 32 bits because a segment is rolled before
-    /// they do not.
+    /// Indexes a batch that starts at `position`. Segments roll before relative offsets exceed 32 bits.
     pub(super) fn add(&mut self, batch: &Batch<'_>, position: u64) {
         let last = batch.end_offset().0 - 1 - self.base.0;
         let (Ok(last), Ok(position)) = (i32::try_from(last), u32::try_from(position)) else {
@@ -61,24 +60,26 @@ impl Index {
         self.bytes_since_entry += batch.length() as u64;
     }
 
-    /// Forgets what was added from the last entry before `position` on, and returns where that batch begins: once
-    /// the batches from there on are added again, it is as if none behind `position` had ever been. `None` if
-    /// there is no entry: begin anew.
+    /// Removes the last entry before `position` and all later ones, and returns the position of its batch.
+    /// Adding the batches from there up to `position` then yields the index of the truncated segment. Returns
+    /// `None` if there is no such entry and the index must be rebuilt.
     pub(super) fn rewind(&mut self, position: u64) -> Option<u64> {
-        let kept = self.offsets.partition_point(|(_, at)| u64::from(*at) < position);
+        let kept = self
+            .offsets
+            .partition_point(|(_, entry_position)| u64::from(*entry_position) < position);
         let (last, from) = self.offsets[kept.checked_sub(1)?];
         self.offsets.truncate(kept - 1);
-        let before = self.offsets.last().map_or(-1, |(last, _)| *last);
-        // A time entry stands for the batches since the entry before; the batch at this one gives its own again.
-        let entry = self.times.iter().find(|(_, offset)| *offset > before);
+        let previous = self.offsets.last().map_or(-1, |(last, _)| *last);
+        // A time entry covers the batches since the previous entry. Re-adding this batch restores its own.
+        let entry = self.times.iter().find(|(_, offset)| *offset > previous);
         let pending = entry.filter(|(_, offset)| *offset < last).copied();
-        self.times.retain(|(_, offset)| *offset <= before);
+        self.times.retain(|(_, offset)| *offset <= previous);
         self.latest = pending.or(self.times.last().copied());
         self.bytes_since_entry = INTERVAL_BYTES + 1;
         Some(u64::from(from))
     }
 
-    /// A position at or before the batch that holds `offset`.
+    /// Returns a position at or before the batch that contains `offset`.
     pub(super) fn position_before(&self, offset: Offset) -> u64 {
         let relative = offset.0 - self.base.0;
         let after = self
@@ -90,7 +91,7 @@ impl Index {
         }
     }
 
-    /// Content of the offset index.
+    /// Returns the content of the offset index file.
     pub(super) fn encode_offsets(&self) -> Vec<u8> {
         let entries = self.offsets.iter();
         entries
@@ -99,7 +100,7 @@ impl Index {
             .collect()
     }
 
-    /// Content of the time index of a segment that is complete.
+    /// Returns the content of the time index file of a closed segment.
     pub(super) fn encode_times(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         for (timestamp, offset) in self.times.iter().copied().chain(self.next_time()) {
@@ -109,7 +110,7 @@ impl Index {
         bytes
     }
 
-    /// The highest timestamp, unless the last entry has it.
+    /// Returns the entry for the highest timestamp, or `None` if it is already indexed.
     fn next_time(&self) -> Option<(i64, i32)> {
         let last = self.times.last().map(|(timestamp, _)| *timestamp);
         self.latest
@@ -125,7 +126,7 @@ mod tests {
 
     use super::*;
 
-    /// Batches of one record each, from offset 7 on: each with the length of its value and its timestamp.
+    /// Encodes single-record batches from offset 7, one per pair of value length and timestamp.
     fn encoded(batches: &[(usize, i64)]) -> Vec<Vec<u8>> {
         let numbered = (7..).zip(batches);
         let batches = numbered.map(|(offset, (length, timestamp))| {
@@ -141,7 +142,7 @@ mod tests {
         batches.collect()
     }
 
-    /// Adds those from `from` on that end at `end` or before.
+    /// Adds the batches that lie between the byte positions `from` and `end`.
     fn add(index: &mut Index, batches: &[Vec<u8>], from: u64, end: u64) {
         let mut position = 0;
         for bytes in batches {
@@ -155,7 +156,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_index_rewound_is_that_of_a_segment_that_never_was_longer(
+        fn rewound_index_equals_index_of_shorter_segment(
             batches in proptest::collection::vec((1..3000usize, 0..20i64), 1..40), kept in 0..40usize
         ) {
             let batches = encoded(&batches);

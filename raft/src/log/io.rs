@@ -1,8 +1,7 @@
-//! All that the log asks of a disk: one flat directory of files.
+//! The log's file system abstraction: one flat directory of files.
 //!
-//! [`Directory`] is the real one; `memory.rs` stands in where a crash must be played out step by step. What
-//! is written is durable only once the file is synced, and what is created, renamed or removed once the
-//! directory is.
+//! [`Directory`] is the real implementation; `MemoryDisk` simulates crashes in tests. A write is durable only
+//! after the file is synced. A create, rename or remove is durable only after the directory is synced.
 
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
@@ -17,19 +16,19 @@ use rustix::io::Errno;
 use crate::storage::atomic_file::{FileError, sync_directory};
 use crate::storage::private;
 
-/// A directory that holds files and nothing below them.
+/// A directory that contains files but no subdirectories.
 pub trait Disk: Debug + Send + Sync {
-    /// Where it is, for errors.
+    /// Returns the path, for error messages.
     fn path(&self) -> &Path;
 
-    /// Names of the files, sorted.
+    /// Returns the sorted file names.
     ///
     /// # Errors
     ///
-    /// [`FileError`] when the system fails; the other methods fail alike.
+    /// [`FileError`].
     fn list(&self) -> Result<Vec<String>, FileError>;
 
-    /// Makes an empty file, in place of what bears this name.
+    /// Creates an empty file, replacing any file with this name.
     ///
     /// # Errors
     ///
@@ -40,10 +39,10 @@ pub trait Disk: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// [`FileError`], of kind [`io::ErrorKind::NotFound`] when there is none.
+    /// [`FileError`], of kind [`io::ErrorKind::NotFound`] if the file does not exist.
     fn open(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError>;
 
-    /// Gives a file another name, in place of what bears that one.
+    /// Renames a file, replacing any file named `to`.
     ///
     /// # Errors
     ///
@@ -57,7 +56,7 @@ pub trait Disk: Debug + Send + Sync {
     /// [`FileError`].
     fn remove(&self, name: &str) -> Result<(), FileError>;
 
-    /// Makes durable which files there are.
+    /// Syncs the directory entries.
     ///
     /// # Errors
     ///
@@ -65,34 +64,34 @@ pub trait Disk: Debug + Send + Sync {
     fn sync(&self) -> Result<(), FileError>;
 }
 
-/// One open file; may be used by several threads at once.
+/// An open file that can be shared between threads.
 pub trait DiskFile: Debug + Send + Sync {
-    /// Bytes in it.
+    /// Returns the file size in bytes.
     ///
     /// # Errors
     ///
-    /// [`FileError`] when the system fails; the other methods fail alike.
+    /// [`FileError`].
     fn length(&self) -> Result<u64, FileError>;
 
-    /// The `count` bytes from `position` on.
+    /// Reads exactly `count` bytes at `position`.
     ///
     /// # Errors
     ///
-    /// [`FileError`], also when the file ends before.
+    /// [`FileError`], also if the file is too short.
     fn read_at(&self, position: u64, count: usize) -> Result<Vec<u8>, FileError>;
 
-    /// Writes all the bytes.
+    /// Writes all of `bytes` at `position`.
     ///
     /// # Errors
     ///
-    /// [`FileError`]; some of them may be written then.
+    /// [`FileError`]. The write may have been partial.
     fn write_at(&self, position: u64, bytes: &[u8]) -> Result<(), FileError>;
 
-    /// Asks for room behind the end, so that appends need not look for it one by one; neither content nor
-    /// length change. A file system that has no such thing, or no room, does nothing.
+    /// Preallocates space past the end of the file to speed up appends, without changing its content or
+    /// length. Does nothing if the file system is full or does not support it.
     fn allocate(&self, position: u64, bytes: u64);
 
-    /// Cuts the file, and gives back what was allocated behind its new end.
+    /// Truncates the file and frees any space preallocated past the new end.
     ///
     /// # Errors
     ///
@@ -103,11 +102,11 @@ pub trait DiskFile: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// [`FileError`]. What was written since the last sync may be lost then, whatever a later sync says.
+    /// [`FileError`]. Writes since the last sync may be lost, even if a later sync succeeds.
     fn sync(&self) -> Result<(), FileError>;
 }
 
-/// The content of a file; `None` when there is none.
+/// Reads an entire file. Returns `None` if it does not exist.
 ///
 /// # Errors
 ///
@@ -121,11 +120,12 @@ pub(super) fn read(disk: &dyn Disk, name: &str) -> Result<Option<Vec<u8>>, FileE
     file.read_at(0, length).map(Some)
 }
 
-/// Puts a file in place, whole and durable: written as `<name>.tmp`, synced, renamed, the directory synced.
+/// Atomically and durably replaces a file: writes and syncs `<name>.tmp`, renames it, and syncs the
+/// directory.
 ///
 /// # Errors
 ///
-/// [`FileError`]; after a restart the old or the new content is there.
+/// [`FileError`]. After a restart the file has either its old or its new content.
 pub(super) fn replace(disk: &dyn Disk, name: &str, content: &[u8]) -> Result<(), FileError> {
     let temporary = format!("{name}{TEMPORARY_SUFFIX}");
     let file = disk.create(&temporary)?;
@@ -135,17 +135,17 @@ pub(super) fn replace(disk: &dyn Disk, name: &str, content: &[u8]) -> Result<(),
     disk.sync()
 }
 
-/// Follows a file's name while [`replace`] writes it; a JVM's files bear the same.
+/// Suffix of the temporary file that [`replace`] writes. Apache Kafka uses the same suffix.
 pub(super) const TEMPORARY_SUFFIX: &str = ".tmp";
 
-/// A directory of the file system. New files are private and belong to the owner of the directory.
+/// A [`Disk`] backed by the file system. New files are private and belong to the owner of the directory.
 #[derive(Debug)]
 pub struct Directory {
     path: PathBuf,
 }
 
 impl Directory {
-    /// A directory, made if it is not there.
+    /// Opens a directory, creating it if it does not exist.
     ///
     /// # Errors
     ///
@@ -161,7 +161,7 @@ impl Directory {
         })
     }
 
-    fn file(&self, name: &str, options: &OpenOptions) -> Result<Arc<dyn DiskFile>, FileError> {
+    fn open_with(&self, name: &str, options: &OpenOptions) -> Result<Arc<dyn DiskFile>, FileError> {
         let path = self.path.join(name);
         let file = options.open(&path).map_err(FileError::at(&path, "open"))?;
         Ok(Arc::new(RealFile { path, file }))
@@ -198,10 +198,10 @@ impl Disk for Directory {
     }
 
     fn open(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
-        // A JVM leaves its checkpoints read-only.
-        match self.file(name, OpenOptions::new().read(true).write(true)) {
+        // Apache Kafka makes its snapshots read-only.
+        match self.open_with(name, OpenOptions::new().read(true).write(true)) {
             Err(error) if error.source.kind() == io::ErrorKind::PermissionDenied => {
-                self.file(name, OpenOptions::new().read(true))
+                self.open_with(name, OpenOptions::new().read(true))
             }
             opened => opened,
         }
@@ -229,25 +229,25 @@ struct RealFile {
 }
 
 impl RealFile {
-    fn failed(&self, action: &'static str) -> impl FnOnce(io::Error) -> FileError {
+    fn error(&self, action: &'static str) -> impl FnOnce(io::Error) -> FileError {
         FileError::at(&self.path, action)
     }
 }
 
 impl DiskFile for RealFile {
     fn length(&self) -> Result<u64, FileError> {
-        Ok(self.file.metadata().map_err(self.failed("look at"))?.len())
+        Ok(self.file.metadata().map_err(self.error("stat"))?.len())
     }
 
     fn read_at(&self, position: u64, count: usize) -> Result<Vec<u8>, FileError> {
-        // Megabytes are read at once: the room for them is not filled with zeros first.
+        // Reads can be several megabytes, so avoid zeroing the buffer first.
         let mut bytes = Vec::with_capacity(count);
         while bytes.len() < count {
-            let at = position + bytes.len() as u64;
-            match rustix::io::pread(&self.file, spare_capacity(&mut bytes), at) {
-                Ok(0) => return Err(self.failed("read")(io::ErrorKind::UnexpectedEof.into())),
+            let read_position = position + bytes.len() as u64;
+            match rustix::io::pread(&self.file, spare_capacity(&mut bytes), read_position) {
+                Ok(0) => return Err(self.error("read")(io::ErrorKind::UnexpectedEof.into())),
                 Ok(_) | Err(Errno::INTR) => {}
-                Err(error) => return Err(self.failed("read")(error.into())),
+                Err(error) => return Err(self.error("read")(error.into())),
             }
         }
         bytes.truncate(count);
@@ -256,7 +256,7 @@ impl DiskFile for RealFile {
 
     fn write_at(&self, position: u64, bytes: &[u8]) -> Result<(), FileError> {
         let written = self.file.write_all_at(bytes, position);
-        written.map_err(self.failed("write"))
+        written.map_err(self.error("write"))
     }
 
     #[cfg(not(target_os = "linux"))]
@@ -264,17 +264,17 @@ impl DiskFile for RealFile {
 
     #[cfg(target_os = "linux")]
     fn allocate(&self, position: u64, bytes: u64) {
-        let behind_the_end = rustix::fs::FallocateFlags::KEEP_SIZE;
-        if let Err(error) = rustix::fs::fallocate(&self.file, behind_the_end, position, bytes) {
-            tracing::debug!(path = %self.path.display(), %error, "no room allocated ahead");
+        let keep_size = rustix::fs::FallocateFlags::KEEP_SIZE;
+        if let Err(error) = rustix::fs::fallocate(&self.file, keep_size, position, bytes) {
+            tracing::debug!(path = %self.path.display(), %error, "Failed to preallocate disk space");
         }
     }
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
-        self.file.set_len(length).map_err(self.failed("cut"))
+        self.file.set_len(length).map_err(self.error("cut"))
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        self.file.sync_data().map_err(self.failed("sync"))
+        self.file.sync_data().map_err(self.error("sync"))
     }
 }

@@ -1,8 +1,8 @@
-//! A disk in memory that can lose what was not synced, for playing out crashes one step at a time.
+//! An in-memory disk that can lose unsynced data, for simulating a crash at any step.
 //!
-//! Each change (create, write, cut, sync, rename, remove) is a step. At a chosen step something goes wrong;
-//! then [`MemoryDisk::after_crash`] tells what a machine would find that lost its power at that moment, of
-//! which there are several possibilities: see [`Survivors`].
+//! Each operation (create, write, truncate, sync, rename, remove) is one step, and a fault can be injected at
+//! any of them. [`MemoryDisk::after_crash`] then returns the disk as it would be after a power failure.
+//! [`CrashOutcome`] selects among the possible outcomes.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,50 +12,50 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::io::{Disk, DiskFile};
 use crate::storage::atomic_file::FileError;
 
-/// What goes wrong at a step.
+/// A fault to inject at a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// The machine stops: half of a write may be done, and every later step fails.
-    Stop,
-    /// A write fails after half of its bytes because the disk is full; so do all later ones, and no file can be made.
+pub enum DiskFault {
+    /// The host crashes: a write may be half done, and all later steps fail.
+    Crash,
+    /// The disk is full: this and later writes fail after half their bytes, and creating files fails.
     Full,
-    /// A sync fails, and what it should have made durable never will be, although it can still be read.
+    /// A sync fails. The unsynced data stays readable but never becomes durable.
     SyncFails,
 }
 
-/// Which of the changes that were not synced a crash leaves.
+/// The unsynced changes that survive a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Survivors {
-    /// None.
+pub enum CrashOutcome {
+    /// No unsynced change survives.
     Nothing,
-    /// All.
+    /// All unsynced changes survive.
     Everything,
-    /// All, except that of each file's last write only the first half is there.
+    /// All changes survive, except for the second half of each file's last write.
     TornWrite,
-    /// The same, but the file has grown already: what is new of it is zeros.
+    /// Like `TornWrite`, but the file has already grown and the missing bytes are zeros.
     ZeroedWrite,
-    /// Of each file only the last write; where the others made it grow are zeros; the names are new.
+    /// Directory changes and each file's last write survive. Earlier writes only add zeros.
     LastWrite,
-    /// What files there are, but nothing of their content.
+    /// Directory changes survive, but unsynced file content does not.
     Names,
-    /// The content, but the names are old.
+    /// File content survives, but unsynced directory changes do not.
     Content,
 }
 
-impl Survivors {
-    /// Every possibility.
-    pub const ALL: [Survivors; 7] = [
-        Survivors::Nothing,
-        Survivors::Everything,
-        Survivors::TornWrite,
-        Survivors::ZeroedWrite,
-        Survivors::LastWrite,
-        Survivors::Names,
-        Survivors::Content,
+impl CrashOutcome {
+    /// All possible outcomes.
+    pub const ALL: [CrashOutcome; 7] = [
+        CrashOutcome::Nothing,
+        CrashOutcome::Everything,
+        CrashOutcome::TornWrite,
+        CrashOutcome::ZeroedWrite,
+        CrashOutcome::LastWrite,
+        CrashOutcome::Names,
+        CrashOutcome::Content,
     ];
 }
 
-/// The disk; clones are the same disk.
+/// An in-memory [`Disk`]. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryDisk {
     state: Arc<Mutex<State>>,
@@ -67,12 +67,12 @@ struct State {
     durable_names: BTreeMap<String, u64>,
     files: BTreeMap<u64, Content>,
     steps: u64,
-    fault: Option<(u64, Fault)>,
+    fault: Option<(u64, DiskFault)>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Content {
-    now: Vec<u8>,
+    current: Vec<u8>,
     durable: Vec<u8>,
     unsynced: Vec<Change>,
 }
@@ -81,7 +81,7 @@ struct Content {
 enum Change {
     Write(usize, Vec<u8>),
     Grow(usize),
-    Cut(usize),
+    Truncate(usize),
 }
 
 impl Change {
@@ -93,11 +93,11 @@ impl Change {
                 content[*position..end].copy_from_slice(bytes);
             }
             Change::Grow(length) => content.resize(content.len().max(*length), 0),
-            Change::Cut(length) => content.resize(*length, 0),
+            Change::Truncate(length) => content.resize(*length, 0),
         }
     }
 
-    /// What is left if only the first half of a write came to the disk.
+    /// Returns the change with only the first half of a write applied.
     fn half(&self) -> Change {
         match self {
             Change::Write(position, bytes) => Change::Write(*position, bytes[..bytes.len() / 2].to_vec()),
@@ -105,7 +105,7 @@ impl Change {
         }
     }
 
-    /// What is left if only the length of the file came to the disk.
+    /// Returns the change with only its effect on the file length.
     fn growth(&self) -> Change {
         match self {
             Change::Write(position, bytes) => Change::Grow(position + bytes.len()),
@@ -116,29 +116,29 @@ impl Change {
 
 impl Content {
     fn change(&mut self, change: Change) {
-        change.apply(&mut self.now);
+        change.apply(&mut self.current);
         self.unsynced.push(change);
     }
 
-    fn after_crash(&self, survivors: Survivors) -> Vec<u8> {
+    fn after_crash(&self, outcome: CrashOutcome) -> Vec<u8> {
         let mut content = self.durable.clone();
         let Some((last, before)) = self.unsynced.split_last() else {
             return content;
         };
         let mut apply = |change: &Change| change.apply(&mut content);
-        match survivors {
-            Survivors::Nothing | Survivors::Names => {}
-            Survivors::Everything | Survivors::Content => self.unsynced.iter().for_each(apply),
-            Survivors::TornWrite => {
+        match outcome {
+            CrashOutcome::Nothing | CrashOutcome::Names => {}
+            CrashOutcome::Everything | CrashOutcome::Content => self.unsynced.iter().for_each(apply),
+            CrashOutcome::TornWrite => {
                 before.iter().for_each(&mut apply);
                 apply(&last.half());
             }
-            Survivors::ZeroedWrite => {
+            CrashOutcome::ZeroedWrite => {
                 before.iter().for_each(&mut apply);
                 apply(&last.half());
                 apply(&last.growth());
             }
-            Survivors::LastWrite => {
+            CrashOutcome::LastWrite => {
                 before
                     .iter()
                     .map(Change::growth)
@@ -151,39 +151,39 @@ impl Content {
 }
 
 impl MemoryDisk {
-    /// Makes something go wrong at a step, counted from 0 since the disk was made.
-    pub fn fail_at(&self, step: u64, fault: Fault) {
+    /// Injects a fault at a step, counted from 0 since the disk was created.
+    pub fn fail_at(&self, step: u64, fault: DiskFault) {
         self.state().fault = Some((step, fault));
     }
 
-    /// Steps so far.
+    /// Returns the number of steps so far.
     pub fn steps(&self) -> u64 {
         self.state().steps
     }
 
-    /// The disk as found after a crash at this moment, all in order again.
-    pub fn after_crash(&self, survivors: Survivors) -> MemoryDisk {
+    /// Returns a copy of the disk as it would be after a crash now, with no fault injected.
+    pub fn after_crash(&self, outcome: CrashOutcome) -> MemoryDisk {
         let state = self.state();
-        let names = match survivors {
-            Survivors::Nothing | Survivors::Content => &state.durable_names,
+        let names = match outcome {
+            CrashOutcome::Nothing | CrashOutcome::Content => &state.durable_names,
             _ => &state.names,
         };
         let contents = state
             .files
             .iter()
-            .map(|(id, content)| (*id, content.after_crash(survivors)));
+            .map(|(id, content)| (*id, content.after_crash(outcome)));
         let files = contents.map(|(id, bytes)| {
-            let (now, durable, unsynced) = (bytes.clone(), bytes, Vec::new());
+            let (current, durable, unsynced) = (bytes.clone(), bytes, Vec::new());
             (
                 id,
                 Content {
-                    now,
+                    current,
                     durable,
                     unsynced,
                 },
             )
         });
-        let found = State {
+        let recovered = State {
             names: names.clone(),
             durable_names: names.clone(),
             files: files.collect(),
@@ -191,11 +191,11 @@ impl MemoryDisk {
             fault: None,
         };
         MemoryDisk {
-            state: Arc::new(Mutex::new(found)),
+            state: Arc::new(Mutex::new(recovered)),
         }
     }
 
-    /// What a crash that loses all it can would leave of a file; `None` if not even its name.
+    /// Returns the synced content of a file, or `None` if its directory entry is not synced.
     pub fn durable(&self, name: &str) -> Option<Vec<u8>> {
         let state = self.state();
         let id = state.durable_names.get(name)?;
@@ -206,19 +206,19 @@ impl MemoryDisk {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a step; returns the state to change, and what is to go wrong.
-    fn step(&self) -> (MutexGuard<'_, State>, Option<Fault>) {
+    /// Counts a step and returns the locked state and the fault to inject, if any.
+    fn step(&self) -> (MutexGuard<'_, State>, Option<DiskFault>) {
         let mut state = self.state();
         let step = state.steps;
         state.steps += 1;
-        let fault = state.fault.and_then(|(at, fault)| match fault {
-            Fault::SyncFails => (step == at).then_some(fault),
-            Fault::Stop | Fault::Full => (step >= at).then_some(fault),
+        let fault = state.fault.and_then(|(fault_step, fault)| match fault {
+            DiskFault::SyncFails => (step == fault_step).then_some(fault),
+            DiskFault::Crash | DiskFault::Full => (step >= fault_step).then_some(fault),
         });
         (state, fault)
     }
 
-    /// Changes which files there are.
+    /// Applies a change to the directory entries.
     fn change_names<T>(
         &self,
         name: &str,
@@ -226,12 +226,12 @@ impl MemoryDisk {
         change: impl FnOnce(&mut State) -> io::Result<T>,
     ) -> Result<T, FileError> {
         let (mut state, fault) = self.step();
-        let changed = if fault == Some(Fault::Stop) {
-            Err(stopped())
+        let result = if fault == Some(DiskFault::Crash) {
+            Err(crashed())
         } else {
             change(&mut state)
         };
-        changed.map_err(FileError::at(Path::new(name), action))
+        result.map_err(FileError::at(Path::new(name), action))
     }
 
     fn file(&self, name: &str, id: u64) -> Arc<dyn DiskFile> {
@@ -240,8 +240,8 @@ impl MemoryDisk {
     }
 }
 
-fn stopped() -> io::Error {
-    io::Error::other("the machine has stopped")
+fn crashed() -> io::Error {
+    io::Error::other("the host has crashed")
 }
 
 impl Disk for MemoryDisk {
@@ -255,7 +255,7 @@ impl Disk for MemoryDisk {
 
     fn create(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
         let id = self.change_names(name, "create", |state| {
-            if matches!(state.fault, Some((at, Fault::Full)) if at < state.steps) {
+            if matches!(state.fault, Some((fault_step, DiskFault::Full)) if fault_step < state.steps) {
                 return Err(io::ErrorKind::StorageFull.into());
             }
             let id = state.files.len() as u64;
@@ -290,11 +290,11 @@ impl Disk for MemoryDisk {
     fn sync(&self) -> Result<(), FileError> {
         let (mut state, fault) = self.step();
         match fault {
-            Some(Fault::Stop) => Err(FileError::at(self.path(), "sync")(stopped())),
-            Some(Fault::SyncFails) => Err(FileError::at(self.path(), "sync")(io::Error::other(
+            Some(DiskFault::Crash) => Err(FileError::at(self.path(), "sync")(crashed())),
+            Some(DiskFault::SyncFails) => Err(FileError::at(self.path(), "sync")(io::Error::other(
                 "input/output error",
             ))),
-            Some(Fault::Full) | None => {
+            Some(DiskFault::Full) | None => {
                 state.durable_names = state.names.clone();
                 Ok(())
             }
@@ -310,30 +310,30 @@ struct MemoryFile {
 }
 
 impl MemoryFile {
-    fn failed(&self, action: &'static str) -> impl FnOnce(io::Error) -> FileError {
+    fn error(&self, action: &'static str) -> impl FnOnce(io::Error) -> FileError {
         FileError::at(&self.path, action)
     }
 
-    /// Makes a change, or half of it if something goes wrong.
+    /// Applies a change, or half of it if a fault is injected.
     fn change(&self, change: Change, action: &'static str) -> Result<(), FileError> {
         let (mut state, fault) = self.disk.step();
         let content = state.files.entry(self.id).or_default();
         match fault {
-            None | Some(Fault::SyncFails) => {
+            None | Some(DiskFault::SyncFails) => {
                 content.change(change);
                 Ok(())
             }
-            Some(Fault::Stop) => {
-                // A machine that has stopped already does not write another half.
-                if state.fault.map(|(at, _)| at + 1) == Some(state.steps) {
+            Some(DiskFault::Crash) => {
+                // Only the write at the moment of the crash is torn. Later writes do nothing.
+                if state.fault.map(|(fault_step, _)| fault_step + 1) == Some(state.steps) {
                     let content = state.files.entry(self.id).or_default();
                     content.change(change.half());
                 }
-                Err(self.failed(action)(stopped()))
+                Err(self.error(action)(crashed()))
             }
-            Some(Fault::Full) => {
+            Some(DiskFault::Full) => {
                 content.change(change.half());
-                Err(self.failed(action)(io::ErrorKind::StorageFull.into()))
+                Err(self.error(action)(io::ErrorKind::StorageFull.into()))
             }
         }
     }
@@ -342,15 +342,21 @@ impl MemoryFile {
 impl DiskFile for MemoryFile {
     fn length(&self) -> Result<u64, FileError> {
         let state = self.disk.state();
-        Ok(state.files.get(&self.id).map_or(0, |content| content.now.len()) as u64)
+        Ok(state
+            .files
+            .get(&self.id)
+            .map_or(0, |content| content.current.len()) as u64)
     }
 
     fn read_at(&self, position: u64, count: usize) -> Result<Vec<u8>, FileError> {
         let state = self.disk.state();
         let from = usize::try_from(position).unwrap_or(usize::MAX);
-        let content = state.files.get(&self.id).map_or(&[][..], |content| &content.now);
+        let content = state
+            .files
+            .get(&self.id)
+            .map_or(&[][..], |content| &content.current);
         let stored = content.get(from..from.saturating_add(count));
-        let stored = stored.ok_or_else(|| self.failed("read")(io::ErrorKind::UnexpectedEof.into()))?;
+        let stored = stored.ok_or_else(|| self.error("read")(io::ErrorKind::UnexpectedEof.into()))?;
         Ok(stored.to_vec())
     }
 
@@ -359,24 +365,24 @@ impl DiskFile for MemoryFile {
         self.change(Change::Write(position, bytes.to_vec()), "write")
     }
 
-    /// There is always room.
+    /// Does nothing: an in-memory file needs no preallocation.
     fn allocate(&self, _position: u64, _bytes: u64) {}
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
         let length = usize::try_from(length).unwrap_or(usize::MAX);
-        self.change(Change::Cut(length), "cut")
+        self.change(Change::Truncate(length), "cut")
     }
 
     fn sync(&self) -> Result<(), FileError> {
         let (mut state, fault) = self.disk.step();
         let content = state.files.entry(self.id).or_default();
         match fault {
-            Some(Fault::Stop) => Err(self.failed("sync")(stopped())),
-            Some(Fault::SyncFails) => {
+            Some(DiskFault::Crash) => Err(self.error("sync")(crashed())),
+            Some(DiskFault::SyncFails) => {
                 content.unsynced.clear();
-                Err(self.failed("sync")(io::Error::other("input/output error")))
+                Err(self.error("sync")(io::Error::other("input/output error")))
             }
-            Some(Fault::Full) | None => {
+            Some(DiskFault::Full) | None => {
                 let unsynced = std::mem::take(&mut content.unsynced);
                 unsynced
                     .iter()

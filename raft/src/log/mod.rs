@@ -1,32 +1,31 @@
-//! The log of a KRaft node, on disk: segments, checkpoints, and the election state beside them. Payloads are bytes.
+//! The on-disk log of a KRaft node: segments, snapshots and the election state. Payloads are opaque bytes.
 //!
 //! ```text
 //!          append ─▶ active segment ─ Flush::perform ─▶ durable: may be acknowledged
-//!                        │ full or old
+//!                        │ size or age limit
 //!                        ▼
 //! <base>.log  <base>.log  <base>.log   <end>-<epoch>.checkpoint   quorum-state  leader-epoch-checkpoint  durable-end
-//! └ clean ─▶ removed, once a newer checkpoint stands for them ┘
+//! └ clean ─▶ deleted once a newer snapshot covers them ┘
 //! ```
 //!
-//! | what | durable when it returns |
+//! | operation | durable on return |
 //! |---|---|
-//! | appending | no: [`Log::begin_flush`] and [`Flush::perform`], one for as many batches as have gathered |
-//! | everything else: rolling, truncating, a checkpoint taken into service, the election state | yes |
+//! | append | no: [`Log::begin_flush`] and [`Flush::perform`] sync all pending batches at once |
+//! | roll, truncate, freeze a snapshot, write the election state | yes |
 //!
-//! Only the active segment ever holds bytes that are not durable, so that a crash leaves a prefix of what was
-//! appended. After a failed write or sync the log takes nothing more, because what a sync that failed has
-//! lost no later sync brings back; starting again shows what is there.
+//! Only the active segment can contain unsynced bytes, so a crash leaves a prefix of the appended records.
+//! After a failed write or sync the log rejects all writes, because a later sync cannot recover what a failed
+//! one lost. A restart recovers what is on disk.
 //!
-//! Room is allocated ahead of the appends without changing the file's length, so that a JVM sees nothing of it: an
-//! append of 4 KiB and its sync took 0.74 to 0.87 of the time on ext4, one of 300 bytes 0.94 to 1. Zeros written
-//! ahead, which a JVM would have to cut off, were no better than that.
+//! Space is preallocated without changing the file length, so Apache Kafka does not see it. On ext4 this
+//! reduced the time of an append and sync by a factor of 0.74 to 0.87 for 4 KiB, and 0.94 to 1 for 300 bytes.
+//! Preallocating with zeros, which Apache Kafka would have to truncate, was no faster.
 //!
-//! A JVM can take the directory over and hand it back: the files are Kafka's, and what it would make anew (indexes,
-//! `leader-epoch-checkpoint`) this log makes anew too. Two things are there for this log alone: `durable-end`, and the
-//! second line of `quorum-state`, from which damage is told. Source: KIP-595, KIP-630.
+//! The file formats are Kafka's, so Apache Kafka and kraft-bridge can use the directory in turn. Both rebuild
+//! the indexes and `leader-epoch-checkpoint`. Two additions are used only here, to detect corruption:
+//! `durable-end` and the second line of `quorum-state`. Source: KIP-595, KIP-630.
 
 mod append;
-mod checkpoints;
 mod durable_end;
 mod epochs;
 mod error;
@@ -37,6 +36,7 @@ mod outline;
 mod recover;
 mod retention;
 mod segment;
+mod snapshots;
 mod synced;
 mod window;
 
@@ -47,38 +47,38 @@ mod tests;
 use std::path::Path;
 use std::sync::Arc;
 
-pub use append::{Appended, Flush, Flushed};
-use checkpoints::Checkpoints;
-pub(crate) use checkpoints::tell_of_damage;
-pub use checkpoints::{Checkpoint, CheckpointFile};
-use durable_end::DurableEnd;
+pub use append::{AppendInfo, Flush, FlushResult};
+use durable_end::DurableEndFile;
 pub use epochs::EpochHistory;
-pub use error::{LogError, Unsound};
+pub use error::{CorruptionError, LogError};
 pub use io::{Directory, Disk, DiskFile};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
-pub use memory::{Fault, MemoryDisk, Survivors};
+pub use memory::{CrashOutcome, DiskFault, MemoryDisk};
 pub use outline::{FetchPosition, LogOutline};
 use segment::Segment;
+use snapshots::Snapshots;
+pub(crate) use snapshots::log_corrupt_snapshot;
+pub use snapshots::{PartialSnapshot, SnapshotInfo};
 
 use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
 use crate::storage::quorum_state::QuorumState;
 
-/// How large and old the parts of the log become.
+/// Segment and retention limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogConfig {
-    /// `metadata.log.segment.bytes`: a segment is never longer, unless one batch is.
+    /// `metadata.log.segment.bytes`: maximum segment size. A single batch may exceed it.
     pub segment_bytes: u32,
-    /// `metadata.log.segment.ms`: a segment gets no batch that is younger than its first by more than this.
+    /// `metadata.log.segment.ms`: maximum time between a segment's first and last batch.
     pub segment_ms: i64,
-    /// `metadata.max.retention.bytes`, of segments and checkpoints together.
+    /// `metadata.max.retention.bytes`: maximum combined size of segments and snapshots.
     pub retention_bytes: u64,
-    /// `metadata.max.retention.ms`, of checkpoints.
+    /// `metadata.max.retention.ms`: maximum age of a snapshot.
     pub retention_ms: i64,
 }
 
 impl Default for LogConfig {
-    /// Kafka's defaults.
+    /// Returns Kafka's defaults.
     fn default() -> Self {
         const DAY_MS: i64 = 24 * 60 * 60 * 1000;
         LogConfig {
@@ -90,115 +90,116 @@ impl Default for LogConfig {
     }
 }
 
-/// The log of one node; whoever has it is alone in the directory.
+/// A node's metadata log. Requires exclusive access to its directory.
 #[derive(Debug)]
 pub struct Log {
     disk: Arc<dyn Disk>,
     config: LogConfig,
-    /// By base offset, without gaps; never empty. The last one is active.
+    /// Contiguous, sorted by base offset, and never empty. The last one is active.
     segments: Vec<Segment>,
     epochs: EpochHistory,
-    checkpoints: Checkpoints,
+    snapshots: Snapshots,
     quorum_state: Option<QuorumState>,
     start_offset: Offset,
-    /// All below it is on disk.
+    /// End offset (exclusive) of the synced records.
     durable_end: Offset,
-    /// Where that is kept.
-    durable_end_file: DurableEnd,
+    /// The file that persists `durable_end`.
+    durable_end_file: DurableEndFile,
     high_watermark: Offset,
-    /// How often the end went back: a flush that began before says nothing about what was appended since.
+    /// Number of truncations. A flush that started before a truncation does not cover later appends.
     truncations: u64,
-    /// Checkpoints begun since the start.
-    checkpoints_begun: u64,
-    broken: bool,
+    /// Number of snapshot files created since startup, used to make their names unique.
+    snapshots_created: u64,
+    failed: bool,
 }
 
 impl Log {
-    /// Opens the log and mends what a crash left, see `recover.rs`; makes an empty one if there is none.
+    /// Opens the log and recovers from a crash (see the `recover` module). Creates an empty log if there is
+    /// none.
     ///
     /// # Errors
     ///
-    /// [`LogError`] when the system fails, or something that was durable once is damaged or missing; nothing
-    /// of the log was changed then.
+    /// [`LogError`] if I/O fails, or if previously durable data is corrupt or missing, in which case the log
+    /// is left unchanged.
     pub fn open(disk: Arc<dyn Disk>, config: LogConfig) -> Result<Log, LogError> {
         recover::open(disk, config)
     }
 
-    /// Its directory, for errors.
+    /// Returns the log's directory, for error messages.
     pub fn path(&self) -> &Path {
         self.disk.path()
     }
 
-    /// Where the log starts: nothing before it can be read.
+    /// Returns the log start offset, the first offset that can be read.
     pub fn start_offset(&self) -> Offset {
         self.start_offset
     }
 
-    /// Offset that the next record gets, with the epoch of the last one; the newest checkpoint's if the log
-    /// is empty behind it.
+    /// Returns the log end offset and the epoch of the last record, or the id of the latest snapshot if no
+    /// record follows it.
     pub fn end(&self) -> OffsetAndEpoch {
         self.outline().end()
     }
 
-    /// What the log looks like, without its records.
+    /// Returns the log's offsets, epochs and snapshot ids.
     pub fn outline(&self) -> LogOutline {
         LogOutline {
             start: self.start_offset,
             end: self.end_offset(),
             epochs: self.epochs.clone(),
-            oldest_checkpoint: self.checkpoints.oldest().map(|oldest| oldest.id),
-            newest_checkpoint: self.checkpoints.newest().map(|newest| newest.id),
+            oldest_snapshot: self.snapshots.oldest().map(|oldest| oldest.id),
+            latest_snapshot: self.snapshots.latest().map(|newest| newest.id),
         }
     }
 
-    /// All below it is on disk and may be acknowledged.
+    /// Returns the end offset (exclusive) of the records that are synced and may be acknowledged.
     pub fn durable_end(&self) -> Offset {
         self.durable_end
     }
 
-    /// All below it is committed, as far as this log was told.
+    /// Returns the last known high watermark. All records below it are committed.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
 
-    /// Takes a new high watermark: it never goes back, and never behind the log's end.
+    /// Advances the high watermark. It never decreases and never exceeds the log end offset.
     pub fn advance_high_watermark(&mut self, to: Offset) {
         self.high_watermark = self.high_watermark.max(to.min(self.end_offset()));
     }
 
-    /// Batches as stored, from the one that holds `from` up to `end` (exclusive): as many whole ones as fit
-    /// into `bytes_max` bytes, but at least one. They come from one segment, so there may be more behind
-    /// them. Empty where nothing is.
+    /// Reads raw batches, from the one that contains `from` up to `end` (exclusive). Returns as many complete
+    /// batches as fit in `bytes_max`, but at least one unless the range is empty. Reads from a single
+    /// segment, so more batches may follow.
     ///
     /// # Errors
     ///
-    /// [`LogError::OutOfRange`] when the log does not reach there; [`LogError::File`].
+    /// [`LogError::OutOfRange`] if `from` is outside the log; [`LogError::File`].
     pub fn read(&self, from: Offset, end: Offset, bytes_max: usize) -> Result<Vec<u8>, LogError> {
         self.check_range(from)?;
-        Ok(self.segments[self.segment_of(from)].read(from, end, bytes_max)?)
+        Ok(self.segments[self.segment_index(from)].read(from, end, bytes_max)?)
     }
 
-    /// The election state, if there ever was one.
+    /// Returns the election state, or `None` if it was never written.
     pub fn quorum_state(&self) -> Option<&QuorumState> {
         self.quorum_state.as_ref()
     }
 
-    /// Replaces the election state; it is on disk when this returns, so that a vote may be answered.
+    /// Replaces the election state and syncs it, so that a vote response can be sent afterwards.
     ///
     /// # Errors
     ///
-    /// [`LogError::File`], [`LogError::Broken`].
+    /// [`LogError::File`], [`LogError::Failed`].
     ///
     /// # Panics
     ///
-    /// If the epoch goes back.
+    /// If the epoch decreases.
     pub fn write_quorum_state(&mut self, state: QuorumState) -> Result<(), LogError> {
-        let known = self.quorum_state.as_ref().map(|known| known.leader_epoch);
+        let current = self.quorum_state.as_ref().map(|current| current.leader_epoch);
         assert!(
-            known.is_none_or(|known| known <= state.leader_epoch),
-            "epochs never go back"
+            current.is_none_or(|current| current <= state.leader_epoch),
+            "the epoch must not decrease"
         );
-        self.change(|log| {
+        self.mutate(|log| {
             if mutant!(ForgetsElectionState) {
                 log.quorum_state = Some(state);
                 return Ok(());
@@ -213,130 +214,129 @@ impl Log {
         })
     }
 
-    /// The checkpoint that stands for most.
-    pub fn newest_checkpoint(&self) -> Option<&Checkpoint> {
-        self.checkpoints.newest()
+    /// Returns the snapshot with the highest end offset.
+    pub fn latest_snapshot(&self) -> Option<&SnapshotInfo> {
+        self.snapshots.latest()
     }
 
-    /// All checkpoints, oldest first.
-    pub fn checkpoints(&self) -> impl Iterator<Item = &Checkpoint> {
-        self.checkpoints.iter()
+    /// Returns all snapshots, oldest first.
+    pub fn snapshots(&self) -> impl Iterator<Item = &SnapshotInfo> {
+        self.snapshots.iter()
     }
 
-    /// Opens a checkpoint for reading; it stays readable when the log removes it meanwhile.
+    /// Opens a snapshot for reading. It stays readable even if the log deletes it.
     ///
     /// # Errors
     ///
-    /// [`LogError::Checkpoint`] when there is none of this id; [`LogError::File`].
-    pub fn open_checkpoint(&self, id: OffsetAndEpoch) -> Result<Arc<dyn DiskFile>, LogError> {
-        let problem = "there is none of this id";
-        self.checkpoints
-            .get(id)
-            .ok_or(LogError::Checkpoint { id, problem })?;
-        Ok(self.disk.open(&file_names::checkpoint(id))?)
+    /// [`LogError::Snapshot`] if there is no snapshot with this id; [`LogError::File`].
+    pub fn open_snapshot(&self, id: OffsetAndEpoch) -> Result<Arc<dyn DiskFile>, LogError> {
+        let problem = "not found";
+        self.snapshots.get(id).ok_or(LogError::Snapshot { id, problem })?;
+        Ok(self.disk.open(&file_names::snapshot(id))?)
     }
 
-    /// Begins a checkpoint of this node's own state, which must have replayed exactly the committed batches
-    /// up to the id's offset. If no file can be made for it, the log goes on without.
+    /// Creates the file for a snapshot of the local state, which must reflect exactly the committed batches
+    /// up to the offset of `id`. The log stays usable if the file cannot be created.
     ///
     /// # Errors
     ///
-    /// [`LogError::Checkpoint`] when the id does not name an end of a committed batch, or there is one
-    /// already; [`LogError::File`], [`LogError::Broken`].
-    pub fn create_checkpoint(&mut self, id: OffsetAndEpoch) -> Result<CheckpointFile, LogError> {
-        let refused = |problem| Err(LogError::Checkpoint { id, problem });
-        if self.checkpoints.get(id).is_some() {
-            return refused("it is there already");
+    /// [`LogError::Snapshot`] if `id` is not the end of a committed batch or the snapshot already exists;
+    /// [`LogError::File`], [`LogError::Failed`].
+    pub fn create_snapshot(&mut self, id: OffsetAndEpoch) -> Result<PartialSnapshot, LogError> {
+        let reject = |problem| Err(LogError::Snapshot { id, problem });
+        if self.snapshots.get(id).is_some() {
+            return reject("already exists");
         }
         if id.offset > self.high_watermark || id.offset <= self.start_offset {
-            return refused("it does not end between the start of the log and the high watermark");
+            return reject("its end offset is not between the log start offset and the high watermark");
         }
         if self.epochs.at(Offset(id.offset.0 - 1)) != Some(id.epoch) {
-            return refused("the record before its end is of another epoch");
+            return reject("its epoch differs from that of its last record");
         }
-        if self.segments[self.segment_of(id.offset)].end_if_cut(id.offset)? != id.offset {
-            return refused("it would end within a batch");
+        if self.segments[self.segment_index(id.offset)].end_after_truncation(id.offset)? != id.offset {
+            return reject("its end offset is inside a batch");
         }
         self.check_usable()?;
-        self.new_checkpoint_file(id)
+        self.new_snapshot_file(id)
     }
 
-    /// Begins a checkpoint that another node sends.
+    /// Creates the file for a snapshot fetched from the leader.
     ///
     /// # Errors
     ///
-    /// [`LogError::File`], [`LogError::Broken`].
-    pub fn receive_checkpoint(&mut self, id: OffsetAndEpoch) -> Result<CheckpointFile, LogError> {
-        self.change(|log| log.new_checkpoint_file(id))
+    /// [`LogError::File`], [`LogError::Failed`].
+    pub fn receive_snapshot(&mut self, id: OffsetAndEpoch) -> Result<PartialSnapshot, LogError> {
+        self.mutate(|log| log.new_snapshot_file(id))
     }
 
-    fn new_checkpoint_file(&mut self, id: OffsetAndEpoch) -> Result<CheckpointFile, LogError> {
-        self.checkpoints_begun += 1;
-        Ok(CheckpointFile::create(&*self.disk, id, self.checkpoints_begun)?)
+    fn new_snapshot_file(&mut self, id: OffsetAndEpoch) -> Result<PartialSnapshot, LogError> {
+        self.snapshots_created += 1;
+        Ok(PartialSnapshot::create(&*self.disk, id, self.snapshots_created)?)
     }
 
-    /// Takes a checkpoint into service. That it is whole, down to its footer, is for the caller to know. One that ends
-    /// before the log begins by now, because a fetched one has replaced it meanwhile, is removed.
+    /// Syncs a finished snapshot and gives it its final name. The caller must ensure that it is complete,
+    /// including the footer. Deletes it instead if it ends before the log start offset, which happens when a
+    /// fetched snapshot has superseded it.
     ///
     /// # Errors
     ///
-    /// [`LogError::Checkpoint`] when it does not begin as a checkpoint; it is removed then.
-    /// [`LogError::File`], [`LogError::Broken`].
-    pub fn freeze_checkpoint(&mut self, file: &CheckpointFile) -> Result<(), LogError> {
-        self.change(|log| {
+    /// [`LogError::Snapshot`] if it has no snapshot header, in which case it is deleted; [`LogError::File`],
+    /// [`LogError::Failed`].
+    pub fn freeze_snapshot(&mut self, file: &PartialSnapshot) -> Result<(), LogError> {
+        self.mutate(|log| {
             if file.id.offset < log.start_offset {
                 return Ok(log.disk.remove(&file.name)?);
             }
-            let checkpoint = match file.complete() {
-                Err(error @ LogError::Checkpoint { .. }) => {
+            let snapshot = match file.complete() {
+                Err(error @ LogError::Snapshot { .. }) => {
                     log.disk.remove(&file.name)?;
                     return Err(error);
                 }
                 completed => completed?,
             };
-            log.disk.rename(&file.name, &file_names::checkpoint(file.id))?;
+            log.disk.rename(&file.name, &file_names::snapshot(file.id))?;
             log.disk.sync()?;
-            log.checkpoints.add(checkpoint);
+            log.snapshots.add(snapshot);
             Ok(())
         })
     }
 
-    /// Removes a checkpoint that will not be completed: the next start would, and until then it takes room.
+    /// Deletes an abandoned snapshot file, which would otherwise use disk space until the next startup.
     ///
     /// # Errors
     ///
-    /// [`LogError::File`], [`LogError::Broken`].
-    pub fn discard_checkpoint(&mut self, file: &CheckpointFile) -> Result<(), LogError> {
-        self.change(|log| Ok(log.disk.remove(&file.name)?))
+    /// [`LogError::File`], [`LogError::Failed`].
+    pub fn discard_snapshot(&mut self, file: &PartialSnapshot) -> Result<(), LogError> {
+        self.mutate(|log| Ok(log.disk.remove(&file.name)?))
     }
 
-    /// Removes the checkpoints and segments that need not be kept, see `retention.rs`; returns whether the
-    /// log starts later now.
+    /// Deletes snapshots and segments that exceed the retention limits. Returns true if the log start offset
+    /// advanced.
     ///
     /// # Errors
     ///
-    /// [`LogError::File`], [`LogError::Broken`].
+    /// [`LogError::File`], [`LogError::Failed`].
     pub fn clean(&mut self, now: Timestamp) -> Result<bool, LogError> {
-        let checkpoints: Vec<Checkpoint> = self.checkpoints.iter().copied().collect();
+        let snapshots: Vec<SnapshotInfo> = self.snapshots.iter().copied().collect();
         let log_bytes = |from| {
-            let segments = &self.segments[self.segment_of(from)..];
+            let segments = &self.segments[self.segment_index(from)..];
             segments.iter().map(|segment| segment.length).sum()
         };
-        let start = retention::new_start(&self.config, &checkpoints, log_bytes, self.start_offset, now);
+        let start = retention::new_start(&self.config, &snapshots, log_bytes, self.start_offset, now);
         let Some(start) = start.filter(|start| *start > self.start_offset) else {
             return Ok(false);
         };
-        self.change(|log| {
+        self.mutate(|log| {
             log.start_offset = start;
             log.epochs.advance_start(start);
-            // Oldest first and each durably: what is left has no gap whenever this stops.
+            // Delete oldest first and sync each deletion, so that a crash leaves no gap.
             while let [oldest, next, ..] = &log.segments[..]
                 && next.base <= start
             {
                 oldest.remove(&*log.disk)?;
                 log.segments.remove(0);
             }
-            log.checkpoints.remove_below(&*log.disk, start)?;
+            log.snapshots.remove_below(&*log.disk, start)?;
             log.disk.sync()?;
             log.write_epochs()?;
             Ok(true)
@@ -348,11 +348,11 @@ impl Log {
     }
 
     fn active(&self) -> &Segment {
-        self.segments.last().expect("there is always a segment")
+        self.segments.last().expect("the log always has a segment")
     }
 
-    /// Which segment holds `offset`, or would if it were there.
-    fn segment_of(&self, offset: Offset) -> usize {
+    /// Returns the index of the segment that contains, or would contain, `offset`.
+    fn segment_index(&self, offset: Offset) -> usize {
         let after = self.segments.partition_point(|segment| segment.base <= offset);
         after.saturating_sub(1)
     }
@@ -365,36 +365,36 @@ impl Log {
         Ok(())
     }
 
-    /// Does what changes the directory, unless such a thing failed before.
-    fn change<T>(&mut self, change: impl FnOnce(&mut Log) -> Result<T, LogError>) -> Result<T, LogError> {
+    /// Runs a write operation unless an earlier one failed. An I/O error marks the log as failed.
+    fn mutate<T>(&mut self, operation: impl FnOnce(&mut Log) -> Result<T, LogError>) -> Result<T, LogError> {
         self.check_usable()?;
-        let changed = change(self);
-        self.broken = matches!(changed, Err(LogError::File(_)));
-        changed
+        let result = operation(self);
+        self.failed = matches!(result, Err(LogError::File(_)));
+        result
     }
 
     fn check_usable(&self) -> Result<(), LogError> {
-        if self.broken {
+        if self.failed {
             let path = self.disk.path().to_owned();
-            return Err(LogError::Broken { path });
+            return Err(LogError::Failed { path });
         }
         Ok(())
     }
 
-    /// Takes note of the durable end, for a start that has to tell damage from an interrupted write.
+    /// Persists the durable end offset, which lets recovery distinguish corruption from a torn write.
     fn record_durable_end(&mut self) -> Result<(), FileError> {
-        let epoch = self.joined_epoch();
+        let epoch = self.appended_epoch();
         self.durable_end_file
             .record(self.durable_end, self.high_watermark, epoch)
     }
 
-    /// Epoch of the election state.
+    /// Returns the epoch of the election state.
     fn epoch(&self) -> Option<Epoch> {
         self.quorum_state.as_ref().map(|state| state.leader_epoch)
     }
 
-    /// The same, if the log has records of it: its leader has nothing cut any more.
-    fn joined_epoch(&self) -> Option<Epoch> {
+    /// Returns the current epoch if the log has records of it. Its leader causes no further truncation then.
+    fn appended_epoch(&self) -> Option<Epoch> {
         self.epoch().filter(|epoch| self.epochs.last() == Some(*epoch))
     }
 

@@ -1,6 +1,7 @@
-//! The outline of a log, without its records: what an election compares, and where two logs part.
+//! A log's offsets and epochs without its records: the input to elections and divergence checks.
 //!
-//! [`Log`](super::Log) gives it out and the quorum's machine carries it on, so that both judge alike.
+//! [`Log`](super::Log) provides it and the quorum state machine keeps it up to date, so both use the same
+//! rules.
 //!
 //! Source: KIP-595, KIP-630.
 
@@ -8,58 +9,59 @@ use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
 use super::EpochHistory;
 
-/// What a leader makes of the position that a replica fetches from.
+/// The result of validating a replica's fetch offset and epoch against the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchPosition {
     /// The replica's log is a prefix of this one.
     Valid,
-    /// It is not: this is where the largest epoch they may share ends here.
+    /// The logs diverge. Contains the largest epoch that they may share and its end offset in this log.
     Diverging(OffsetAndEpoch),
-    /// It lies before this log: the replica has to fetch this checkpoint.
-    Checkpoint(OffsetAndEpoch),
+    /// The position precedes this log, so the replica must fetch this snapshot.
+    Snapshot(OffsetAndEpoch),
 }
 
-/// The outline of a log.
+/// The offsets, epochs and snapshot ids of a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct LogOutline {
-    /// Where the log starts: nothing before it can be read.
+    /// The log start offset.
     pub start: Offset,
-    /// Offset that the next record gets.
+    /// The log end offset (exclusive).
     pub end: Offset,
-    /// Which epoch began where.
+    /// The start offset of each epoch.
     pub epochs: EpochHistory,
-    /// The checkpoint that stands for least.
-    pub oldest_checkpoint: Option<OffsetAndEpoch>,
-    /// The checkpoint that stands for most.
-    pub newest_checkpoint: Option<OffsetAndEpoch>,
+    /// Id of the snapshot with the lowest end offset.
+    pub oldest_snapshot: Option<OffsetAndEpoch>,
+    /// Id of the snapshot with the highest end offset.
+    pub latest_snapshot: Option<OffsetAndEpoch>,
 }
 
 impl LogOutline {
-    /// Offset that the next record gets, with the epoch of the last one; the newest checkpoint's if the log
-    /// is empty behind it.
+    /// Returns the log end offset and the epoch of the last record, or the id of the latest snapshot if no
+    /// record follows it.
     pub fn end(&self) -> OffsetAndEpoch {
-        let behind_checkpoint = self.newest_checkpoint.filter(|newest| newest.offset == self.end);
-        let checkpoint_epoch = behind_checkpoint.map(|newest| newest.epoch);
+        let snapshot_at_end = self.latest_snapshot.filter(|latest| latest.offset == self.end);
+        let snapshot_epoch = snapshot_at_end.map(|latest| latest.epoch);
         OffsetAndEpoch {
-            epoch: self.epochs.last().or(checkpoint_epoch).unwrap_or(Epoch(0)),
+            epoch: self.epochs.last().or(snapshot_epoch).unwrap_or(Epoch(0)),
             offset: self.end,
         }
     }
 
-    /// Judges a fetch from `offset` by a replica whose last record is of `last_fetched_epoch`.
+    /// Validates a fetch from `offset` by a replica whose last record has `last_fetched_epoch`.
     pub fn fetch_position(&self, offset: Offset, last_fetched_epoch: Epoch) -> FetchPosition {
-        if let (Some(oldest), Some(newest)) = (self.oldest_checkpoint, self.newest_checkpoint) {
-            let from_nothing = offset == Offset(0) && newest.offset > Offset(0);
+        if let (Some(oldest), Some(latest)) = (self.oldest_snapshot, self.latest_snapshot) {
+            let is_empty_replica = offset == Offset(0) && latest.offset > Offset(0);
             let at_start = offset == self.start;
-            let before = offset < self.start
+            let before_start = offset < self.start
                 || (at_start && offset > Offset(0) && last_fetched_epoch != oldest.epoch)
                 || (offset > Offset(0) && last_fetched_epoch < oldest.epoch);
-            if from_nothing || before && last_fetched_epoch <= newest.epoch {
-                return FetchPosition::Checkpoint(newest);
+            if is_empty_replica || before_start && last_fetched_epoch <= latest.epoch {
+                return FetchPosition::Snapshot(latest);
             }
-            if before {
-                // A log with records of a later epoch counts as ahead of the checkpoint. They were never committed, and go first.
-                return FetchPosition::Diverging(newest);
+            if before_start {
+                // Records of a later epoch would rank the replica ahead of the snapshot. They were never
+                // committed, so it must truncate them first.
+                return FetchPosition::Diverging(latest);
             }
         }
         if offset == Offset(0) && self.start == Offset(0) {
@@ -72,30 +74,30 @@ impl LogOutline {
         FetchPosition::Valid
     }
 
-    /// Whether this log goes on from one that ends there. Of what lies before its start it cannot tell.
+    /// Returns true if this log may extend a log that ends at `end`. Offsets before its start cannot be
+    /// checked.
     pub fn may_continue(&self, end: OffsetAndEpoch) -> bool {
         let is_epoch_of_last = || self.epochs.at(Offset(end.offset.0 - 1)) == Some(end.epoch);
         end.offset <= self.start || end.offset <= self.end && is_epoch_of_last()
     }
 
-    /// Where a follower cuts its log when the leader says that they diverge at `leader`: the end of what both
-    /// may share.
-    pub fn diverging_end(&self, leader: OffsetAndEpoch) -> Offset {
-        let own = self.end_of_epoch(leader.epoch);
-        if own.epoch == leader.epoch {
-            own.offset.min(leader.offset)
+    /// Returns the offset to which a follower truncates when the leader reports the diverging epoch `leader`.
+    pub fn truncation_offset(&self, leader: OffsetAndEpoch) -> Offset {
+        let local = self.end_of_epoch(leader.epoch);
+        if local.epoch == leader.epoch {
+            local.offset.min(leader.offset)
         } else {
-            own.offset
+            local.offset
         }
     }
 
-    /// The largest epoch that is not above `epoch`, with the offset where it ends.
+    /// Returns the largest epoch that is at most `epoch`, and its end offset.
     fn end_of_epoch(&self, epoch: Epoch) -> OffsetAndEpoch {
-        let Some(end) = self.epochs.end_of(epoch, self.end) else {
+        let Some(end) = self.epochs.end_offset_for_epoch(epoch, self.end) else {
             return self.end();
         };
-        // Of an epoch older than all in the log only the checkpoint before it can tell the name.
-        self.oldest_checkpoint
+        // If the epoch precedes all epochs in the log, only the snapshot at the log start can identify it.
+        self.oldest_snapshot
             .filter(|id| end.epoch == epoch && id.offset == end.offset)
             .unwrap_or(end)
     }

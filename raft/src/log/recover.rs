@@ -1,38 +1,37 @@
-//! How a log is opened: what a crash left is mended, what was lost otherwise is named.
+//! Log recovery at startup: repairs the effects of a crash and reports any other data loss.
 //!
-//! | found | done |
+//! | condition | action |
 //! |---|---|
-//! | temporary files, indexes without segment, producer snapshots | removed |
-//! | the last segment unsound behind the [durable end](super::durable_end) | cut off: a write that was interrupted |
-//! | where no durable end is known: its end unsound, nothing sound behind | the same |
-//! | it ends, or is unsound, before the durable end | refused, unless the newest checkpoint reaches the durable end |
-//! | an unsound batch anywhere else | refused, or if the newest checkpoint stands for it removed with all before it |
-//! | a gap between segments | the same |
-//! | a checkpoint that stands for more than the log | the log is removed and goes on behind the checkpoint |
-//! | checkpoints below the start of the log | removed |
-//! | a log that starts behind 0 without a checkpoint that reaches it | refused |
+//! | temporary files, indexes without a segment, producer snapshots | delete |
+//! | the last segment is corrupt after the [durable end](super::durable_end) | truncate: a torn write |
+//! | the durable end is unknown, and no valid batch follows a corrupt tail | truncate |
+//! | the log ends or is corrupt before the durable end | fail, unless the latest snapshot reaches the durable end |
+//! | a corrupt batch elsewhere, or a gap between segments | fail, or delete the log up to there if the latest snapshot covers it |
+//! | a snapshot is ahead of the log | delete the log and continue after the snapshot |
+//! | snapshots below the log start offset | delete |
+//! | the log starts after offset 0 and no snapshot reaches it | fail |
 //!
-//! Nothing is changed until the log is known to be sound. Its files are synced before anything counts as
-//! durable: what a killed process wrote can be read back without being on disk.
+//! Nothing is modified until the log has been validated. Its files are synced before they are treated as
+//! durable, because the writes of a killed process can be readable without being on disk.
 
 use std::sync::Arc;
 
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Uuid};
 
 use super::append::is_ahead;
-use super::checkpoints::Checkpoints;
-use super::durable_end::{DurableEnd, Notes};
+use super::durable_end::{DurableEndFile, OffsetMarks};
 use super::epochs::EpochHistory;
 use super::error::LogError;
 use super::io::{self, Disk};
 use super::segment::Segment;
+use super::snapshots::Snapshots;
 use super::{Log, LogConfig};
 use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
 use crate::storage::quorum_state::{QuorumState, QuorumStateError};
 
-/// Ends of names of files that nothing needs once their writer is gone, ours or a JVM's.
-const LEFT_OVER: [&str; 6] = [
+/// Suffixes of temporary files left by kraft-bridge or Apache Kafka.
+const STALE_SUFFIXES: [&str; 6] = [
     io::TEMPORARY_SUFFIX,
     ".checkpoint.part",
     ".deleted",
@@ -40,65 +39,66 @@ const LEFT_OVER: [&str; 6] = [
     ".swap",
     ".snapshot",
 ];
-/// Ends of names of files that belong to a segment.
-const BESIDE_SEGMENT: [&str; 3] = ["index", "timeindex", "txnindex"];
+/// Extensions of a segment's index files.
+const INDEX_EXTENSIONS: [&str; 3] = ["index", "timeindex", "txnindex"];
 
-/// What goes wrong in a directory that is not a metadata log's.
-const FOREIGN_PARTITION: &str = "is not of the metadata log; the directory belongs to another topic";
+/// Error message for a directory with another topic id.
+const FOREIGN_PARTITION: &str =
+    "the topic id is not that of the metadata log; the directory belongs to another topic";
 
 pub(super) fn open(disk: Arc<dyn Disk>, config: LogConfig) -> Result<Log, LogError> {
     let files = disk.list()?;
     check_partition(&*disk)?;
     let quorum_state = read_quorum_state(&*disk)?;
-    let (mut checkpoints, mut damaged) = Checkpoints::list(&*disk, &files)?;
+    let (mut snapshots, mut corrupt) = Snapshots::list(&*disk, &files)?;
     let epoch = quorum_state.as_ref().map(|state| state.leader_epoch);
-    let Notes {
-        durable: noted,
+    let OffsetMarks {
+        durable: mark,
         committed,
-    } = Notes::read(&*disk)?;
-    let newest = checkpoints.newest().map(|newest| newest.id);
+    } = OffsetMarks::read(&*disk)?;
+    let latest = snapshots.latest().map(|latest| latest.id);
     let bases: Vec<Offset> = files
         .iter()
         .filter_map(|name| file_names::parse_segment(name))
         .collect();
-    // A JVM always leaves an index, and so does this log when it is closed, but not when it is killed.
+    // Apache Kafka always leaves an index for the last segment. This log does so only on a clean shutdown.
     let is_closed = bases.last().is_some_and(|last| {
         file_names::indexes(*last)
             .iter()
             .any(|index| files.contains(index))
     });
-    let durable_end = noted.and_then(|noted| noted.known(is_closed, epoch));
-    let committed = committed.and_then(|noted| noted.known(is_closed, epoch));
-    let untold_from = noted.and_then(|noted| noted.untold_from(is_closed));
+    let durable_end = mark.and_then(|mark| mark.valid_offset(is_closed, epoch));
+    let committed = committed.and_then(|mark| mark.valid_offset(is_closed, epoch));
+    let unacked_from = mark.and_then(|mark| mark.unacknowledged_from(is_closed));
     let epoch_max = epoch.unwrap_or(Epoch(i32::MAX));
-    let mut found = Found::read(&*disk, &bases, newest, epoch_max, untold_from)?;
-    let is_whole = found
-        .check_durable(&*disk, durable_end, newest)
-        .and_then(|()| found.check_start(&*disk, newest));
-    if let Err(missing) = is_whole {
-        // It may have been in the last checkpoint that cannot be read.
-        return Err(damaged.pop().map_or(missing, |damaged| damaged.error));
+    let mut scanned = ScannedLog::read(&*disk, &bases, latest, epoch_max, unacked_from)?;
+    let validation = scanned
+        .check_durable(&*disk, durable_end, latest)
+        .and_then(|()| scanned.check_start(&*disk, latest));
+    if let Err(missing) = validation {
+        // The missing records may be in the latest corrupt snapshot, so report that instead.
+        return Err(corrupt.pop().map_or(missing, |corrupt| corrupt.error));
     }
-    let last = found.segments.last().map_or(Offset(0), |last| last.end);
-    let known = last.max(newest.map_or(Offset(0), |newest| newest.offset));
-    if let Some(needed) = damaged.pop_if(|damaged| damaged.id.offset > known) {
+    let last = scanned.segments.last().map_or(Offset(0), |last| last.end);
+    let recovered_end = last.max(latest.map_or(Offset(0), |latest| latest.offset));
+    if let Some(needed) = corrupt.pop_if(|corrupt| corrupt.id.offset > recovered_end) {
         return Err(needed.error);
     }
 
-    remove_left_overs(&*disk, &files)?;
-    for damaged in &damaged {
-        damaged.remove(&*disk)?;
+    remove_stale_files(&*disk, &files)?;
+    for corrupt in &corrupt {
+        corrupt.remove(&*disk)?;
     }
-    let durable_end_file = DurableEnd::open(&*disk)?;
-    if let Some(id) = found.replaced_by(newest) {
+    let durable_end_file = DurableEndFile::open(&*disk)?;
+    if let Some(id) = scanned.replaced_by(latest) {
         durable_end_file.replace(id.offset, epoch)?;
     }
-    found.mend(&*disk, newest)?;
-    let Found { segments, epochs, .. } = found;
+    scanned.repair(&*disk, latest)?;
+    let ScannedLog { segments, epochs, .. } = scanned;
     let start_offset = segments[0].base;
-    checkpoints.remove_below(&*disk, start_offset)?;
+    snapshots.remove_below(&*disk, start_offset)?;
     disk.sync()?;
-    let end = segments.last().expect("mended to at least one").end;
+    let end = segments.last().expect("repair leaves at least one segment").end;
     let log = Log {
         disk,
         config,
@@ -107,87 +107,87 @@ pub(super) fn open(disk: Arc<dyn Disk>, config: LogConfig) -> Result<Log, LogErr
         start_offset,
         durable_end: end,
         durable_end_file,
-        high_watermark: checkpoints
-            .newest()
-            .map(|newest| newest.id.offset)
+        high_watermark: snapshots
+            .latest()
+            .map(|latest| latest.id.offset)
             .max(committed)
             .map_or(Offset(0), |committed| committed.min(end)),
-        checkpoints,
+        snapshots,
         quorum_state,
         truncations: 0,
-        checkpoints_begun: 0,
-        broken: false,
+        snapshots_created: 0,
+        failed: false,
     };
-    // Before the indexes go that tell of a JVM.
-    log.durable_end_file.replace(end, log.joined_epoch())?;
-    write_what_belongs_to_it(&log)?;
+    // This must precede deleting the indexes, which show that Apache Kafka may have used the log.
+    log.durable_end_file.replace(end, log.appended_epoch())?;
+    write_auxiliary_files(&log)?;
     Ok(log)
 }
 
-/// The segments as found, nothing changed yet.
-struct Found {
+/// The result of scanning the segments, before any repair.
+struct ScannedLog {
     segments: Vec<Segment>,
     epochs: EpochHistory,
-    /// The last segment has unsound bytes behind its sound part.
+    /// True if the last segment has corrupt bytes after its valid part.
     torn: bool,
-    /// Bases of segments that the newest checkpoint makes superfluous and that are unsound, with those before them.
+    /// Base offsets of corrupt segments that the latest snapshot covers, and of all earlier segments.
     superseded: Vec<Offset>,
 }
 
-impl Found {
+impl ScannedLog {
     fn read(
         disk: &dyn Disk,
         bases: &[Offset],
-        newest: Option<OffsetAndEpoch>,
+        latest: Option<OffsetAndEpoch>,
         epoch_max: Epoch,
-        untold_from: Option<Offset>,
-    ) -> Result<Found, LogError> {
-        let mut found = Found {
+        unacked_from: Option<Offset>,
+    ) -> Result<ScannedLog, LogError> {
+        let mut scanned = ScannedLog {
             segments: Vec::new(),
             epochs: EpochHistory::default(),
             torn: false,
             superseded: Vec::new(),
         };
-        let stands_for = |end: Offset| newest.is_some_and(|newest| end <= newest.offset);
-        for (at, base) in bases.iter().enumerate() {
-            found.continue_at(disk, *base, stands_for(*base))?;
-            let (segment, unsound) = Segment::recover(disk, *base, &mut found.epochs, epoch_max)?;
-            let next = bases.get(at + 1);
-            let damaged = unsound.map(|problem| LogError::Damaged {
+        let is_covered = |end: Offset| latest.is_some_and(|latest| end <= latest.offset);
+        for (index, base) in bases.iter().enumerate() {
+            scanned.check_contiguous(disk, *base, is_covered(*base))?;
+            let (segment, corruption) = Segment::recover(disk, *base, &mut scanned.epochs, epoch_max)?;
+            let next = bases.get(index + 1);
+            let corrupt = corruption.map(|problem| LogError::Corrupt {
                 path: segment.path.clone(),
                 position: segment.length,
                 offset: segment.end,
                 problem,
             });
-            match damaged {
-                Some(_) if next.is_none() && is_interrupted(&segment, untold_from)? => found.torn = true,
-                Some(_) if next.is_some_and(|next| stands_for(*next)) => {
-                    found.segments.push(segment);
-                    found.supersede();
+            match corrupt {
+                Some(_) if next.is_none() && is_torn_write(&segment, unacked_from)? => scanned.torn = true,
+                Some(_) if next.is_some_and(|next| is_covered(*next)) => {
+                    scanned.segments.push(segment);
+                    scanned.supersede();
                     continue;
                 }
-                Some(damaged) => return Err(damaged),
+                Some(corrupt) => return Err(corrupt),
                 None => {}
             }
-            found.segments.push(segment);
+            scanned.segments.push(segment);
         }
-        Ok(found)
+        Ok(scanned)
     }
 
-    /// Checks that nothing is missing that was durable once and that the newest checkpoint does not stand for.
+    /// Checks that every previously durable record is in the log or covered by the latest snapshot.
     fn check_durable(
         &self,
         disk: &dyn Disk,
         durable_end: Option<Offset>,
-        newest: Option<OffsetAndEpoch>,
+        latest: Option<OffsetAndEpoch>,
     ) -> Result<(), LogError> {
         let (path, position, offset) = match self.segments.last() {
             Some(last) => (last.path.clone(), last.length, last.end),
             None => (disk.path().to_owned(), 0, Offset(0)),
         };
-        let stood_for = newest.map_or(Offset(0), |newest| newest.offset);
+        let snapshot_end = latest.map_or(Offset(0), |latest| latest.offset);
         match durable_end {
-            Some(durable_end) if durable_end > offset.max(stood_for) => Err(LogError::Lost {
+            Some(durable_end) if durable_end > offset.max(snapshot_end) => Err(LogError::RecordsLost {
                 path,
                 position,
                 offset,
@@ -197,24 +197,24 @@ impl Found {
         }
     }
 
-    /// Checks that the newest checkpoint stands for all that came before the first segment.
-    fn check_start(&self, disk: &dyn Disk, newest: Option<OffsetAndEpoch>) -> Result<(), LogError> {
+    /// Checks that the latest snapshot covers all records before the first segment.
+    fn check_start(&self, disk: &dyn Disk, latest: Option<OffsetAndEpoch>) -> Result<(), LogError> {
         let start = self.segments.first().map_or(Offset(0), |first| first.base);
-        let stood_for = newest.map_or(Offset(0), |newest| newest.offset);
-        if self.replaced_by(newest).is_none() && start > stood_for {
+        let snapshot_end = latest.map_or(Offset(0), |latest| latest.offset);
+        if self.replaced_by(latest).is_none() && start > snapshot_end {
             let path = disk.path().to_owned();
             return Err(LogError::StartMissing { path, start });
         }
         Ok(())
     }
 
-    /// Checks that a segment with this base continues the one before.
-    fn continue_at(&mut self, disk: &dyn Disk, base: Offset, superseding: bool) -> Result<(), LogError> {
-        let Some(before) = self.segments.last().filter(|before| before.end != base) else {
+    /// Checks that a segment with this base offset continues the previous one.
+    fn check_contiguous(&mut self, disk: &dyn Disk, base: Offset, is_covered: bool) -> Result<(), LogError> {
+        let Some(previous) = self.segments.last().filter(|previous| previous.end != base) else {
             return Ok(());
         };
-        let expected = before.end;
-        if !superseding {
+        let expected = previous.end;
+        if !is_covered {
             return Err(LogError::Discontinuous {
                 path: disk.path().join(file_names::segment(base)),
                 expected,
@@ -225,39 +225,39 @@ impl Found {
         Ok(())
     }
 
-    /// Gives up what was read so far, which the newest checkpoint stands for.
+    /// Marks the segments read so far for deletion. The latest snapshot covers them.
     fn supersede(&mut self) {
-        let given_up = self.segments.drain(..).map(|segment| segment.base);
-        self.superseded.extend(given_up);
+        let bases = self.segments.drain(..).map(|segment| segment.base);
+        self.superseded.extend(bases);
         self.epochs = EpochHistory::default();
     }
 
-    /// The checkpoint that stands for more than the log, if one does.
-    fn replaced_by(&self, newest: Option<OffsetAndEpoch>) -> Option<OffsetAndEpoch> {
+    /// Returns the latest snapshot if it is ahead of the log.
+    fn replaced_by(&self, latest: Option<OffsetAndEpoch>) -> Option<OffsetAndEpoch> {
         let end = self.segments.last().map_or(Offset(0), |last| last.end);
-        let goes_on_behind = |id: &OffsetAndEpoch| {
+        let starts_at_snapshot = |id: &OffsetAndEpoch| {
             self.epochs.last().is_none() && self.segments.len() == 1 && end == id.offset
         };
-        newest
+        latest
             .filter(|id| is_ahead(*id, &self.epochs, end))
-            .filter(|id| !goes_on_behind(id))
+            .filter(|id| !starts_at_snapshot(id))
     }
 
-    /// Removes what must go, cuts the torn tail, syncs the rest; afterwards there is at least one segment.
-    fn mend(&mut self, disk: &dyn Disk, newest: Option<OffsetAndEpoch>) -> Result<(), LogError> {
+    /// Deletes superseded segments, truncates a torn tail and syncs. Leaves at least one segment.
+    fn repair(&mut self, disk: &dyn Disk, latest: Option<OffsetAndEpoch>) -> Result<(), LogError> {
         for base in &self.superseded {
             tracing::warn!(
                 segment = file_names::segment(*base),
-                "unsound, but a checkpoint stands for it: removed"
+                "Deleting segment with or before corrupt data that a snapshot covers"
             );
             disk.remove(&file_names::segment(*base))?;
             disk.sync()?;
         }
-        if let Some(id) = self.replaced_by(newest) {
+        if let Some(id) = self.replaced_by(latest) {
             tracing::info!(
                 offset = id.offset.0,
                 epoch = id.epoch.0,
-                "a checkpoint replaces the log before it"
+                "Discarding log because a snapshot is ahead of it"
             );
             for segment in self.segments.iter().rev() {
                 segment.remove(disk)?;
@@ -267,12 +267,12 @@ impl Found {
         }
         match self.segments.last() {
             Some(last) if self.torn => {
-                tracing::warn!(file = %last.path.display(), offset = last.end.0, "cut off a write that was interrupted");
-                last.cut_tail()?;
+                tracing::warn!(file = %last.path.display(), offset = last.end.0, "Truncating torn write at the end of the log");
+                last.trim()?;
             }
             Some(_) => {}
             None => {
-                let base = newest.map_or(Offset(0), |newest| newest.offset);
+                let base = latest.map_or(Offset(0), |latest| latest.offset);
                 self.segments.push(Segment::create(disk, base)?);
             }
         }
@@ -280,31 +280,28 @@ impl Found {
     }
 }
 
-/// Whether what is unsound behind the last segment's sound part was never told of.
-fn is_interrupted(segment: &Segment, untold_from: Option<Offset>) -> Result<bool, FileError> {
-    match untold_from {
+/// Returns true if the corrupt tail of the last segment was never acknowledged.
+fn is_torn_write(segment: &Segment, unacked_from: Option<Offset>) -> Result<bool, FileError> {
+    match unacked_from {
         Some(from) if segment.end >= from => Ok(true),
-        _ => Ok(!segment.is_followed()?),
+        _ => Ok(!segment.has_later_batch()?),
     }
 }
 
-fn remove_left_overs(disk: &dyn Disk, files: &[String]) -> Result<(), FileError> {
-    let is_left_over = |name: &str| LEFT_OVER.iter().any(|end| name.ends_with(end));
-    let lacks_segment = |name: &str| {
+fn remove_stale_files(disk: &dyn Disk, files: &[String]) -> Result<(), FileError> {
+    let is_stale = |name: &str| STALE_SUFFIXES.iter().any(|end| name.ends_with(end));
+    let is_orphaned = |name: &str| {
         let (stem, suffix) = name.rsplit_once('.').unwrap_or((name, ""));
-        BESIDE_SEGMENT.contains(&suffix) && !files.contains(&format!("{stem}.log"))
+        INDEX_EXTENSIONS.contains(&suffix) && !files.contains(&format!("{stem}.log"))
     };
-    for name in files
-        .iter()
-        .filter(|name| is_left_over(name) || lacks_segment(name))
-    {
+    for name in files.iter().filter(|name| is_stale(name) || is_orphaned(name)) {
         disk.remove(name)?;
     }
     Ok(())
 }
 
-/// Indexes of the segments that are complete, none for the one that grows, and the epochs.
-fn write_what_belongs_to_it(log: &Log) -> Result<(), FileError> {
+/// Writes `partition.metadata`, the epoch file and the indexes of all segments but the active one.
+fn write_auxiliary_files(log: &Log) -> Result<(), FileError> {
     let disk = &*log.disk;
     if io::read(disk, file_names::PARTITION_METADATA)?.is_none() {
         io::replace(
@@ -313,7 +310,10 @@ fn write_what_belongs_to_it(log: &Log) -> Result<(), FileError> {
             partition_metadata().as_bytes(),
         )?;
     }
-    let (active, complete) = log.segments.split_last().expect("mended to at least one");
+    let (active, complete) = log
+        .segments
+        .split_last()
+        .expect("repair leaves at least one segment");
     for segment in complete {
         segment.write_indexes(disk)?;
     }
@@ -345,11 +345,11 @@ fn read_quorum_state(disk: &dyn Disk) -> Result<Option<QuorumState>, LogError> {
     let Some(content) = io::read(disk, file_names::QUORUM_STATE)? else {
         return Ok(None);
     };
-    let failed = |source| LogError::QuorumState {
+    let invalid = |source| LogError::QuorumState {
         path: disk.path().join(file_names::QUORUM_STATE),
         source,
     };
-    let text =
-        std::str::from_utf8(&content).map_err(|error| failed(QuorumStateError::Syntax(error.to_string())))?;
-    QuorumState::decode(text).map(Some).map_err(failed)
+    let text = std::str::from_utf8(&content)
+        .map_err(|error| invalid(QuorumStateError::Syntax(error.to_string())))?;
+    QuorumState::decode(text).map(Some).map_err(invalid)
 }

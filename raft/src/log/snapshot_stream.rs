@@ -1,4 +1,4 @@
-//! Record batches that arrive in pieces: a checkpoint, as a leader sends it, is cut anywhere.
+//! Decodes record batches that arrive in chunks, such as a fetched snapshot. A chunk may end at any byte.
 
 use std::path::{Path, PathBuf};
 
@@ -6,146 +6,146 @@ use kraft_bridge_protocol::batch::{Batch, BatchError};
 
 use super::DiskFile;
 use crate::storage::atomic_file::FileError;
-use crate::storage::batch_reader::{CheckpointOrder, Entry, Place, ReadError, for_each_of_batch};
+use crate::storage::batch_reader::{Entry, ReadError, RecordLocation, SnapshotValidator, for_each_in_batch};
 
-/// Bytes of a file that are read at once.
-const PIECE_BYTES: usize = 1024 * 1024;
+/// Number of bytes read from a file at a time.
+const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// A checkpoint on its way; memory stays at the longest batch and the latest piece.
+/// An incremental snapshot decoder. Buffers at most one batch and the latest chunk.
 #[derive(Debug)]
-pub struct CheckpointStream {
+pub struct SnapshotStream {
     source: PathBuf,
-    /// Bytes from the start of a batch on.
+    /// Undecoded bytes, starting at a batch boundary.
     buffer: Vec<u8>,
-    /// Position of the buffer's first byte in the checkpoint.
+    /// Position of the buffer's first byte in the snapshot.
     position: u64,
-    order: CheckpointOrder,
+    validator: SnapshotValidator,
 }
 
-impl CheckpointStream {
-    /// At its start; `source` names it in errors.
-    pub fn new(source: &Path) -> CheckpointStream {
-        CheckpointStream {
+impl SnapshotStream {
+    /// Creates a decoder whose errors name `source`.
+    pub fn new(source: &Path) -> SnapshotStream {
+        SnapshotStream {
             source: source.to_owned(),
             buffer: Vec::new(),
             position: 0,
-            order: CheckpointOrder::new(source),
+            validator: SnapshotValidator::new(source),
         }
     }
 
-    /// Bytes that have arrived.
-    pub fn arrived(&self) -> u64 {
+    /// Returns the number of bytes received so far.
+    pub fn bytes_received(&self) -> u64 {
         self.position + self.buffer.len() as u64
     }
 
-    /// Takes the next piece and gives each record that is whole now to `each`.
+    /// Appends a chunk and calls `each` for every record of the batches that it completes.
     ///
     /// # Errors
     ///
-    /// [`ReadError`] as soon as something is unsound, or whatever `each` fails with.
+    /// [`ReadError`] at the first corrupt batch or record, and any error returned by `each`.
     pub fn push<E: From<ReadError>>(
         &mut self,
-        piece: &[u8],
-        mut each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+        chunk: &[u8],
+        mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.buffer.extend_from_slice(piece);
-        let order = &mut self.order;
-        let taken = for_each_whole_batch(
+        self.buffer.extend_from_slice(chunk);
+        let validator = &mut self.validator;
+        let consumed = for_each_in_complete_batches(
             &self.source,
             self.position,
             &self.buffer,
             |_| true,
-            &mut |place, entry| {
-                order.check(place, &entry)?;
-                each(place, entry)
+            &mut |location, entry| {
+                validator.check(location, &entry)?;
+                each(location, entry)
             },
         )?;
-        self.buffer.drain(..taken);
-        self.position += taken as u64;
+        self.buffer.drain(..consumed);
+        self.position += consumed as u64;
         Ok(())
     }
 
-    /// Takes the next piece of `file`, which is the checkpoint; `false` when there is none.
+    /// Reads and decodes the next chunk of the snapshot in `file`. Returns `false` at the end of the file.
     ///
     /// # Errors
     ///
-    /// As [`CheckpointStream::push`], and [`FileError`] when the file cannot be read.
-    pub(crate) fn read_on<E: From<ReadError> + From<FileError>>(
+    /// As for [`SnapshotStream::push`], and [`FileError`] if the file cannot be read.
+    pub(crate) fn read_chunk<E: From<ReadError> + From<FileError>>(
         &mut self,
         file: &dyn DiskFile,
-        each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+        each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<bool, E> {
-        let left = file.length()?.saturating_sub(self.arrived());
-        let count = usize::try_from(left).map_or(PIECE_BYTES, |left| left.min(PIECE_BYTES));
-        let piece = file.read_at(self.arrived(), count)?;
-        self.push(&piece, each)?;
-        Ok(!piece.is_empty())
+        let remaining = file.length()?.saturating_sub(self.bytes_received());
+        let count = usize::try_from(remaining).map_or(CHUNK_BYTES, |remaining| remaining.min(CHUNK_BYTES));
+        let chunk = file.read_at(self.bytes_received(), count)?;
+        self.push(&chunk, each)?;
+        Ok(!chunk.is_empty())
     }
 
-    /// Says that no piece follows.
+    /// Checks that the snapshot is complete after the last chunk.
     ///
     /// # Errors
     ///
-    /// [`ReadError`] if the last batch or the footer is not there.
+    /// [`ReadError`] if the last batch is truncated or the footer is missing.
     pub fn finish(&self) -> Result<(), ReadError> {
         if self.buffer.is_empty() {
-            return self.order.finish(self.position);
+            return self.validator.finish(self.position);
         }
-        let left = self.buffer.len() as u64;
+        let remaining = self.buffer.len() as u64;
         let error = BatchError::Truncated {
-            needed: left + 1,
-            left,
+            needed: remaining + 1,
+            left: remaining,
         };
-        Err(unsound(&self.source, self.position, error))
+        Err(corrupt_batch(&self.source, self.position, error))
     }
 }
 
-/// Reads a whole checkpoint, from its header to its footer, and gives each record to `each`; `source` names it in errors.
+/// Calls `each` for every record of a snapshot, including its header and footer. Errors name `source`.
 ///
 /// # Errors
 ///
-/// [`ReadError`] when it is unsound, [`FileError`] when it cannot be read, or whatever `each` fails with.
-pub fn for_each_of_checkpoint<E: From<ReadError> + From<FileError>>(
+/// [`ReadError`] if it is corrupt, [`FileError`] if it cannot be read, and any error returned by `each`.
+pub fn for_each_in_snapshot<E: From<ReadError> + From<FileError>>(
     file: &dyn DiskFile,
     source: &Path,
-    mut each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+    mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
 ) -> Result<(), E> {
-    let mut stream = CheckpointStream::new(source);
-    while stream.read_on(file, &mut each)? {}
+    let mut stream = SnapshotStream::new(source);
+    while stream.read_chunk(file, &mut each)? {}
     Ok(stream.finish()?)
 }
 
-/// Gives each record of the whole batches at the start of `bytes` to `each`, until `wanted` refuses a batch; returns
-/// how many bytes those are. `position` is where `bytes` begin, for errors and places.
+/// Calls `each` for every record of the complete batches at the start of `bytes`, until `accept` rejects a
+/// batch. Returns the number of bytes consumed. `position` is the position of `bytes` in the source.
 ///
 /// # Errors
 ///
-/// [`ReadError`] when a batch is unsound rather than cut off, or whatever `each` fails with.
-pub(crate) fn for_each_whole_batch<E: From<ReadError>>(
+/// [`ReadError`] if a batch is corrupt rather than incomplete, and any error returned by `each`.
+pub(crate) fn for_each_in_complete_batches<E: From<ReadError>>(
     source: &Path,
     position: u64,
     bytes: &[u8],
-    mut wanted: impl FnMut(&Batch<'_>) -> bool,
-    each: &mut impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+    mut accept: impl FnMut(&Batch<'_>) -> bool,
+    each: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
 ) -> Result<usize, E> {
-    let mut taken = 0;
-    while taken < bytes.len() {
-        let at = position + taken as u64;
-        let (batch, length) = match Batch::decode(&bytes[taken..]) {
-            Ok(found) => found,
+    let mut consumed = 0;
+    while consumed < bytes.len() {
+        let batch_position = position + consumed as u64;
+        let (batch, length) = match Batch::decode(&bytes[consumed..]) {
+            Ok(decoded) => decoded,
             Err(BatchError::Truncated { .. }) => break,
-            Err(error) => return Err(unsound(source, at, error).into()),
+            Err(error) => return Err(corrupt_batch(source, batch_position, error).into()),
         };
-        if !wanted(&batch) {
+        if !accept(&batch) {
             break;
         }
-        for_each_of_batch(source, at, &batch, each)?;
-        taken += length;
+        for_each_in_batch(source, batch_position, &batch, each)?;
+        consumed += length;
     }
-    Ok(taken)
+    Ok(consumed)
 }
 
-fn unsound(source: &Path, position: u64, error: BatchError) -> ReadError {
+fn corrupt_batch(source: &Path, position: u64, error: BatchError) -> ReadError {
     ReadError::Batch {
         path: source.to_owned(),
         position,

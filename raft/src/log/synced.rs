@@ -1,8 +1,8 @@
-//! A file whose syncs fail for good once one has failed.
+//! A file wrapper on which every sync fails after the first failure.
 //!
-//! The system reports a failed sync once, to whoever asked first, and calls the next one a success although it has dropped
-//! what should have been written. A flush that failed on another thread must not be forgotten by the sync that ends the
-//! segment meanwhile: what is behind it would count as durable, and be acknowledged, over a hole.
+//! The OS reports a sync failure only once. The next sync succeeds although the dirty pages were dropped. If
+//! a flush fails on another thread, the sync that rolls the segment must fail too, or records after the lost
+//! bytes would be treated as durable and acknowledged.
 
 use std::io;
 use std::path::PathBuf;
@@ -11,18 +11,18 @@ use std::sync::{Arc, Mutex, PoisonError};
 use super::io::DiskFile;
 use crate::storage::atomic_file::FileError;
 
-/// See the module.
+/// A file that remembers a failed sync.
 #[derive(Debug)]
-pub(super) struct SyncedFile {
+pub(super) struct StickySyncFile {
     file: Arc<dyn DiskFile>,
     path: PathBuf,
-    /// Whether a sync has failed. One sync is under way at a time.
+    /// True if a sync has failed. The lock also serializes syncs.
     has_failed: Mutex<bool>,
 }
 
-impl SyncedFile {
-    pub(super) fn new(file: Arc<dyn DiskFile>, path: PathBuf) -> SyncedFile {
-        SyncedFile {
+impl StickySyncFile {
+    pub(super) fn new(file: Arc<dyn DiskFile>, path: PathBuf) -> StickySyncFile {
+        StickySyncFile {
             file,
             path,
             has_failed: Mutex::new(false),
@@ -30,7 +30,7 @@ impl SyncedFile {
     }
 }
 
-impl DiskFile for SyncedFile {
+impl DiskFile for StickySyncFile {
     fn length(&self) -> Result<u64, FileError> {
         self.file.length()
     }
@@ -54,12 +54,11 @@ impl DiskFile for SyncedFile {
     fn sync(&self) -> Result<(), FileError> {
         let mut has_failed = self.has_failed.lock().unwrap_or_else(PoisonError::into_inner);
         if *has_failed {
-            let earlier =
-                io::Error::other("an earlier sync failed, and what it lost no later one brings back");
+            let earlier = io::Error::other("an earlier sync failed, so unsynced data may be lost");
             return Err(FileError::at(&self.path, "sync")(earlier));
         }
-        let synced = self.file.sync();
-        *has_failed = synced.is_err();
-        synced
+        let result = self.file.sync();
+        *has_failed = result.is_err();
+        result
     }
 }

@@ -1,12 +1,12 @@
-//! A node of the quorum with its log: the pure machine, and what it wants done to files, done.
+//! A quorum node: the [`Raft`] state machine together with the log on which it executes storage effects.
 //!
 //! ```text
-//!  Input ─▶ Raft::step ─▶ effects ─┬─ on files ─▶ Log ─▶ what came of it, back into the machine
+//!  Input ─▶ Raft::step ─▶ effects ─┬─ storage ─▶ Log ─▶ the result is fed back as an Input
 //!                                  └─ all others ─▶ Outgoing, in order
 //! ```
 //!
-//! The shell that has sockets and threads, and the simulation that has neither, drive the same node. After a failure of
-//! the disk a node takes nothing more: it is started anew.
+//! The server's I/O layer and the simulation drive the same type. After a disk failure the node is unusable
+//! and must be restarted.
 
 mod voters;
 
@@ -20,27 +20,27 @@ use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{Now, Offset, OffsetAndEpoch};
 use voters::{read_controls, read_voters};
 
-use crate::log::{CheckpointFile, Disk, Flush, Flushed, Log, LogConfig, LogError, tell_of_damage};
+use crate::log::{Disk, Flush, FlushResult, Log, LogConfig, LogError, PartialSnapshot, log_corrupt_snapshot};
 use crate::quorum::{
-    Answer, AppendId, CallId, Effect, Fault, Found, Input, LeaderAndEpoch, NotAppended, NotUpgraded, Raft,
-    RaftConfig, RecordRange, RequestId, VoterHistory,
+    AppendError, AppendId, CallId, Effect, FatalError, Input, LeaderAndEpoch, Raft, RaftConfig, RaftResponse,
+    RecordRange, RecoveredState, RequestId, UpgradeError, VoterHistory,
 };
 use crate::storage::atomic_file::FileError;
 use crate::storage::batch_reader::ReadError;
 use crate::storage::file_names;
 
-/// Why a node stopped. Nothing acknowledged is lost; start it again once the cause is gone.
+/// An error that stops the node. No acknowledged data is lost; restart it after fixing the cause.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
-    /// Its log failed, or is damaged.
+    /// The log failed or is corrupt.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// Its newest checkpoint cannot be read.
+    /// The latest snapshot cannot be read.
     #[error(transparent)]
-    Checkpoint(#[from] ReadError),
-    /// It cannot go on without losing something.
+    Snapshot(#[from] ReadError),
+    /// Continuing would lose data.
     #[error(transparent)]
-    Fault(#[from] Fault),
+    Fatal(#[from] FatalError),
 }
 
 impl From<FileError> for NodeError {
@@ -49,67 +49,67 @@ impl From<FileError> for NodeError {
     }
 }
 
-/// What the shell has to do, or to know. In order; nothing of it may be done before the node has said it.
+/// An action or notification for the I/O layer, to be handled in the order returned.
 #[derive(Debug)]
 pub enum Outgoing {
-    /// Wait for the disk, elsewhere, and bring the end back to [`Node::flushed`].
+    /// Perform the flush on another thread and pass the result to [`Node::finish_flush`].
     Flush(Flush),
-    /// Send a request; its end is told by [`Input::Response`].
+    /// Send a request and report the result with [`Input::Response`].
     Send {
-        /// Names the answer.
+        /// Identifies the request in [`Input::Response`].
         id: RequestId,
-        /// To whom.
+        /// The destination.
         to: Endpoint,
-        /// What.
+        /// The request to send.
         request: AnyRequest,
     },
-    /// The answer to this request is not waited for any more.
-    Forget(RequestId),
-    /// Answer a request.
-    Answer {
-        /// Which.
+    /// The response to this request is no longer needed.
+    Cancel(RequestId),
+    /// Send the response to an inbound request.
+    Respond {
+        /// The inbound request.
         call: CallId,
-        /// What.
+        /// The response to send.
         response: AnyResponse,
     },
-    /// More is committed.
+    /// The high watermark advanced.
     HighWatermark(Offset),
-    /// Another leader, epoch, or both.
+    /// The leader, the epoch or both changed.
     LeaderChanged(LeaderAndEpoch),
-    /// The log was replaced by this checkpoint: what was replayed is void.
+    /// This snapshot replaced the log. All replayed state must be discarded.
     Reset(OffsetAndEpoch),
-    /// What became of [`Input::Append`].
+    /// The result of [`Input::Append`].
     Appended {
-        /// Which.
+        /// The id given in the input.
         id: AppendId,
-        /// As [`Effect::Appended`].
-        outcome: Result<(Offset, Offset), NotAppended>,
+        /// See [`Effect::Appended`].
+        outcome: Result<(Offset, Offset), AppendError>,
     },
-    /// What became of [`Input::UpgradeKRaftVersion`].
+    /// The result of [`Input::UpgradeKRaftVersion`].
     KRaftVersionUpgraded {
-        /// Which.
+        /// The id given in the input.
         id: AppendId,
-        /// As [`Effect::KRaftVersionUpgraded`].
-        outcome: Result<(Offset, Offset), NotUpgraded>,
+        /// See [`Effect::KRaftVersionUpgraded`].
+        outcome: Result<(Offset, Offset), UpgradeError>,
     },
 }
 
-/// A node with its log.
+/// A quorum state machine and its log.
 #[derive(Debug)]
 pub struct Node {
     raft: Raft,
     log: Log,
     disk: Arc<dyn Disk>,
-    /// A checkpoint that the leader sends.
-    download: Option<CheckpointFile>,
+    /// The snapshot being fetched from the leader.
+    download: Option<PartialSnapshot>,
 }
 
 impl Node {
-    /// Starts a node on its directory, with what must be done first.
+    /// Opens the log and starts a node. Also returns the initial actions.
     ///
     /// # Errors
     ///
-    /// [`NodeError`] when the directory is damaged or the system fails.
+    /// [`NodeError`] if the directory is corrupt or I/O fails.
     pub fn start(
         config: RaftConfig,
         disk: Arc<dyn Disk>,
@@ -119,26 +119,26 @@ impl Node {
         let mut log = Log::open(Arc::clone(&disk), log_config)?;
         let voters = loop {
             match read_voters(&log, VoterHistory::new(config.voters.clone())) {
-                Err(NodeError::Checkpoint(error)) if log.give_up_newest_checkpoint()? => {
-                    tell_of_damage(&error)
+                Err(NodeError::Snapshot(error)) if log.discard_latest_snapshot()? => {
+                    log_corrupt_snapshot(&error)
                 }
-                read => break read?,
+                result => break result?,
             }
         };
-        let found = Found {
+        let recovered = RecoveredState {
             log: log.outline(),
             high_watermark: log.high_watermark(),
             voters,
             quorum_state: log.quorum_state().cloned(),
         };
-        let (raft, effects) = Raft::start(config, found, now);
+        let (raft, effects) = Raft::start(config, recovered, now);
         let mut node = Node {
             raft,
             log,
             disk,
             download: None,
         };
-        let outgoing = node.perform(now, effects)?;
+        let outgoing = node.execute_all(now, effects)?;
         Ok((node, outgoing))
     }
 
@@ -146,118 +146,113 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// [`NodeError`]: the node must not be used any more, and nothing that came before is undone.
+    /// [`NodeError`]: the node is unusable afterwards. Effects that were already executed are not undone.
     pub fn step(&mut self, now: Now, input: Input) -> Result<Vec<Outgoing>, NodeError> {
         let effects = self.raft.step(now, input);
-        self.perform(now, effects)
+        self.execute_all(now, effects)
     }
 
-    /// Takes note of a flush that was performed.
+    /// Handles the result of a flush.
     ///
     /// # Errors
     ///
-    /// As [`Node::step`].
-    pub fn flushed(&mut self, now: Now, flushed: Flushed) -> Result<Vec<Outgoing>, NodeError> {
+    /// As for [`Node::step`].
+    pub fn finish_flush(&mut self, now: Now, flushed: FlushResult) -> Result<Vec<Outgoing>, NodeError> {
         let durable_end = self.log.finish_flush(flushed)?;
         self.step(now, Input::Flushed { durable_end })
     }
 
-    /// Takes a checkpoint of this node's own state into service, and removes what it makes superfluous.
+    /// Freezes a completed local snapshot and applies the retention limits.
     ///
     /// # Errors
     ///
-    /// As [`Node::step`].
-    pub fn checkpoint_taken(&mut self, now: Now, file: &CheckpointFile) -> Result<Vec<Outgoing>, NodeError> {
-        self.log.freeze_checkpoint(file)?;
+    /// As for [`Node::step`].
+    pub fn finish_snapshot(&mut self, now: Now, file: &PartialSnapshot) -> Result<Vec<Outgoing>, NodeError> {
+        self.log.freeze_snapshot(file)?;
         self.clean(now)
     }
 
-    /// Removes what there is of a checkpoint of this node's own that could not be written.
+    /// Deletes a local snapshot that could not be written.
     ///
     /// # Errors
     ///
-    /// As [`Node::step`].
-    pub fn checkpoint_failed(&mut self, file: &CheckpointFile) -> Result<(), NodeError> {
-        Ok(self.log.discard_checkpoint(file)?)
+    /// As for [`Node::step`].
+    pub fn abort_snapshot(&mut self, file: &PartialSnapshot) -> Result<(), NodeError> {
+        Ok(self.log.discard_snapshot(file)?)
     }
 
-    /// Removes the newest checkpoint, in which this error was found, if the log says the same without it; nothing is returned if it
-    /// does not.
+    /// Deletes the latest snapshot, in which `error` was found, if it is redundant. Returns `None` if it is
+    /// still needed.
     ///
     /// # Errors
     ///
-    /// As [`Node::step`].
-    pub fn checkpoint_damaged(
+    /// As for [`Node::step`].
+    pub fn discard_corrupt_snapshot(
         &mut self,
         now: Now,
         error: &ReadError,
     ) -> Result<Option<Vec<Outgoing>>, NodeError> {
-        if !self.log.give_up_newest_checkpoint()? {
+        if !self.log.discard_latest_snapshot()? {
             return Ok(None);
         }
-        tell_of_damage(error);
+        log_corrupt_snapshot(error);
         self.clean(now).map(Some)
     }
 
-    /// Removes the checkpoints and segments that need not be kept.
+    /// Deletes snapshots and segments that exceed the retention limits.
     ///
     /// # Errors
     ///
-    /// As [`Node::step`].
+    /// As for [`Node::step`].
     pub fn clean(&mut self, now: Now) -> Result<Vec<Outgoing>, NodeError> {
         self.log.clean(now.wall)?;
         let outline = self.log.outline();
-        let input = Input::Checkpoints {
+        let input = Input::SnapshotsChanged {
             start: outline.start,
-            oldest: outline.oldest_checkpoint,
-            newest: outline.newest_checkpoint,
+            oldest: outline.oldest_snapshot,
+            latest: outline.latest_snapshot,
         };
         self.step(now, input)
     }
 
-    /// The machine.
+    /// Returns the state machine.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// The log.
+    /// Returns the log.
     pub fn log(&self) -> &Log {
         &self.log
     }
 
-    /// Begins a checkpoint of this node's own state; [`Node::checkpoint_taken`] ends it, or
-    /// [`Node::checkpoint_failed`].
+    /// Creates the file for a local snapshot. Follow with [`Node::finish_snapshot`] or
+    /// [`Node::abort_snapshot`].
     ///
     /// # Errors
     ///
-    /// As [`Log::create_checkpoint`].
-    pub fn begin_checkpoint(&mut self, id: OffsetAndEpoch) -> Result<CheckpointFile, LogError> {
-        self.log.create_checkpoint(id)
+    /// As for [`Log::create_snapshot`].
+    pub fn begin_snapshot(&mut self, id: OffsetAndEpoch) -> Result<PartialSnapshot, LogError> {
+        self.log.create_snapshot(id)
     }
 
-    /// Ends the log as after a clean stop.
+    /// Closes the log cleanly.
     ///
     /// # Errors
     ///
-    /// As [`Log::close`].
+    /// As for [`Log::close`].
     pub fn close(self) -> Result<(), LogError> {
         self.log.close()
     }
 
-    fn perform(&mut self, now: Now, effects: Vec<Effect>) -> Result<Vec<Outgoing>, NodeError> {
+    fn execute_all(&mut self, now: Now, effects: Vec<Effect>) -> Result<Vec<Outgoing>, NodeError> {
         let mut outgoing = Vec::new();
         for effect in effects {
-            self.perform_one(now, effect, &mut outgoing)?;
+            self.execute(now, effect, &mut outgoing)?;
         }
         Ok(outgoing)
     }
 
-    fn perform_one(
-        &mut self,
-        now: Now,
-        effect: Effect,
-        outgoing: &mut Vec<Outgoing>,
-    ) -> Result<(), NodeError> {
+    fn execute(&mut self, now: Now, effect: Effect, outgoing: &mut Vec<Outgoing>) -> Result<(), NodeError> {
         match effect {
             Effect::PersistQuorumState(state) => self.log.write_quorum_state(state)?,
             Effect::Append(bytes) => {
@@ -268,20 +263,23 @@ impl Node {
                 let end = self.log.truncate(to)?;
                 outgoing.extend(self.step(now, Input::Truncated { end })?);
             }
-            Effect::BeginCheckpoint(id) => self.begin_download(id)?,
-            Effect::WriteCheckpoint(bytes) => self.write_checkpoint(&bytes)?,
-            Effect::InstallCheckpoint(id) => {
-                let input = self.install_checkpoint(id)?;
-                if matches!(input, Input::CheckpointInstalled { .. }) {
+            Effect::BeginSnapshot(id) => self.begin_download(id)?,
+            Effect::WriteSnapshot(bytes) => self.write_snapshot(&bytes)?,
+            Effect::InstallSnapshot(id) => {
+                let input = self.install_snapshot(id)?;
+                if matches!(input, Input::SnapshotInstalled { .. }) {
                     outgoing.push(Outgoing::Reset(id));
                 }
                 outgoing.extend(self.step(now, input)?);
             }
             Effect::Send { id, to, request } => outgoing.push(Outgoing::Send { id, to, request }),
-            Effect::Forget(id) => outgoing.push(Outgoing::Forget(id)),
-            Effect::Answer { call, answer } => {
-                let response = self.complete(answer)?;
-                outgoing.push(Outgoing::Answer { call, response });
+            Effect::Cancel(id) => outgoing.push(Outgoing::Cancel(id)),
+            Effect::Respond {
+                call,
+                response: reply,
+            } => {
+                let response = self.complete_response(reply)?;
+                outgoing.push(Outgoing::Respond { call, response });
             }
             Effect::HighWatermark(offset) => {
                 self.log.advance_high_watermark(offset);
@@ -292,63 +290,69 @@ impl Node {
             Effect::KRaftVersionUpgraded { id, outcome } => {
                 outgoing.push(Outgoing::KRaftVersionUpgraded { id, outcome });
             }
-            Effect::Fail(fault) => return Err(fault.into()),
+            Effect::Fail(error) => return Err(error.into()),
         }
         Ok(())
     }
 
-    /// What has come of another checkpoint is of no use any more.
+    /// Starts a snapshot download and discards any unfinished one.
     fn begin_download(&mut self, id: OffsetAndEpoch) -> Result<(), NodeError> {
-        if let Some(given_up) = self.download.take() {
-            self.log.discard_checkpoint(&given_up)?;
+        if let Some(abandoned) = self.download.take() {
+            self.log.discard_snapshot(&abandoned)?;
         }
-        self.download = Some(self.log.receive_checkpoint(id)?);
+        self.download = Some(self.log.receive_snapshot(id)?);
         Ok(())
     }
 
-    fn write_checkpoint(&mut self, bytes: &[u8]) -> Result<(), NodeError> {
-        let file = self.download.as_mut().expect("begun before it is written");
+    fn write_snapshot(&mut self, bytes: &[u8]) -> Result<(), NodeError> {
+        let file = self
+            .download
+            .as_mut()
+            .expect("BeginSnapshot precedes WriteSnapshot");
         let path = self.disk.path().to_owned();
         Ok(file
             .write_all(bytes)
-            .map_err(FileError::at(&path, "write a checkpoint in"))?)
+            .map_err(FileError::at(&path, "write snapshot"))?)
     }
 
-    /// A checkpoint counts only once it has been read from its header to its footer.
-    fn install_checkpoint(&mut self, id: OffsetAndEpoch) -> Result<Input, NodeError> {
-        let file = self.download.take().expect("begun before it is installed");
-        // Named as it is at the leader: here the file is gone once it is refused.
-        match read_controls(&*file.file(), Path::new(&file_names::checkpoint(id))) {
+    /// Validates the downloaded snapshot from header to footer, then replaces the log with it.
+    fn install_snapshot(&mut self, id: OffsetAndEpoch) -> Result<Input, NodeError> {
+        let file = self
+            .download
+            .take()
+            .expect("BeginSnapshot precedes InstallSnapshot");
+        // Errors use the leader's file name, because the local file is deleted if it is rejected.
+        match read_controls(&*file.file(), Path::new(&file_names::snapshot(id))) {
             Ok(controls) => {
-                self.log.freeze_checkpoint(&file)?;
+                self.log.freeze_snapshot(&file)?;
                 if !mutant!(InstallsBesideLog) {
-                    self.log.truncate_to_checkpoint(id)?;
+                    self.log.truncate_to_snapshot(id)?;
                 }
-                Ok(Input::CheckpointInstalled { id, controls })
+                Ok(Input::SnapshotInstalled { id, controls })
             }
-            Err(NodeError::Checkpoint(error)) => {
-                self.log.discard_checkpoint(&file)?;
+            Err(NodeError::Snapshot(error)) => {
+                self.log.discard_snapshot(&file)?;
                 let problem = error.to_string();
-                Ok(Input::CheckpointRefused { id, problem })
+                Ok(Input::SnapshotRejected { id, problem })
             }
             Err(error) => Err(error),
         }
     }
 
-    fn complete(&mut self, answer: Answer) -> Result<AnyResponse, NodeError> {
-        Ok(match answer {
-            Answer::Whole(response) => response,
-            Answer::Fetch(response, range) => AnyResponse::Fetch(self.with_records(response, range)?),
-            Answer::FetchSnapshot {
+    fn complete_response(&mut self, reply: RaftResponse) -> Result<AnyResponse, NodeError> {
+        Ok(match reply {
+            RaftResponse::Complete(response) => response,
+            RaftResponse::Fetch(response, range) => AnyResponse::Fetch(self.with_records(response, range)?),
+            RaftResponse::FetchSnapshot {
                 response,
                 bytes_max,
                 replica,
             } => {
-                let response = self.with_bytes(response, bytes_max)?;
+                let response = self.with_snapshot_bytes(response, bytes_max)?;
                 if let Some(replica) = replica
-                    && let Some(id) = ends(&response)
+                    && let Some(id) = completed_snapshot(&response)
                 {
-                    self.raft.checkpoint_given(replica, id);
+                    self.raft.record_snapshot_sent(replica, id);
                 }
                 AnyResponse::FetchSnapshot(response)
             }
@@ -367,7 +371,7 @@ impl Node {
         Ok(response)
     }
 
-    fn with_bytes(
+    fn with_snapshot_bytes(
         &self,
         mut response: FetchSnapshotResponse,
         bytes_max: usize,
@@ -376,9 +380,9 @@ impl Node {
         let id = partition
             .snapshot_id
             .id()
-            .expect("named, or it would have been refused");
-        let refusal = match self.log.open_checkpoint(id) {
-            Err(LogError::Checkpoint { .. }) => Some(ErrorCode::SnapshotNotFound),
+            .expect("a request without a snapshot id was rejected earlier");
+        let error = match self.log.open_snapshot(id) {
+            Err(LogError::Snapshot { .. }) => Some(ErrorCode::SnapshotNotFound),
             opened => {
                 let file = opened?;
                 let size = file.length()?;
@@ -388,8 +392,8 @@ impl Node {
                 {
                     None => Some(ErrorCode::PositionOutOfRange),
                     Some(position) => {
-                        let left = usize::try_from(size - position).unwrap_or(usize::MAX);
-                        let bytes = file.read_at(position, left.min(bytes_max))?;
+                        let remaining = usize::try_from(size - position).unwrap_or(usize::MAX);
+                        let bytes = file.read_at(position, remaining.min(bytes_max))?;
                         partition.size = i64::try_from(size).unwrap_or(i64::MAX);
                         partition.unaligned_records = LogBytes(bytes.into());
                         None
@@ -397,17 +401,17 @@ impl Node {
                 }
             }
         };
-        if let Some(error_code) = refusal {
+        if let Some(error_code) = error {
             partition.error_code = error_code;
-            // Left as it is it would name a checkpoint.
+            // An error response must not contain a snapshot id.
             partition.snapshot_id = Default::default();
         }
         Ok(response)
     }
 }
 
-/// The checkpoint whose last bytes an answer has.
-fn ends(response: &FetchSnapshotResponse) -> Option<OffsetAndEpoch> {
+/// Returns the snapshot id if `response` contains the last chunk of the snapshot.
+fn completed_snapshot(response: &FetchSnapshotResponse) -> Option<OffsetAndEpoch> {
     let partition = &response.topics[0].partitions[0];
     let bytes = i64::try_from(partition.unaligned_records.0.len()).ok()?;
     let is_last = bytes > 0 && partition.position + bytes == partition.size;

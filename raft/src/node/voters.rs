@@ -1,4 +1,4 @@
-//! What a log and its newest checkpoint say of the voters, read when a node starts.
+//! Recovers the voter history from the latest snapshot and the log at startup.
 
 use std::path::Path;
 
@@ -7,35 +7,33 @@ use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::ControlRecord;
 
 use super::NodeError;
-use crate::log::snapshot_stream::{CheckpointStream, for_each_of_checkpoint};
+use crate::log::snapshot_stream::{SnapshotStream, for_each_in_snapshot};
 use crate::log::{DiskFile, Log};
 use crate::quorum::VoterHistory;
 use crate::storage::batch_reader::Entry;
 use crate::storage::file_names;
 
-/// Bytes that are looked at at once.
-const PIECE_BYTES: usize = 1024 * 1024;
+/// Number of log bytes read at a time.
+const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// What the newest checkpoint and the log behind it say of the voters.
+/// Replays the control records of the latest snapshot and the log after it onto `voters`.
 pub(super) fn read_voters(log: &Log, mut voters: VoterHistory) -> Result<VoterHistory, NodeError> {
-    if let Some(checkpoint) = log.newest_checkpoint() {
-        let name = file_names::checkpoint(checkpoint.id);
+    if let Some(snapshot) = log.latest_snapshot() {
+        let name = file_names::snapshot(snapshot.id);
         let path = log.path().join(name);
-        for control in read_first_controls(&*log.open_checkpoint(checkpoint.id)?, &path)? {
-            voters.replay(Offset(checkpoint.id.offset.0 - 1), &control);
+        for control in read_first_controls(&*log.open_snapshot(snapshot.id)?, &path)? {
+            voters.replay(Offset(snapshot.id.offset.0 - 1), &control);
         }
     }
     let end = log.end().offset;
-    let from_checkpoint = log
-        .newest_checkpoint()
-        .map_or(Offset(0), |newest| newest.id.offset);
-    let mut next = from_checkpoint.max(log.start_offset());
+    let snapshot_end = log.latest_snapshot().map_or(Offset(0), |latest| latest.id.offset);
+    let mut next = snapshot_end.max(log.start_offset());
     while next < end {
-        let bytes = log.read(next, end, PIECE_BYTES)?;
+        let bytes = log.read(next, end, CHUNK_BYTES)?;
         let mut rest = &bytes[..];
         while !rest.is_empty() {
-            let (batch, length) = Batch::decode(rest).expect("checked when the log was opened");
-            replay_controls(&batch, from_checkpoint, &mut voters);
+            let (batch, length) = Batch::decode(rest).expect("validated when the log was opened");
+            replay_controls(&batch, snapshot_end, &mut voters);
             next = batch.end_offset();
             rest = &rest[length..];
         }
@@ -58,10 +56,10 @@ fn replay_controls(batch: &Batch<'_>, from: Offset, voters: &mut VoterHistory) {
     }
 }
 
-/// Reads a whole checkpoint and returns its control records.
+/// Validates an entire snapshot and returns its control records.
 pub(super) fn read_controls(file: &dyn DiskFile, path: &Path) -> Result<Vec<ControlRecord>, NodeError> {
     let mut controls = Vec::new();
-    for_each_of_checkpoint(file, path, |_, entry| -> Result<(), NodeError> {
+    for_each_in_snapshot(file, path, |_, entry| -> Result<(), NodeError> {
         if let Entry::Control(control) = entry {
             controls.push(control);
         }
@@ -70,21 +68,21 @@ pub(super) fn read_controls(file: &dyn DiskFile, path: &Path) -> Result<Vec<Cont
     Ok(controls)
 }
 
-/// Returns the control records that a checkpoint begins with, among them all that name voters. Whoever replays the rest
-/// finds out whether it is sound.
+/// Returns the leading control records of a snapshot, which include the voter set. The rest is validated when
+/// it is replayed.
 fn read_first_controls(file: &dyn DiskFile, path: &Path) -> Result<Vec<ControlRecord>, NodeError> {
     let mut controls = Vec::new();
-    let mut is_over = false;
-    let mut stream = CheckpointStream::new(path);
+    let mut is_done = false;
+    let mut stream = SnapshotStream::new(path);
     loop {
-        let goes_on = stream.read_on(file, |_, entry| -> Result<(), NodeError> {
+        let has_more = stream.read_chunk(file, |_, entry| -> Result<(), NodeError> {
             match entry {
-                Entry::Control(control) if !is_over => controls.push(control),
-                _ => is_over = true,
+                Entry::Control(control) if !is_done => controls.push(control),
+                _ => is_done = true,
             }
             Ok(())
         })?;
-        if is_over || !goes_on {
+        if is_done || !has_more {
             return Ok(controls);
         }
     }

@@ -1,19 +1,20 @@
-//! Reads the metadata log of a quorum that runs, as one more observer, and changes nothing there.
+//! A read-only observer of a live quorum's metadata log.
 //!
 //! ```text
-//!  begin ─▶ next ─▶ Ask ──▶ (a server) ──▶ fetched, checkpoint_fetched, lost ─▶ next ─▶ … ─▶ Done, StartOver
+//!  begin ─▶ next ─▶ Send ──▶ (server) ──▶ handle the response or failure ─▶ next ─▶ … ─▶ Done, Restart
 //!
-//!  offset 0 ─Fetch─▶ the leader offers a checkpoint ─FetchSnapshot, piece by piece─▶ its end ┐
-//!           └──────▶ or records ◀────────────────────Fetch───────────────────────────────────┘
+//!  offset 0 ─Fetch─▶ a snapshot id ─FetchSnapshot, chunk by chunk─▶ snapshot end offset ┐
+//!           └──────▶ or records ◀────────────────────Fetch──────────────────────────────┘
 //! ```
 //!
-//! A pure machine: it is told the time and what was answered, and says what to ask whom. Only records below the high
-//! watermark are given out: they are committed, so what was read once stays true. It fetches as no replica (id −1) and
-//! never waits at the server, so that the leader neither counts nor lists it.
+//! This is a sans-IO state machine: it receives the time and responses, and returns the next request. It
+//! delivers only committed records (below the high watermark), so nothing delivered is truncated later. It
+//! fetches with replica id −1 and no wait time, so the leader does not track or list it.
 //!
-//! Source: KIP-595 (Fetch of the metadata log, leader discovery), KIP-630 (checkpoints), KIP-853 (endpoints in answers).
+//! Source: KIP-595 (metadata log Fetch, leader discovery), KIP-630 (snapshots), KIP-853 (endpoints in
+//! responses).
 
-mod answers;
+mod responses;
 mod servers;
 #[cfg(test)]
 mod testing;
@@ -29,213 +30,215 @@ use kraft_bridge_protocol::rpc::{
     SnapshotPartition, SnapshotTopic,
 };
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
-pub use servers::Loss;
-use servers::{Servers, Turn};
+pub use servers::FetchFailure;
+use servers::{DiscoveryStep, LeaderDiscovery};
 
-use crate::log::snapshot_stream::CheckpointStream;
+use crate::log::snapshot_stream::SnapshotStream;
 use crate::storage::batch_reader::ReadError;
 use crate::storage::file_names;
 
-/// Most bytes that are asked for at once; a batch that is longer comes all the same.
+/// Maximum bytes per request. The leader still returns a single larger batch.
 const FETCH_BYTES_MAX: i32 = 1024 * 1024;
 
-/// Where a log begins.
+/// The position of an empty log.
 const START: OffsetAndEpoch = OffsetAndEpoch {
     epoch: Epoch(0),
     offset: Offset(0),
 };
 
-/// What to read, and how.
+/// The configuration of an [`Observer`].
 #[derive(Clone, Debug)]
 pub struct ObserverOptions {
-    /// Servers to find the leader by; at least one.
+    /// Bootstrap servers for leader discovery. Must not be empty.
     pub servers: Vec<Endpoint>,
-    /// The cluster that it must be; any if `None`.
+    /// The expected cluster id, or `None` to accept any cluster.
     pub cluster_id: Option<String>,
-    /// Longest time without an answer that helps.
-    pub patience: Duration,
+    /// Maximum time without progress.
+    pub timeout: Duration,
 }
 
-/// Why the log cannot be read.
+/// An error from reading a live quorum's log.
 #[derive(Debug, thiserror::Error)]
 pub enum ObserverError {
-    /// Nobody that could be reached leads, for too long.
-    #[error("no leader of the quorum at {servers} was found (waited {} ms): {reasons}", waited.as_millis())]
+    /// No reachable leader was found in time.
+    #[error("no quorum leader found at {servers} after {} ms: {reasons}", waited.as_millis())]
     NoLeader {
         /// The bootstrap servers.
         servers: String,
-        /// How long one was looked for.
+        /// The time spent searching.
         waited: Duration,
-        /// What became of each server.
+        /// The last failure of each server.
         reasons: String,
     },
-    /// The server has an authorizer, and we may not read.
+    /// The server's authorizer denied the fetch.
     #[error(
         "{server}: CLUSTER_AUTHORIZATION_FAILED: reading the metadata log needs ClusterAction on the cluster"
     )]
     NotAuthorized {
-        /// Who refused.
+        /// The server that denied it.
         server: Endpoint,
     },
-    /// It is the quorum of another cluster.
-    #[error("{server}: the quorum is not that of cluster {expected}: INCONSISTENT_CLUSTER_ID")]
-    OtherCluster {
-        /// Who refused.
+    /// The quorum belongs to another cluster.
+    #[error("{server}: INCONSISTENT_CLUSTER_ID: the quorum does not belong to cluster {expected}")]
+    WrongCluster {
+        /// The server that rejected the request.
         server: Endpoint,
-        /// The cluster that it should be.
+        /// The expected cluster id.
         expected: String,
     },
     /// The server does not serve the metadata log.
-    #[error("{server}: it refuses to serve the metadata log: {error}; is this the listener of a controller?")]
-    Refused {
-        /// Who refused.
+    #[error("{server}: cannot fetch the metadata log: {error}; check that this is a controller listener")]
+    Rejected {
+        /// The server that rejected the request.
         server: Endpoint,
-        /// Why.
+        /// The error code in the response.
         error: ErrorCode,
     },
-    /// The answer contradicts the request or itself.
+    /// The response is inconsistent or does not match the request.
     #[error("{server}: {problem}")]
-    Unsound {
-        /// Who answered.
+    InvalidResponse {
+        /// The server that sent it.
         server: Endpoint,
-        /// What is wrong.
+        /// Description of the problem.
         problem: String,
     },
-    /// What the leader sent is no sound part of a log.
+    /// The leader sent corrupt records.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
-/// What to do next.
+/// The next action for the caller of an [`Observer`].
 #[derive(Debug)]
-pub enum Step {
-    /// Ask a server, and say what it answered.
-    Ask(Endpoint, Question),
-    /// Wait so long, and ask what to do then.
+pub enum ObserverStep {
+    /// Send the request to the server and pass the response back.
+    Send(Endpoint, ObserverRequest),
+    /// Wait for this duration, then call [`Observer::next`] again.
     Pause(Duration),
-    /// Everything that was committed when the reading began has been given out.
-    Done(ReadUpTo),
-    /// All that was given out until now is void; the next reading begins at the start.
-    StartOver(StartOver),
+    /// All records that were committed when the read began have been delivered.
+    Done(ReadProgress),
+    /// Discard all records delivered so far. The read restarts from the beginning.
+    Restart(RestartReason),
 }
 
-/// What to ask.
+/// A request for the caller to send.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(missing_docs, reason = "each is the request of the same name")]
-pub enum Question {
+#[expect(missing_docs, reason = "each variant wraps the request of the same name")]
+pub enum ObserverRequest {
     Fetch(FetchRequest),
     FetchSnapshot(FetchSnapshotRequest),
 }
 
-/// How far a reading came.
+/// The position that a completed read reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReadUpTo {
-    /// Where the next reading goes on.
+pub struct ReadProgress {
+    /// End offset and epoch of the delivered records. The next read continues here.
     pub end: OffsetAndEpoch,
-    /// High watermark, as the leader said last.
+    /// The last high watermark reported by the leader.
     pub high_watermark: Offset,
-    /// The checkpoint that stands for everything before its offset, if the log was not read from its start.
-    pub from_checkpoint: Option<OffsetAndEpoch>,
+    /// The snapshot that the read started from, or `None` if it started at offset 0.
+    pub from_snapshot: Option<OffsetAndEpoch>,
 }
 
-/// Why what was read is void.
+/// The reason why the delivered records must be discarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StartOver {
-    /// The leader has a newer checkpoint instead of the records from here on.
-    LogStartsLater,
-    /// The log was cut off below what had been read: committed records were lost.
+pub enum RestartReason {
+    /// The leader has replaced the next records with a snapshot.
+    LogStartAdvanced,
+    /// The log was truncated below the delivered records: committed records were lost.
     Diverged,
-    /// The checkpoint, or the leader that sent it, went away before all of it was read.
-    CheckpointGone,
+    /// The snapshot was deleted, or the leader changed, before it was read completely.
+    SnapshotGone,
 }
 
-/// An observer of the metadata log. Times count from any one moment.
+/// An observer of the metadata log. Times are durations since an arbitrary fixed instant.
 #[derive(Debug)]
 pub struct Observer {
     cluster_id: Option<String>,
-    servers: Servers,
-    reading: Reading,
-    /// Where what was given out ends.
+    servers: LeaderDiscovery,
+    phase: ReadPhase,
+    /// End offset and epoch of the delivered records.
     end: OffsetAndEpoch,
-    from_checkpoint: Option<OffsetAndEpoch>,
-    /// Bytes of the log that were given out.
+    from_snapshot: Option<OffsetAndEpoch>,
+    /// Number of log bytes delivered.
     log_bytes: u64,
     high_watermark: Offset,
-    /// Offset to read up to, once it is known.
+    /// Offset to read up to, or `None` until the leader reports a high watermark.
     target: Option<Offset>,
-    start_over: Option<StartOver>,
+    restart: Option<RestartReason>,
 }
 
 #[derive(Debug)]
-enum Reading {
+enum ReadPhase {
     Log,
-    Checkpoint {
+    Snapshot {
         id: OffsetAndEpoch,
-        stream: CheckpointStream,
+        stream: SnapshotStream,
     },
 }
 
 impl Observer {
-    /// An observer that has read nothing yet.
+    /// Creates an observer at the start of the log.
     ///
     /// # Panics
     ///
-    /// If the options name no server.
+    /// If `options.servers` is empty.
     pub fn new(options: ObserverOptions) -> Observer {
         Observer {
             cluster_id: options.cluster_id,
-            servers: Servers::new(options.servers, options.patience),
-            reading: Reading::Log,
+            servers: LeaderDiscovery::new(options.servers, options.timeout),
+            phase: ReadPhase::Log,
             end: START,
-            from_checkpoint: None,
+            from_snapshot: None,
             log_bytes: 0,
             high_watermark: Offset(-1),
             target: None,
-            start_over: None,
+            restart: None,
         }
     }
 
-    /// Begins to read what is committed by now and has not been given out yet.
+    /// Starts a read of all records that are committed now and not delivered yet.
     pub fn begin(&mut self, now: Duration) {
         self.servers.begin(now);
         self.target = None;
     }
 
-    /// What to do next.
+    /// Returns the next action.
     ///
     /// # Errors
     ///
-    /// [`ObserverError::NoLeader`] when none was found for too long.
-    pub fn next(&mut self, now: Duration) -> Result<Step, ObserverError> {
-        if let Some(reason) = self.start_over.take() {
-            self.reading = Reading::Log;
+    /// [`ObserverError::NoLeader`] if no leader was found within the timeout.
+    pub fn next(&mut self, now: Duration) -> Result<ObserverStep, ObserverError> {
+        if let Some(reason) = self.restart.take() {
+            self.phase = ReadPhase::Log;
             self.end = START;
-            self.from_checkpoint = None;
+            self.from_snapshot = None;
             self.log_bytes = 0;
-            return Ok(Step::StartOver(reason));
+            return Ok(ObserverStep::Restart(reason));
         }
-        if matches!(self.reading, Reading::Log) && self.target.is_some_and(|target| target <= self.end.offset)
+        if matches!(self.phase, ReadPhase::Log) && self.target.is_some_and(|target| target <= self.end.offset)
         {
-            return Ok(Step::Done(ReadUpTo {
+            return Ok(ObserverStep::Done(ReadProgress {
                 end: self.end,
                 high_watermark: self.high_watermark,
-                from_checkpoint: self.from_checkpoint,
+                from_snapshot: self.from_snapshot,
             }));
         }
-        Ok(match self.servers.turn(now)? {
-            Turn::Ask(server) => Step::Ask(server, self.question()),
-            Turn::Pause(pause) => Step::Pause(pause),
+        Ok(match self.servers.next_step(now)? {
+            DiscoveryStep::Send(server) => ObserverStep::Send(server, self.next_request()),
+            DiscoveryStep::Pause(pause) => ObserverStep::Pause(pause),
         })
     }
 
-    fn question(&self) -> Question {
-        match &self.reading {
-            Reading::Log => Question::Fetch(self.fetch()),
-            Reading::Checkpoint { id, stream } => Question::FetchSnapshot(self.fetch_snapshot(*id, stream)),
+    fn next_request(&self) -> ObserverRequest {
+        match &self.phase {
+            ReadPhase::Log => ObserverRequest::Fetch(self.fetch_request()),
+            ReadPhase::Snapshot { id, stream } => {
+                ObserverRequest::FetchSnapshot(self.fetch_snapshot_request(*id, stream))
+            }
         }
     }
 
-    fn fetch(&self) -> FetchRequest {
+    fn fetch_request(&self) -> FetchRequest {
         let partition = FetchPartition {
             current_leader_epoch: self.servers.epoch(),
             fetch_offset: self.end.offset,
@@ -245,7 +248,7 @@ impl Observer {
         };
         FetchRequest {
             cluster_id: self.cluster_id.clone(),
-            // An answer that waits would be one that the leader has to remember.
+            // The leader would have to hold on to a fetch that waits.
             max_wait_ms: 0,
             max_bytes: FETCH_BYTES_MAX,
             topics: FetchTopic::metadata_log(partition),
@@ -253,11 +256,11 @@ impl Observer {
         }
     }
 
-    fn fetch_snapshot(&self, id: OffsetAndEpoch, stream: &CheckpointStream) -> FetchSnapshotRequest {
+    fn fetch_snapshot_request(&self, id: OffsetAndEpoch, stream: &SnapshotStream) -> FetchSnapshotRequest {
         let partition = SnapshotPartition {
             current_leader_epoch: self.servers.epoch(),
             snapshot_id: id.into(),
-            position: i64::try_from(stream.arrived()).unwrap_or(i64::MAX),
+            position: i64::try_from(stream.bytes_received()).unwrap_or(i64::MAX),
             ..Default::default()
         };
         FetchSnapshotRequest {
@@ -268,18 +271,18 @@ impl Observer {
         }
     }
 
-    /// The server could not be asked, or its answer not be used.
-    pub fn lost(&mut self, now: Duration, server: &Endpoint, loss: Loss) {
-        self.servers.lost(now, server, loss);
+    /// Records that a request to `server` failed or that its response was unusable.
+    pub fn handle_failure(&mut self, now: Duration, server: &Endpoint, failure: FetchFailure) {
+        self.servers.record_failure(now, server, failure);
     }
 }
 
-/// What errors call the log of a server.
-fn log_of(server: &Endpoint) -> PathBuf {
+/// Returns the name of a server's log in error messages.
+fn log_source(server: &Endpoint) -> PathBuf {
     PathBuf::from(format!("{server}, {}", file_names::METADATA_PARTITION))
 }
 
-/// What errors call a checkpoint of a server.
-fn checkpoint_of(server: &Endpoint, id: OffsetAndEpoch) -> PathBuf {
-    PathBuf::from(format!("{server}, {}", file_names::checkpoint(id)))
+/// Returns the name of a server's snapshot in error messages.
+fn snapshot_source(server: &Endpoint, id: OffsetAndEpoch) -> PathBuf {
+    PathBuf::from(format!("{server}, {}", file_names::snapshot(id)))
 }

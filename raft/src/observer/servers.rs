@@ -1,10 +1,10 @@
-//! Whom to ask: the leader, as far as it is known, or each of the bootstrap servers in turn.
+//! Leader discovery: selects the known leader, or else the bootstrap servers in turn.
 //!
 //! ```text
-//!           named by an answer, newer epoch or same
+//!           named in a response of the same or a newer epoch
 //!  unknown ────────────────────────────────────────▶ leader
-//!     ▲  └─ next bootstrap server, a pause a round     │
-//!     └──────────── lost, or leads no more ────────────┘
+//!     ▲  └─ next bootstrap server, pause per round     │
+//!     └─────── request failed, or not the leader ──────┘
 //! ```
 
 use std::collections::BTreeMap;
@@ -16,91 +16,92 @@ use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::ObserverError;
 
-/// Pause between two rounds through the servers.
-const PAUSE: Duration = Duration::from_millis(200);
+/// Pause between two rounds over the bootstrap servers.
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 
-/// Why a server gave no answer that helps.
+/// The reason why a request to a server made no progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Loss {
-    /// What happened, and what to do.
+pub struct FetchFailure {
+    /// Description of the failure and its fix.
     pub reason: String,
-    /// Whether asking again would end the same way: a login that is refused, say.
-    pub is_final: bool,
+    /// True if a retry would fail the same way, as with an authentication failure.
+    pub is_permanent: bool,
 }
 
-/// The servers, and what is known of their leader. Times count from any one moment.
+/// The bootstrap servers and the known leader. Times are durations since an arbitrary instant.
 #[derive(Debug)]
-pub(super) struct Servers {
+pub(super) struct LeaderDiscovery {
     bootstrap: Vec<Endpoint>,
-    patience: Duration,
+    timeout: Duration,
     epoch: Epoch,
     leader: Option<Endpoint>,
-    /// Position among the bootstrap servers.
+    /// Index of the next bootstrap server to try.
     next: usize,
-    /// Fruitless answers since the last pause.
-    tries: usize,
+    /// Number of failed requests since the last progress.
+    attempts: usize,
     pause_until: Duration,
-    /// Since when nothing helped.
+    /// Time of the last progress.
     waiting_since: Duration,
-    losses: BTreeMap<Endpoint, Loss>,
+    failures: BTreeMap<Endpoint, FetchFailure>,
 }
 
-/// What to do next about the servers.
+/// The next step of leader discovery.
 #[derive(Debug)]
-pub(super) enum Turn {
-    Ask(Endpoint),
+pub(super) enum DiscoveryStep {
+    Send(Endpoint),
     Pause(Duration),
 }
 
-impl Servers {
+impl LeaderDiscovery {
     /// # Panics
     ///
     /// If there is no server.
-    pub(super) fn new(bootstrap: Vec<Endpoint>, patience: Duration) -> Servers {
-        assert!(
-            !bootstrap.is_empty(),
-            "a quorum is reached through one server at least"
-        );
-        Servers {
+    pub(super) fn new(bootstrap: Vec<Endpoint>, timeout: Duration) -> LeaderDiscovery {
+        assert!(!bootstrap.is_empty(), "at least one bootstrap server is required");
+        LeaderDiscovery {
             bootstrap,
-            patience,
+            timeout,
             epoch: Epoch(0),
             leader: None,
             next: 0,
-            tries: 0,
+            attempts: 0,
             pause_until: Duration::ZERO,
             waiting_since: Duration::ZERO,
-            losses: BTreeMap::new(),
+            failures: BTreeMap::new(),
         }
     }
 
-    /// The newest epoch seen.
+    /// Returns the highest epoch seen.
     pub(super) fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// Begins to wait for an answer that helps.
+    /// Restarts the timeout and clears the recorded failures.
     pub(super) fn begin(&mut self, now: Duration) {
         self.waiting_since = now;
-        self.losses.clear();
+        self.failures.clear();
     }
 
-    /// Whom to ask now.
+    /// Returns the server for the next request, or a pause.
     ///
     /// # Errors
     ///
-    /// [`ObserverError::NoLeader`] when patience is at its end, or no server could ever help.
-    pub(super) fn turn(&self, now: Duration) -> Result<Turn, ObserverError> {
-        let is_hopeless = |server| self.losses.get(server).is_some_and(|loss| loss.is_final);
+    /// [`ObserverError::NoLeader`] if the timeout has expired or all servers failed permanently.
+    pub(super) fn next_step(&self, now: Duration) -> Result<DiscoveryStep, ObserverError> {
+        let failed_permanently = |server| {
+            self.failures
+                .get(server)
+                .is_some_and(|failure| failure.is_permanent)
+        };
         let waited = now.saturating_sub(self.waiting_since);
-        if waited >= self.patience || self.bootstrap.iter().all(is_hopeless) {
+        if waited >= self.timeout || self.bootstrap.iter().all(failed_permanently) {
             return Err(self.no_leader(waited));
         }
         if now < self.pause_until {
-            return Ok(Turn::Pause(self.pause_until - now));
+            return Ok(DiscoveryStep::Pause(self.pause_until - now));
         }
         let server = self.leader.as_ref().unwrap_or(&self.bootstrap[self.next]);
-        Ok(Turn::Ask(server.clone()))
+        Ok(DiscoveryStep::Send(server.clone()))
     }
 
     fn no_leader(&self, waited: Duration) -> ObserverError {
@@ -110,73 +111,76 @@ impl Servers {
             waited,
             reasons: list(
                 &mut self
-                    .losses
+                    .failures
                     .iter()
-                    .map(|(server, loss)| format!("{server} {}", loss.reason)),
+                    .map(|(server, failure)| format!("{server} {}", failure.reason)),
             )
             .join("; "),
         }
     }
 
-    /// `server` answered as the leader does.
-    pub(super) fn leads(&mut self, server: &Endpoint) {
+    /// Records that `server` is the leader.
+    pub(super) fn set_leader(&mut self, server: &Endpoint) {
         self.leader = Some(server.clone());
     }
 
-    /// `server` leads, and its answer brought the reading forward.
-    pub(super) fn helped(&mut self, now: Duration, server: &Endpoint) {
-        self.leads(server);
-        self.tries = 0;
+    /// Records that `server` is the leader and that its response made progress.
+    pub(super) fn record_progress(&mut self, now: Duration, server: &Endpoint) {
+        self.set_leader(server);
+        self.attempts = 0;
         self.begin(now);
     }
 
-    /// `server` did not help, and did not say who could.
-    pub(super) fn lost(&mut self, now: Duration, server: &Endpoint, loss: Loss) {
+    /// Records a failed request to `server` and moves on to another server.
+    pub(super) fn record_failure(&mut self, now: Duration, server: &Endpoint, failure: FetchFailure) {
         if self.leader.as_ref() == Some(server) {
             self.leader = None;
         } else {
             self.next = (self.next + 1) % self.bootstrap.len();
         }
-        self.losses.insert(server.clone(), loss);
-        self.tries += 1;
-        if self.tries.is_multiple_of(self.bootstrap.len()) {
-            self.pause_until = now + PAUSE;
+        self.failures.insert(server.clone(), failure);
+        self.attempts += 1;
+        if self.attempts.is_multiple_of(self.bootstrap.len()) {
+            self.pause_until = now + RETRY_BACKOFF;
         }
     }
 
-    /// `server` says who leads instead of it, as far as it knows; `endpoints` say where nodes are.
-    pub(super) fn learn(
+    /// Handles the leader hint in an error response. `endpoints` are the node addresses in that response.
+    pub(super) fn handle_leader_hint(
         &mut self,
         now: Duration,
         server: &Endpoint,
-        said: &LeaderIdAndEpoch,
+        hint: &LeaderIdAndEpoch,
         endpoints: &[(NodeId, Endpoint)],
     ) {
-        let endpoint = said
+        let endpoint = hint
             .leader_id
             .and_then(|leader| endpoints.iter().find(|(id, _)| *id == leader))
             .map(|(_, endpoint)| endpoint.clone());
-        let is_newer = said.leader_epoch > self.epoch;
+        let is_newer = hint.leader_epoch > self.epoch;
         if is_newer {
-            self.epoch = said.leader_epoch;
+            self.epoch = hint.leader_epoch;
             self.leader = endpoint;
             return;
         }
-        let is_named = said.leader_epoch == self.epoch && endpoint.as_ref().is_some_and(|it| it != server);
-        let reason = match said.leader_id {
-            _ if said.leader_epoch < self.epoch => format!("knows epoch {} only", said.leader_epoch),
-            None => format!("knows no leader of epoch {}", self.epoch),
-            Some(leader) => format!("says that node {leader} leads epoch {}", self.epoch),
+        let is_redirect = hint.leader_epoch == self.epoch
+            && endpoint
+                .as_ref()
+                .is_some_and(|leader_endpoint| leader_endpoint != server);
+        let reason = match hint.leader_id {
+            _ if hint.leader_epoch < self.epoch => format!("is still in epoch {}", hint.leader_epoch),
+            None => format!("knows no leader in epoch {}", self.epoch),
+            Some(leader) => format!("reports node {leader} as the leader of epoch {}", self.epoch),
         };
-        self.lost(
+        self.record_failure(
             now,
             server,
-            Loss {
+            FetchFailure {
                 reason,
-                is_final: false,
+                is_permanent: false,
             },
         );
-        if is_named {
+        if is_redirect {
             self.leader = endpoint;
         }
     }

@@ -1,4 +1,4 @@
-//! Answers as leaders, followers and strangers give them, and an observer that takes them.
+//! Response builders and helpers for the observer tests.
 
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::control::{ControlRecord, SnapshotFooter, SnapshotHeader};
@@ -13,7 +13,7 @@ use super::*;
 use crate::storage::batch_reader::Entry;
 
 pub(super) const NOW: Duration = Duration::from_secs(1_000);
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) fn server(host: &str) -> Endpoint {
     Endpoint {
@@ -26,7 +26,7 @@ pub(super) fn observer(servers: &[&str]) -> Observer {
     let mut observer = Observer::new(ObserverOptions {
         servers: servers.iter().map(|host| server(host)).collect(),
         cluster_id: Some("c".to_owned()),
-        patience: PATIENCE,
+        timeout: TIMEOUT,
     });
     observer.begin(NOW);
     observer
@@ -39,7 +39,7 @@ pub(super) fn at(epoch: i32, offset: i64) -> OffsetAndEpoch {
     }
 }
 
-/// A batch of data records whose values are their offsets.
+/// Builds a batch of data records whose values are their offsets.
 pub(super) fn batch(epoch: i32, offsets: std::ops::Range<i64>) -> Vec<u8> {
     let mut builder = BatchBuilder::default();
     let base_offset = Offset(offsets.start);
@@ -58,16 +58,16 @@ pub(super) fn header(epoch: i32, base_offset: Offset, control: bool) -> BatchHea
     }
 }
 
-/// A checkpoint with these values between header and footer.
-pub(super) fn checkpoint(values: &[&str]) -> Vec<u8> {
+/// Builds a snapshot with these values between header and footer.
+pub(super) fn snapshot_bytes(values: &[&str]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut builder = BatchBuilder::default();
     let (key, value) = ControlRecord::SnapshotHeader(SnapshotHeader::default()).encode();
     builder.push(Some(&key), &value);
     bytes.extend(builder.finish(header(1, Offset(0), true)));
-    for (at, text) in values.iter().enumerate() {
+    for (index, text) in values.iter().enumerate() {
         builder.push(None, text.as_bytes());
-        bytes.extend(builder.finish(header(1, Offset(1 + i64::try_from(at).unwrap()), false)));
+        bytes.extend(builder.finish(header(1, Offset(1 + i64::try_from(index).unwrap()), false)));
     }
     let (key, value) = ControlRecord::SnapshotFooter(SnapshotFooter::default()).encode();
     builder.push(Some(&key), &value);
@@ -76,7 +76,7 @@ pub(super) fn checkpoint(values: &[&str]) -> Vec<u8> {
     bytes
 }
 
-pub(super) fn fetched(partition: FetchPartitionResponse) -> FetchResponse {
+pub(super) fn fetch_response(partition: FetchPartitionResponse) -> FetchResponse {
     FetchResponse {
         responses: FetchTopicResponse::metadata_log(partition),
         ..Default::default()
@@ -84,16 +84,16 @@ pub(super) fn fetched(partition: FetchPartitionResponse) -> FetchResponse {
 }
 
 pub(super) fn records(high_watermark: i64, batches: &[Vec<u8>]) -> FetchResponse {
-    fetched(FetchPartitionResponse {
+    fetch_response(FetchPartitionResponse {
         high_watermark: Offset(high_watermark),
         records: Some(LogBytes(batches.concat().into())),
         ..Default::default()
     })
 }
 
-/// An answer of somebody that does not lead; nodes are named by their hosts, `c1` is node 1.
-pub(super) fn elsewhere(error_code: ErrorCode, leader: Option<i32>, epoch: i32) -> FetchResponse {
-    let mut response = fetched(FetchPartitionResponse {
+/// Builds the response of a non-leader. Node 1 has the host `c1`, and so on.
+pub(super) fn redirect(error_code: ErrorCode, leader: Option<i32>, epoch: i32) -> FetchResponse {
+    let mut response = fetch_response(FetchPartitionResponse {
         error_code,
         high_watermark: Offset(-1),
         current_leader: LeaderIdAndEpoch {
@@ -112,29 +112,29 @@ pub(super) fn elsewhere(error_code: ErrorCode, leader: Option<i32>, epoch: i32) 
     response
 }
 
-pub(super) fn offer(id: OffsetAndEpoch) -> FetchResponse {
-    fetched(FetchPartitionResponse {
+pub(super) fn snapshot_offer(id: OffsetAndEpoch) -> FetchResponse {
+    fetch_response(FetchPartitionResponse {
         high_watermark: Offset(id.offset.0 + 2),
         snapshot_id: id.into(),
         ..Default::default()
     })
 }
 
-pub(super) fn piece(
+pub(super) fn chunk(
     id: OffsetAndEpoch,
-    whole: &[u8],
+    bytes: &[u8],
     range: std::ops::Range<usize>,
 ) -> FetchSnapshotResponse {
-    snapshot(SnapshotPartitionResponse {
+    snapshot_response(SnapshotPartitionResponse {
         snapshot_id: id.into(),
-        size: i64::try_from(whole.len()).unwrap(),
+        size: i64::try_from(bytes.len()).unwrap(),
         position: i64::try_from(range.start).unwrap(),
-        unaligned_records: LogBytes(whole[range].to_vec().into()),
+        unaligned_records: LogBytes(bytes[range].to_vec().into()),
         ..Default::default()
     })
 }
 
-pub(super) fn snapshot(partition: SnapshotPartitionResponse) -> FetchSnapshotResponse {
+pub(super) fn snapshot_response(partition: SnapshotPartitionResponse) -> FetchSnapshotResponse {
     FetchSnapshotResponse {
         topics: vec![SnapshotTopicResponse {
             partitions: vec![partition],
@@ -144,31 +144,31 @@ pub(super) fn snapshot(partition: SnapshotPartitionResponse) -> FetchSnapshotRes
     }
 }
 
-/// What was given out: values of data records, `-` for control records.
-pub(super) fn give(
+/// Handles a response and returns the delivered records: their values, or `-` for control records.
+pub(super) fn feed(
     observer: &mut Observer,
     from: &str,
     response: &FetchResponse,
 ) -> Result<Vec<String>, ObserverError> {
-    let mut given = Vec::new();
-    observer.fetched(NOW, &server(from), response, |_, entry| {
-        given.push(text(entry));
+    let mut delivered = Vec::new();
+    observer.handle_fetch_response(NOW, &server(from), response, |_, entry| {
+        delivered.push(text(entry));
         Ok::<_, ObserverError>(())
     })?;
-    Ok(given)
+    Ok(delivered)
 }
 
-pub(super) fn give_piece(
+pub(super) fn feed_chunk(
     observer: &mut Observer,
     from: &str,
     response: &FetchSnapshotResponse,
 ) -> Result<Vec<String>, ObserverError> {
-    let mut given = Vec::new();
-    observer.checkpoint_fetched(NOW, &server(from), response, |_, entry| {
-        given.push(text(entry));
+    let mut delivered = Vec::new();
+    observer.handle_snapshot_response(NOW, &server(from), response, |_, entry| {
+        delivered.push(text(entry));
         Ok::<_, ObserverError>(())
     })?;
-    Ok(given)
+    Ok(delivered)
 }
 
 pub(super) fn text(entry: Entry<'_>) -> String {
@@ -178,38 +178,44 @@ pub(super) fn text(entry: Entry<'_>) -> String {
     }
 }
 
-/// Whom the observer asks next, with its epoch, and from which offset and epoch, or position of a checkpoint, on.
-pub(super) fn asks(observer: &mut Observer) -> String {
+/// Describes the next request: host, leader epoch, and the fetch offset and epoch or the snapshot position.
+pub(super) fn next_request(observer: &mut Observer) -> String {
     match observer.next(NOW + Duration::from_millis(300)).unwrap() {
-        Step::Ask(server, Question::Fetch(request)) => {
-            let it = &request.topics[0].partitions[0];
+        ObserverStep::Send(server, ObserverRequest::Fetch(request)) => {
+            let partition = &request.topics[0].partitions[0];
             format!(
                 "{} at {}: {} after {}",
-                server.host, it.current_leader_epoch, it.fetch_offset, it.last_fetched_epoch
+                server.host,
+                partition.current_leader_epoch,
+                partition.fetch_offset,
+                partition.last_fetched_epoch
             )
         }
-        Step::Ask(server, Question::FetchSnapshot(request)) => {
-            let it = &request.topics[0].partitions[0];
+        ObserverStep::Send(server, ObserverRequest::FetchSnapshot(request)) => {
+            let partition = &request.topics[0].partitions[0];
             format!(
-                "{} at {}: checkpoint {} from {}",
-                server.host, it.current_leader_epoch, it.snapshot_id.end_offset, it.position
+                "{} at {}: snapshot {} from {}",
+                server.host,
+                partition.current_leader_epoch,
+                partition.snapshot_id.end_offset,
+                partition.position
             )
         }
         other => format!("{other:?}"),
     }
 }
 
-/// An observer whose leader is c1 in epoch 3.
+/// Returns an observer whose leader is c1 in epoch 3.
 pub(super) fn following() -> Observer {
     let mut observer = observer(&["c1", "c2"]);
-    let answer = elsewhere(ErrorCode::FencedLeaderEpoch, Some(1), 3);
-    give(&mut observer, "c1", &answer).unwrap();
+    let response = redirect(ErrorCode::FencedLeaderEpoch, Some(1), 3);
+    feed(&mut observer, "c1", &response).unwrap();
     observer
 }
 
-pub(super) fn reset() -> Loss {
-    Loss {
-        reason: "hung up".to_owned(),
-        is_final: false,
+pub(super) fn connection_reset() -> FetchFailure {
+    FetchFailure {
+        reason: "closed the connection".to_owned(),
+        is_permanent: false,
     }
 }

@@ -1,4 +1,4 @@
-//! The observer against answers as leaders, followers and strangers give them.
+//! Tests for the observer with responses from leaders, followers and other servers.
 
 use kraft_bridge_protocol::rpc::{
     EpochEndOffset, FetchPartitionResponse, FetchResponse, LeaderIdAndEpoch, SnapshotPartitionResponse,
@@ -9,20 +9,20 @@ use super::testing::*;
 use super::*;
 
 #[test]
-fn the_leader_is_found_by_asking_anybody() {
+fn leader_is_discovered_through_any_server() {
     let mut observer = observer(&["c1", "c2"]);
-    assert_eq!(asks(&mut observer), "c1 at 0: 0 after 0");
+    assert_eq!(next_request(&mut observer), "c1 at 0: 0 after 0");
 
-    let answer = elsewhere(ErrorCode::FencedLeaderEpoch, Some(7), 3);
-    give(&mut observer, "c1", &answer).unwrap();
+    let response = redirect(ErrorCode::FencedLeaderEpoch, Some(7), 3);
+    feed(&mut observer, "c1", &response).unwrap();
 
-    assert_eq!(asks(&mut observer), "c7 at 3: 0 after 0");
+    assert_eq!(next_request(&mut observer), "c7 at 3: 0 after 0");
 }
 
 #[test]
-fn it_fetches_as_no_replica_and_lets_nobody_wait() {
-    let Step::Ask(_, Question::Fetch(request)) = following().next(NOW).unwrap() else {
-        panic!("a log is fetched first");
+fn fetch_has_no_replica_id_and_no_wait() {
+    let ObserverStep::Send(_, ObserverRequest::Fetch(request)) = following().next(NOW).unwrap() else {
+        panic!("expected a Fetch request");
     };
     assert_eq!((request.replica_id, request.replica_state), Default::default());
     assert_eq!(request.max_wait_ms, 0);
@@ -30,103 +30,105 @@ fn it_fetches_as_no_replica_and_lets_nobody_wait() {
 }
 
 #[test]
-fn a_leader_without_an_address_is_looked_for_among_the_bootstrap_servers() {
+fn leader_without_endpoint_is_sought_in_bootstrap_servers() {
     let mut observer = observer(&["c1", "c2"]);
-    let mut answer = elsewhere(ErrorCode::NotLeaderOrFollower, Some(2), 3);
-    answer.node_endpoints.clear();
-    give(&mut observer, "c1", &answer).unwrap();
-    assert_eq!(asks(&mut observer), "c1 at 3: 0 after 0");
-    give(&mut observer, "c1", &answer).unwrap();
-    assert_eq!(asks(&mut observer), "c2 at 3: 0 after 0");
+    let mut response = redirect(ErrorCode::NotLeaderOrFollower, Some(2), 3);
+    response.node_endpoints.clear();
+    feed(&mut observer, "c1", &response).unwrap();
+    assert_eq!(next_request(&mut observer), "c1 at 3: 0 after 0");
+    feed(&mut observer, "c1", &response).unwrap();
+    assert_eq!(next_request(&mut observer), "c2 at 3: 0 after 0");
 }
 
 #[test]
-fn only_what_is_below_the_high_watermark_is_given_out() {
+fn only_records_below_the_high_watermark_are_delivered() {
     let mut observer = following();
-    let answer = records(5, &[batch(2, 0..3), batch(3, 3..5), batch(3, 5..8)]);
+    let response = records(5, &[batch(2, 0..3), batch(3, 3..5), batch(3, 5..8)]);
 
-    let given = give(&mut observer, "c1", &answer).unwrap();
+    let delivered = feed(&mut observer, "c1", &response).unwrap();
 
-    assert_eq!(given, ["0", "1", "2", "3", "4"]);
-    let Step::Done(up_to) = observer.next(NOW).unwrap() else {
-        panic!("everything committed was read");
+    assert_eq!(delivered, ["0", "1", "2", "3", "4"]);
+    let ObserverStep::Done(progress) = observer.next(NOW).unwrap() else {
+        panic!("expected the read to be complete");
     };
     assert_eq!(
-        up_to,
-        ReadUpTo {
+        progress,
+        ReadProgress {
             end: at(3, 5),
             high_watermark: Offset(5),
-            from_checkpoint: None
+            from_snapshot: None
         }
     );
 }
 
 #[test]
-fn a_batch_that_was_cut_off_comes_whole_with_the_next_answer() {
+fn incomplete_batch_is_fetched_again() {
     let mut observer = following();
-    let cut = batch(3, 2..4);
-    let answer = records(4, &[batch(3, 0..2), cut[..cut.len() - 1].to_vec()]);
-    assert_eq!(give(&mut observer, "c1", &answer).unwrap(), ["0", "1"]);
-    assert_eq!(asks(&mut observer), "c1 at 3: 2 after 3");
+    let second = batch(3, 2..4);
+    let response = records(4, &[batch(3, 0..2), second[..second.len() - 1].to_vec()]);
+    assert_eq!(feed(&mut observer, "c1", &response).unwrap(), ["0", "1"]);
+    assert_eq!(next_request(&mut observer), "c1 at 3: 2 after 3");
     assert_eq!(
-        give(&mut observer, "c1", &records(4, &[cut])).unwrap(),
+        feed(&mut observer, "c1", &records(4, &[second])).unwrap(),
         ["2", "3"]
     );
 }
 
 #[test]
-fn a_reading_ends_where_the_log_was_committed_when_it_began() {
+fn read_ends_at_the_initial_high_watermark() {
     let mut observer = following();
-    give(&mut observer, "c1", &records(4, &[batch(3, 0..2)])).unwrap();
-    give(&mut observer, "c1", &records(9, &[batch(3, 2..6)])).unwrap();
-    assert!(matches!(observer.next(NOW).unwrap(), Step::Done(it) if it.end == at(3, 6)));
+    feed(&mut observer, "c1", &records(4, &[batch(3, 0..2)])).unwrap();
+    feed(&mut observer, "c1", &records(9, &[batch(3, 2..6)])).unwrap();
+    assert!(matches!(observer.next(NOW).unwrap(), ObserverStep::Done(progress) if progress.end == at(3, 6)));
 
     observer.begin(NOW);
 
-    assert_eq!(asks(&mut observer), "c1 at 3: 6 after 3");
-    give(&mut observer, "c1", &records(9, &[batch(3, 6..9)])).unwrap();
-    assert!(matches!(observer.next(NOW).unwrap(), Step::Done(it) if it.end == at(3, 9)));
+    assert_eq!(next_request(&mut observer), "c1 at 3: 6 after 3");
+    feed(&mut observer, "c1", &records(9, &[batch(3, 6..9)])).unwrap();
+    assert!(matches!(observer.next(NOW).unwrap(), ObserverStep::Done(progress) if progress.end == at(3, 9)));
 }
 
 #[test]
-fn an_offered_checkpoint_is_read_piece_by_piece_and_the_log_from_its_end_on() {
+fn snapshot_is_read_in_chunks_before_the_log() {
     let mut observer = following();
     let id = at(2, 40);
-    let whole = checkpoint(&["a", "b"]);
-    give(&mut observer, "c1", &offer(id)).unwrap();
-    assert_eq!(asks(&mut observer), "c1 at 3: checkpoint 40 from 0");
+    let bytes = snapshot_bytes(&["a", "b"]);
+    feed(&mut observer, "c1", &snapshot_offer(id)).unwrap();
+    assert_eq!(next_request(&mut observer), "c1 at 3: snapshot 40 from 0");
 
-    let given = give_piece(&mut observer, "c1", &piece(id, &whole, 0..100)).unwrap();
-    assert_eq!(given, ["-"]);
-    assert_eq!(asks(&mut observer), "c1 at 3: checkpoint 40 from 100");
-    let given = give_piece(&mut observer, "c1", &piece(id, &whole, 100..whole.len())).unwrap();
-    assert_eq!(given, ["a", "b", "-"]);
+    let delivered = feed_chunk(&mut observer, "c1", &chunk(id, &bytes, 0..100)).unwrap();
+    assert_eq!(delivered, ["-"]);
+    assert_eq!(next_request(&mut observer), "c1 at 3: snapshot 40 from 100");
+    let delivered = feed_chunk(&mut observer, "c1", &chunk(id, &bytes, 100..bytes.len())).unwrap();
+    assert_eq!(delivered, ["a", "b", "-"]);
 
-    assert_eq!(asks(&mut observer), "c1 at 3: 40 after 2");
-    let given = give(&mut observer, "c1", &records(42, &[batch(3, 38..42)])).unwrap();
-    assert_eq!(given, ["40", "41"], "the checkpoint ended within a batch");
-    assert!(matches!(observer.next(NOW).unwrap(), Step::Done(it) if it.from_checkpoint == Some(id)));
+    assert_eq!(next_request(&mut observer), "c1 at 3: 40 after 2");
+    let delivered = feed(&mut observer, "c1", &records(42, &[batch(3, 38..42)])).unwrap();
+    assert_eq!(delivered, ["40", "41"], "the snapshot ended inside a batch");
+    assert!(
+        matches!(observer.next(NOW).unwrap(), ObserverStep::Done(progress) if progress.from_snapshot == Some(id))
+    );
 }
 
 #[test]
-fn a_checkpoint_goes_on_where_a_lost_connection_cut_it() {
+fn snapshot_fetch_resumes_after_connection_loss() {
     let mut observer = following();
     let id = at(2, 40);
-    let whole = checkpoint(&["a"]);
-    give(&mut observer, "c1", &offer(id)).unwrap();
-    give_piece(&mut observer, "c1", &piece(id, &whole, 0..90)).unwrap();
+    let bytes = snapshot_bytes(&["a"]);
+    feed(&mut observer, "c1", &snapshot_offer(id)).unwrap();
+    feed_chunk(&mut observer, "c1", &chunk(id, &bytes, 0..90)).unwrap();
 
-    observer.lost(NOW, &server("c1"), reset());
+    observer.handle_failure(NOW, &server("c1"), connection_reset());
 
-    assert_eq!(asks(&mut observer), "c1 at 3: checkpoint 40 from 90");
+    assert_eq!(next_request(&mut observer), "c1 at 3: snapshot 40 from 90");
 }
 
 #[test]
-fn half_a_checkpoint_of_a_leader_that_went_is_void() {
+fn read_restarts_if_partial_snapshot_is_gone() {
     let id = at(2, 40);
-    let whole = checkpoint(&["a"]);
+    let bytes = snapshot_bytes(&["a"]);
     let gone = |error_code, epoch| {
-        snapshot(SnapshotPartitionResponse {
+        snapshot_response(SnapshotPartitionResponse {
             error_code,
             current_leader: LeaderIdAndEpoch {
                 leader_epoch: Epoch(epoch),
@@ -135,45 +137,45 @@ fn half_a_checkpoint_of_a_leader_that_went_is_void() {
             ..Default::default()
         })
     };
-    for answer in [
+    for response in [
         gone(ErrorCode::SnapshotNotFound, 3),
         gone(ErrorCode::NotLeaderOrFollower, 4),
     ] {
         let mut observer = following();
-        give(&mut observer, "c1", &offer(id)).unwrap();
-        give_piece(&mut observer, "c1", &piece(id, &whole, 0..90)).unwrap();
+        feed(&mut observer, "c1", &snapshot_offer(id)).unwrap();
+        feed_chunk(&mut observer, "c1", &chunk(id, &bytes, 0..90)).unwrap();
 
-        give_piece(&mut observer, "c1", &answer).unwrap();
+        feed_chunk(&mut observer, "c1", &response).unwrap();
 
         let step = observer.next(NOW).unwrap();
         assert!(
-            matches!(step, Step::StartOver(StartOver::CheckpointGone)),
+            matches!(step, ObserverStep::Restart(RestartReason::SnapshotGone)),
             "{step:?}"
         );
-        assert!(asks(&mut observer).ends_with(": 0 after 0"));
+        assert!(next_request(&mut observer).ends_with(": 0 after 0"));
     }
 }
 
 #[test]
-fn a_checkpoint_instead_of_the_next_records_makes_what_was_read_void() {
+fn read_restarts_if_log_start_advanced() {
     let mut observer = following();
-    give(&mut observer, "c1", &records(3, &[batch(3, 0..3)])).unwrap();
+    feed(&mut observer, "c1", &records(3, &[batch(3, 0..3)])).unwrap();
     observer.begin(NOW);
-    give(&mut observer, "c1", &offer(at(3, 50))).unwrap();
+    feed(&mut observer, "c1", &snapshot_offer(at(3, 50))).unwrap();
     let step = observer.next(NOW).unwrap();
     assert!(
-        matches!(step, Step::StartOver(StartOver::LogStartsLater)),
+        matches!(step, ObserverStep::Restart(RestartReason::LogStartAdvanced)),
         "{step:?}"
     );
-    assert_eq!(asks(&mut observer), "c1 at 3: 0 after 0");
+    assert_eq!(next_request(&mut observer), "c1 at 3: 0 after 0");
 }
 
 #[test]
-fn a_diverging_epoch_makes_what_was_read_void() {
+fn read_restarts_on_diverging_epoch() {
     let mut observer = following();
-    give(&mut observer, "c1", &records(3, &[batch(3, 0..3)])).unwrap();
+    feed(&mut observer, "c1", &records(3, &[batch(3, 0..3)])).unwrap();
     observer.begin(NOW);
-    let answer = fetched(FetchPartitionResponse {
+    let response = fetch_response(FetchPartitionResponse {
         high_watermark: Offset(2),
         diverging_epoch: EpochEndOffset {
             epoch: Epoch(2),
@@ -182,86 +184,94 @@ fn a_diverging_epoch_makes_what_was_read_void() {
         },
         ..Default::default()
     });
-    give(&mut observer, "c1", &answer).unwrap();
+    feed(&mut observer, "c1", &response).unwrap();
     let step = observer.next(NOW).unwrap();
-    assert!(matches!(step, Step::StartOver(StartOver::Diverged)), "{step:?}");
-}
-
-#[test]
-fn a_new_leader_is_followed_from_where_the_old_one_ended() {
-    let mut observer = following();
-    give(&mut observer, "c1", &records(9, &[batch(3, 0..3)])).unwrap();
-    observer.lost(NOW, &server("c1"), reset());
-    observer.lost(NOW, &server("c1"), reset());
-    assert_eq!(asks(&mut observer), "c2 at 3: 3 after 3");
-    let answer = elsewhere(ErrorCode::FencedLeaderEpoch, Some(2), 4);
-    give(&mut observer, "c2", &answer).unwrap();
-    assert_eq!(asks(&mut observer), "c2 at 4: 3 after 3");
-}
-
-#[test]
-fn a_server_that_is_behind_is_not_believed() {
-    let mut observer = following();
-    observer.lost(NOW, &server("c1"), reset());
-    observer.lost(NOW, &server("c1"), reset());
-    let answer = elsewhere(ErrorCode::UnknownLeaderEpoch, Some(9), 2);
-    give(&mut observer, "c2", &answer).unwrap();
-    assert_eq!(asks(&mut observer), "c1 at 3: 0 after 0");
-}
-
-#[test]
-fn without_a_leader_it_pauses_after_each_round_and_gives_up_when_patience_ends() {
-    let mut observer = observer(&["c1", "c2"]);
-    for host in ["c1", "c2"] {
-        let answer = elsewhere(ErrorCode::NotLeaderOrFollower, None, 0);
-        give(&mut observer, host, &answer).unwrap();
-    }
-    assert!(matches!(observer.next(NOW).unwrap(), Step::Pause(pause) if pause == Duration::from_millis(200)));
-    assert_eq!(asks(&mut observer), "c1 at 0: 0 after 0");
-
-    let error = observer.next(NOW + PATIENCE).unwrap_err().to_string();
-
-    assert_eq!(
-        error,
-        "no leader of the quorum at c1:9093,c2:9093 was found (waited 5000 ms): c1:9093 knows no leader of epoch 0; \
-         c2:9093 knows no leader of epoch 0"
+    assert!(
+        matches!(step, ObserverStep::Restart(RestartReason::Diverged)),
+        "{step:?}"
     );
 }
 
 #[test]
-fn a_leader_without_a_majority_is_no_leader_in_the_end() {
+fn read_continues_from_new_leader() {
     let mut observer = following();
-    give(&mut observer, "c1", &records(-1, &[batch(3, 0..3)])).unwrap();
-    let error = observer.next(NOW + PATIENCE).unwrap_err().to_string();
-    assert!(error.contains("has it a majority?"), "{error}");
+    feed(&mut observer, "c1", &records(9, &[batch(3, 0..3)])).unwrap();
+    observer.handle_failure(NOW, &server("c1"), connection_reset());
+    observer.handle_failure(NOW, &server("c1"), connection_reset());
+    assert_eq!(next_request(&mut observer), "c2 at 3: 3 after 3");
+    let response = redirect(ErrorCode::FencedLeaderEpoch, Some(2), 4);
+    feed(&mut observer, "c2", &response).unwrap();
+    assert_eq!(next_request(&mut observer), "c2 at 4: 3 after 3");
 }
 
 #[test]
-fn it_gives_up_at_once_when_every_server_refuses_for_good() {
+fn leader_hint_of_older_epoch_is_ignored() {
+    let mut observer = following();
+    observer.handle_failure(NOW, &server("c1"), connection_reset());
+    observer.handle_failure(NOW, &server("c1"), connection_reset());
+    let response = redirect(ErrorCode::UnknownLeaderEpoch, Some(9), 2);
+    feed(&mut observer, "c2", &response).unwrap();
+    assert_eq!(next_request(&mut observer), "c1 at 3: 0 after 0");
+}
+
+#[test]
+fn discovery_pauses_between_rounds_and_times_out() {
     let mut observer = observer(&["c1", "c2"]);
-    let refused = Loss {
-        reason: "refuses the login".to_owned(),
-        is_final: true,
+    for host in ["c1", "c2"] {
+        let response = redirect(ErrorCode::NotLeaderOrFollower, None, 0);
+        feed(&mut observer, host, &response).unwrap();
+    }
+    assert!(
+        matches!(observer.next(NOW).unwrap(), ObserverStep::Pause(pause) if pause == Duration::from_millis(200))
+    );
+    assert_eq!(next_request(&mut observer), "c1 at 0: 0 after 0");
+
+    let error = observer.next(NOW + TIMEOUT).unwrap_err().to_string();
+
+    assert_eq!(
+        error,
+        "no quorum leader found at c1:9093,c2:9093 after 5000 ms: c1:9093 knows no leader in epoch 0; \
+         c2:9093 knows no leader in epoch 0"
+    );
+}
+
+#[test]
+fn leader_without_majority_times_out() {
+    let mut observer = following();
+    feed(&mut observer, "c1", &records(-1, &[batch(3, 0..3)])).unwrap();
+    let error = observer.next(NOW + TIMEOUT).unwrap_err().to_string();
+    assert!(
+        error.contains("check that a majority of the voters is running"),
+        "{error}"
+    );
+}
+
+#[test]
+fn discovery_fails_when_all_servers_fail_permanently() {
+    let mut observer = observer(&["c1", "c2"]);
+    let failure = FetchFailure {
+        reason: "authentication failed".to_owned(),
+        is_permanent: true,
     };
-    observer.lost(NOW, &server("c1"), refused.clone());
-    assert_eq!(asks(&mut observer), "c2 at 0: 0 after 0");
-    observer.lost(NOW, &server("c2"), refused);
+    observer.handle_failure(NOW, &server("c1"), failure.clone());
+    assert_eq!(next_request(&mut observer), "c2 at 0: 0 after 0");
+    observer.handle_failure(NOW, &server("c2"), failure);
     assert!(matches!(observer.next(NOW), Err(ObserverError::NoLeader { .. })));
 }
 
 #[test]
-fn what_no_server_will_ever_grant_is_an_error() {
+fn permanent_error_codes_fail_the_read() {
     for (code, expected) in [
         (ErrorCode::ClusterAuthorizationFailed, "needs ClusterAction"),
-        (ErrorCode::InconsistentClusterId, "not that of cluster c"),
+        (ErrorCode::InconsistentClusterId, "does not belong to cluster c"),
         (ErrorCode::UnsupportedVersion, "UNSUPPORTED_VERSION"),
     ] {
-        let everything = FetchResponse {
+        let top_level = FetchResponse {
             error_code: code,
             ..Default::default()
         };
-        for answer in [everything, elsewhere(code, None, -1)] {
-            let error = give(&mut following(), "c1", &answer).unwrap_err().to_string();
+        for response in [top_level, redirect(code, None, -1)] {
+            let error = feed(&mut following(), "c1", &response).unwrap_err().to_string();
             assert!(
                 error.starts_with("c1:9093: ") && error.contains(expected),
                 "{error}"
@@ -271,21 +281,21 @@ fn what_no_server_will_ever_grant_is_an_error() {
 }
 
 #[test]
-fn a_server_that_is_out_of_order_is_left_for_another() {
+fn unavailable_server_is_skipped() {
     let mut observer = observer(&["c1", "c2"]);
-    let answer = elsewhere(ErrorCode::BrokerNotAvailable, None, 0);
-    give(&mut observer, "c1", &answer).unwrap();
-    assert_eq!(asks(&mut observer), "c2 at 0: 0 after 0");
+    let response = redirect(ErrorCode::BrokerNotAvailable, None, 0);
+    feed(&mut observer, "c1", &response).unwrap();
+    assert_eq!(next_request(&mut observer), "c2 at 0: 0 after 0");
 }
 
 #[test]
-fn records_with_a_gap_and_damaged_ones_are_refused() {
+fn gaps_and_corrupt_records_are_rejected() {
     let gap = records(9, &[batch(3, 0..2), batch(3, 4..6)]);
-    let error = give(&mut following(), "c1", &gap).unwrap_err().to_string();
-    assert_eq!(error, "c1:9093: it sent offset 4 where 2 follows");
-    let mut damaged = batch(3, 0..2);
-    damaged[70] ^= 1;
-    let error = give(&mut following(), "c1", &records(9, &[damaged]))
+    let error = feed(&mut following(), "c1", &gap).unwrap_err().to_string();
+    assert_eq!(error, "c1:9093: received offset 4, expected 2");
+    let mut corrupt = batch(3, 0..2);
+    corrupt[70] ^= 1;
+    let error = feed(&mut following(), "c1", &records(9, &[corrupt]))
         .unwrap_err()
         .to_string();
     assert!(
@@ -295,35 +305,35 @@ fn records_with_a_gap_and_damaged_ones_are_refused() {
 }
 
 #[test]
-fn other_bytes_of_a_checkpoint_than_were_asked_for_are_refused() {
+fn mismatched_snapshot_chunk_is_rejected() {
     let id = at(2, 40);
-    let whole = checkpoint(&["a"]);
-    for answer in [
-        piece(at(2, 41), &whole, 0..90),
-        piece(id, &whole, 1..90),
-        piece(id, &whole, 0..0),
-        piece(id, &whole[..10], 0..10),
+    let bytes = snapshot_bytes(&["a"]);
+    for response in [
+        chunk(at(2, 41), &bytes, 0..90),
+        chunk(id, &bytes, 1..90),
+        chunk(id, &bytes, 0..0),
+        chunk(id, &bytes[..10], 0..10),
     ] {
         let mut observer = following();
-        give(&mut observer, "c1", &offer(id)).unwrap();
-        give_piece(&mut observer, "c1", &answer).unwrap_err();
+        feed(&mut observer, "c1", &snapshot_offer(id)).unwrap();
+        feed_chunk(&mut observer, "c1", &response).unwrap_err();
     }
 }
 
 proptest! {
     #[test]
-    fn a_checkpoint_may_be_cut_anywhere(cuts in proptest::collection::btree_set(1usize..300, 0..6)) {
+    fn snapshot_may_be_split_at_any_byte(splits in proptest::collection::btree_set(1usize..300, 0..6)) {
         let id = at(2, 40);
-        let whole = checkpoint(&["a", "b", "c"]);
+        let bytes = snapshot_bytes(&["a", "b", "c"]);
         let mut observer = following();
-        give(&mut observer, "c1", &offer(id)).unwrap();
-        let mut given = Vec::new();
+        feed(&mut observer, "c1", &snapshot_offer(id)).unwrap();
+        let mut delivered = Vec::new();
         let mut from = 0;
-        for to in cuts.into_iter().filter(|cut| *cut < whole.len()).chain([whole.len()]) {
-            given.extend(give_piece(&mut observer, "c1", &piece(id, &whole, from..to)).unwrap());
+        for to in splits.into_iter().filter(|cut| *cut < bytes.len()).chain([bytes.len()]) {
+            delivered.extend(feed_chunk(&mut observer, "c1", &chunk(id, &bytes, from..to)).unwrap());
             from = to;
         }
-        prop_assert_eq!(given, ["-", "a", "b", "c", "-"]);
-        prop_assert_eq!(asks(&mut observer), "c1 at 3: 40 after 2");
+        prop_assert_eq!(delivered, ["-", "a", "b", "c", "-"]);
+        prop_assert_eq!(next_request(&mut observer), "c1 at 3: 40 after 2");
     }
 }

@@ -1,4 +1,4 @@
-//! Who a node is, and how patient: what its configuration says.
+//! The identity, limits and timeouts of a quorum node.
 
 use std::time::Duration;
 
@@ -7,41 +7,41 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::{Listener, ReplicaKey, VoterSet};
 
-/// Who the node is, and how patient.
+/// The configuration of a quorum node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RaftConfig {
-    /// The cluster; requests that name another are refused.
+    /// The cluster id. Requests with a different one are rejected.
     pub cluster_id: String,
-    /// This node, with the directory that its log is in.
+    /// This node's id and the id of its metadata log directory.
     pub replica: ReplicaKey,
-    /// Where other nodes reach this one; the first is the one that voters use. At least one.
+    /// This node's advertised listeners. Must not be empty; voters use the first.
     pub listeners: Vec<Listener>,
-    /// Voters, if the configuration says who they are (kraft.version 0); else empty.
+    /// The static voters (`kraft.version` 0), or empty for a dynamic quorum.
     pub voters: VoterSet,
-    /// Where to ask for the leader besides the voters.
+    /// Servers to use for leader discovery in addition to the voters.
     pub bootstrap_servers: Vec<Endpoint>,
-    /// How patient.
+    /// Timeouts and backoffs.
     pub timeouts: Timeouts,
-    /// Most bytes asked for at once by Fetch.
+    /// Maximum bytes per Fetch request.
     pub fetch_bytes_max: i32,
-    /// Most bytes asked for at once by FetchSnapshot.
+    /// Maximum bytes per FetchSnapshot request.
     pub snapshot_bytes_max: i32,
-    /// Bytes appended as leader and not yet committed, above which appends are refused.
+    /// Maximum uncommitted bytes on the leader. Further appends are rejected.
     pub uncommitted_bytes_max: usize,
-    /// `controller.quorum.auto.join.enable`, on a controller: whether it makes itself a voter.
+    /// `controller.quorum.auto.join.enable`: true if this controller adds itself as a voter.
     pub auto_join: bool,
-    /// The first leader of an empty log begins this epoch, unless it has heard of a later one.
+    /// Minimum epoch for the first leader of an empty log.
     pub first_epoch: Epoch,
-    /// What the random delays begin from.
+    /// Seed for randomized delays.
     pub seed: u64,
 }
 
-/// `controller.quorum.*`
+/// The `controller.quorum.*` timeouts and related delays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Timeouts {
-    /// `election.timeout.ms`: between one and two of these pass before a voter stands.
+    /// `election.timeout.ms`: a voter starts an election after one to two times this duration.
     pub election: Duration,
-    /// `fetch.timeout.ms`: without an answer of the leader for so long it counts as gone.
+    /// `fetch.timeout.ms`: the leader is presumed lost after this time without a successful fetch.
     pub fetch: Duration,
     /// `election.backoff.max.ms`
     pub backoff_max: Duration,
@@ -49,24 +49,24 @@ pub struct Timeouts {
     pub request: Duration,
     /// `retry.backoff.ms`
     pub retry_backoff: Duration,
-    /// How long a fetch may wait at the leader.
+    /// Maximum time that a fetch waits at the leader.
     pub fetch_wait: Duration,
-    /// Longest random delay before a voter stands because its connection to the leader broke.
+    /// Maximum random delay before starting an election after the connection to the leader breaks.
     pub lost_leader_delay: Duration,
-    /// How much longer than its turn a voter waits to succeed a leader that resigned: not at all, unless it would resign
-    /// as well and lets the others go first.
+    /// Extra delay before starting an election after the leader resigns. Zero unless this node would resign
+    /// too and should let other voters go first.
     pub succession_delay: Duration,
 }
 
 impl Timeouts {
-    /// How long a fetch waits at the leader: short enough that its answer is not given up on.
-    pub(super) fn patience(&self) -> Duration {
+    /// Returns the maximum wait of a fetch, capped so that the request does not time out.
+    pub(super) fn fetch_max_wait(&self) -> Duration {
         self.fetch_wait.min(self.request / 2)
     }
 }
 
 impl Default for Timeouts {
-    /// Kafka's defaults.
+    /// Returns Kafka's defaults.
     fn default() -> Self {
         Timeouts {
             election: Duration::from_secs(1),
@@ -86,14 +86,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fetch_waits_for_less_time_than_its_answer_is_waited_for() {
-        assert_eq!(Timeouts::default().patience(), Duration::from_millis(500));
+    fn fetch_max_wait_is_below_the_request_timeout() {
+        assert_eq!(Timeouts::default().fetch_max_wait(), Duration::from_millis(500));
         for request in [1, 200, 400].map(Duration::from_millis) {
             let timeouts = Timeouts {
                 request,
                 ..Timeouts::default()
             };
-            assert!(timeouts.patience() < request, "{request:?}");
+            assert!(timeouts.fetch_max_wait() < request, "{request:?}");
         }
     }
 }

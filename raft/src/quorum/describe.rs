@@ -1,4 +1,4 @@
-//! DescribeQuorum: how far each voter and observer has come, as the leader sees it.
+//! DescribeQuorum: the leader's view of each voter's and observer's replication progress.
 //!
 //! Source: KIP-595, KIP-836, KIP-853.
 
@@ -8,19 +8,19 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
 
-use super::roles::{Leader, Progress, Role};
+use super::roles::{Leader, ReplicaProgress, Role};
 use super::{Listener, Raft, ReplicaKey};
 
 impl Raft {
     pub(super) fn describe_quorum(&self, request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
-        let asked = DescribeQuorumTopic::only_metadata_log(&request.topics);
-        let (partition, nodes) = match (&self.role, asked) {
-            (_, None) => (refused(ErrorCode::UnknownTopicOrPartition), Vec::new()),
+        let requested = DescribeQuorumTopic::only_metadata_log(&request.topics);
+        let (partition, nodes) = match (&self.role, requested) {
+            (_, None) => (error_partition(ErrorCode::UnknownTopicOrPartition), Vec::new()),
             (Role::Leader(leader), _) => (self.describe_replicas(leader), self.voter_nodes()),
-            _ => (refused(ErrorCode::NotLeaderOrFollower), Vec::new()),
+            _ => (error_partition(ErrorCode::NotLeaderOrFollower), Vec::new()),
         };
         let partition = DescribeQuorumPartitionResponse {
-            leader_id: self.named_leader(),
+            leader_id: self.advertised_leader(),
             leader_epoch: self.epoch,
             ..partition
         };
@@ -39,20 +39,22 @@ impl Raft {
         }
     }
 
-    /// Who fetches from this node while it leads, and does not vote.
+    /// Returns the observers that fetch from this node. Empty unless it is the leader.
     pub fn observers(&self) -> impl Iterator<Item = NodeId> {
         let leader = match &self.role {
             Role::Leader(leader) => Some(leader),
             _ => None,
         };
-        let observers = leader.into_iter().flat_map(|leader| self.observers_of(leader));
+        let observers = leader
+            .into_iter()
+            .flat_map(|leader| self.observer_progress(leader));
         observers.map(|(replica, _)| replica.id)
     }
 
-    fn observers_of<'a>(
+    fn observer_progress<'a>(
         &'a self,
         leader: &'a Leader,
-    ) -> impl Iterator<Item = (&'a ReplicaKey, &'a Progress)> {
+    ) -> impl Iterator<Item = (&'a ReplicaKey, &'a ReplicaProgress)> {
         let voters = self.voters.current();
         let replicas = leader.replicas.iter();
         replicas.filter(|(replica, _)| !voters.contains(**replica))
@@ -60,13 +62,13 @@ impl Raft {
 
     fn describe_replicas(&self, leader: &Leader) -> DescribeQuorumPartitionResponse {
         let voters = self.voters.current();
-        let unheard = Progress::default();
-        let current_voters = voters.keys().map(|voter| match voter.id == self.own_id() {
+        let no_progress = ReplicaProgress::default();
+        let current_voters = voters.keys().map(|voter| match voter.id == self.local_id() {
             true => self.describe_self(),
-            false => describe(voter, leader.replicas.get(&voter).unwrap_or(&unheard)),
+            false => describe(voter, leader.replicas.get(&voter).unwrap_or(&no_progress)),
         });
         let mut observers: Vec<_> = self
-            .observers_of(leader)
+            .observer_progress(leader)
             .map(|(replica, progress)| describe(*replica, progress))
             .collect();
         if !self.is_voter() {
@@ -82,7 +84,7 @@ impl Raft {
 
     fn describe_self(&self) -> QuorumReplica {
         QuorumReplica {
-            replica_id: self.own_id(),
+            replica_id: self.local_id(),
             replica_directory_id: self.config.replica.directory,
             log_end_offset: self.log.end,
             last_fetch_timestamp: self.now.wall,
@@ -94,14 +96,14 @@ impl Raft {
     fn voter_nodes(&self) -> Vec<QuorumNode> {
         let nodes = self.voters.current().iter().map(|(node_id, voter)| QuorumNode {
             node_id,
-            listeners: voter.listeners.iter().map(Listener::on_wire).collect(),
+            listeners: voter.listeners.iter().map(Listener::to_wire).collect(),
             ..Default::default()
         });
         nodes.collect()
     }
 }
 
-fn refused(error_code: ErrorCode) -> DescribeQuorumPartitionResponse {
+fn error_partition(error_code: ErrorCode) -> DescribeQuorumPartitionResponse {
     DescribeQuorumPartitionResponse {
         error_code,
         high_watermark: Offset(-1),
@@ -109,16 +111,16 @@ fn refused(error_code: ErrorCode) -> DescribeQuorumPartitionResponse {
     }
 }
 
-fn describe(replica: ReplicaKey, progress: &Progress) -> QuorumReplica {
+fn describe(replica: ReplicaKey, progress: &ReplicaProgress) -> QuorumReplica {
     QuorumReplica {
         replica_id: replica.id,
-        replica_directory_id: match progress.fetched {
+        replica_directory_id: match progress.last_fetch {
             Some(_) => progress.directory,
             None => replica.directory,
         },
         log_end_offset: progress.end.unwrap_or(Offset(-1)),
-        last_fetch_timestamp: progress.fetched.unwrap_or(Timestamp(-1)),
-        last_caught_up_timestamp: progress.caught_up.unwrap_or(Timestamp(-1)),
+        last_fetch_timestamp: progress.last_fetch.unwrap_or(Timestamp(-1)),
+        last_caught_up_timestamp: progress.last_caught_up.unwrap_or(Timestamp(-1)),
         ..Default::default()
     }
 }

@@ -1,4 +1,4 @@
-//! What the machine is told, and what it asks to be done.
+//! The inputs and effects of the quorum state machine.
 
 use bytes::Bytes;
 use kraft_bridge_protocol::batch::BatchBuilder;
@@ -7,199 +7,200 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, FetchResponse, FetchSnapshotResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::membership::NotUpgraded;
+use super::membership::UpgradeError;
 use crate::storage::quorum_state::QuorumState;
 
-/// A request that another node sent, until it is answered.
+/// Identifies an inbound request until it has a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub u64);
 
-/// A request that this node sent, until its answer comes.
+/// Identifies an outbound request until its response arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// Records that the state machine above wants in the log.
+/// Identifies an append requested by the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AppendId(pub u64);
 
-/// What happened.
+/// An event for the state machine to handle.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// Time went on.
+    /// Time has passed.
     Tick,
-    /// Another node asks; the answer comes as [`Effect::Answer`], perhaps later.
+    /// An inbound request. The response follows as [`Effect::Respond`], possibly in a later step.
     Request {
-        /// Names the answer.
+        /// Identifies the request in the response effect.
         call: CallId,
-        /// Name of the listener at which it came: whoever asks there may reach other nodes at theirs of this name only.
+        /// Name of the listener that received it. The client may be able to reach other nodes only on this
+        /// listener.
         listener: String,
-        /// One that the quorum answers; see [`Answer`].
+        /// A request that the quorum handles; see [`Answer`].
         request: AnyRequest,
     },
-    /// Nobody waits for this answer any more.
-    CallerGone {
-        /// Which.
+    /// The client no longer waits for the response.
+    ClientDisconnected {
+        /// The inbound request.
         call: CallId,
     },
-    /// A request of this node was answered, or will not be.
+    /// An outbound request has completed or failed.
     Response {
-        /// Which.
+        /// The outbound request.
         id: RequestId,
-        /// The answer.
-        outcome: Result<AnyResponse, NoAnswer>,
+        /// The response, or the reason why there is none.
+        outcome: Result<AnyResponse, RequestFailure>,
     },
-    /// A connection to another node broke that stood before.
+    /// An established connection to another node broke.
     ConnectionLost {
-        /// Where it led.
+        /// The other node's endpoint.
         endpoint: Endpoint,
     },
-    /// A flush ended.
+    /// A flush completed.
     Flushed {
-        /// All below it is on disk.
+        /// End offset of the synced records.
         durable_end: Offset,
     },
-    /// The log was cut as [`Effect::Truncate`] asked.
+    /// The result of [`Effect::Truncate`].
     Truncated {
-        /// Where it ends now: earlier than asked for if a batch held that offset.
+        /// The new log end offset. Lower than requested if the requested offset was inside a batch.
         end: Offset,
     },
-    /// The checkpoint was sound; it replaces the log, see [`Effect::InstallCheckpoint`].
-    CheckpointInstalled {
-        /// Which.
+    /// The snapshot was valid and has replaced the log; see [`Effect::InstallSnapshot`].
+    SnapshotInstalled {
+        /// The snapshot id.
         id: OffsetAndEpoch,
-        /// What it says of the voters.
+        /// The snapshot's control records, which include the voter set.
         controls: Vec<ControlRecord>,
     },
-    /// The checkpoint was not sound, and is gone.
-    CheckpointRefused {
-        /// Which.
+    /// The snapshot was corrupt and has been deleted.
+    SnapshotRejected {
+        /// The snapshot id.
         id: OffsetAndEpoch,
-        /// What is wrong with it, and where.
+        /// Description and location of the corruption.
         problem: String,
     },
-    /// The node took a checkpoint, or removed what need not be kept.
-    Checkpoints {
-        /// Where the log starts now.
+    /// The node has created a snapshot or applied the retention limits.
+    SnapshotsChanged {
+        /// The new log start offset.
         start: Offset,
-        /// The checkpoint that stands for least.
+        /// Id of the snapshot with the lowest end offset.
         oldest: Option<OffsetAndEpoch>,
-        /// The checkpoint that stands for most.
-        newest: Option<OffsetAndEpoch>,
+        /// Id of the snapshot with the highest end offset.
+        latest: Option<OffsetAndEpoch>,
     },
-    /// The state machine above has records for the log: one batch, all or nothing.
+    /// The controller requests an atomic append of one batch.
     Append {
-        /// Names the outcome.
+        /// Identifies the append in [`Effect::Appended`].
         id: AppendId,
-        /// The epoch that the state machine believes to lead.
+        /// The epoch in which the controller expects this node to be the leader.
         epoch: Epoch,
-        /// Its records.
+        /// The records to append.
         batch: BatchBuilder,
     },
-    /// The state machine above was asked to raise `kraft.version`, from which on the log says who votes.
+    /// The controller requests an upgrade of `kraft.version`, after which the log stores the voters.
     UpgradeKRaftVersion {
-        /// Names the outcome.
+        /// Identifies the upgrade in [`Effect::KRaftVersionUpgraded`].
         id: AppendId,
-        /// The epoch that the state machine believes to lead.
+        /// The epoch in which the controller expects this node to be the leader.
         epoch: Epoch,
-        /// The level wanted.
+        /// The target feature level.
         version: i16,
-        /// Whether only to say if it can be done.
+        /// True to validate the upgrade without applying it.
         validate_only: bool,
     },
-    /// The state machine above cannot lead this epoch.
+    /// The controller cannot be active in this epoch, so the node must resign.
     Resign {
-        /// Which.
+        /// The epoch to resign from.
         epoch: Epoch,
     },
-    /// The node is to stop, after it has handed over what it leads.
+    /// Starts a graceful shutdown. A leader resigns first.
     ShutDown,
 }
 
-/// Why a request got no answer.
+/// The reason why an outbound request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum NoAnswer {
-    /// No connection, or it broke.
+pub enum RequestFailure {
+    /// The connection failed or broke.
     Disconnected,
-    /// The other node was silent for too long.
+    /// The request timed out.
     TimedOut,
-    /// The other node knows no version of the request that says all of it.
+    /// The other node supports no version of the request that has all the required fields.
     Unsupported,
 }
 
-/// What must be done.
+/// An action that the state machine requires of its caller.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Write the election state; on disk before anything that follows.
+    /// Persist the election state before executing any later effect.
     PersistQuorumState(QuorumState),
-    /// Append whole batches at the end of the log.
+    /// Append complete batches to the log.
     Append(Bytes),
-    /// Make durable what was appended, while other things go on; ends with [`Input::Flushed`].
+    /// Flush the log asynchronously and report [`Input::Flushed`].
     Flush,
-    /// Cut the log, durably; ends with [`Input::Truncated`].
+    /// Truncate the log durably and report [`Input::Truncated`].
     Truncate(Offset),
-    /// Begin to write a checkpoint that the leader sends, in place of one that may have been begun before.
-    BeginCheckpoint(OffsetAndEpoch),
-    /// Go on with it.
-    WriteCheckpoint(Bytes),
-    /// It is complete: check it, take it into service and let the log go on behind it. Ends with
-    /// [`Input::CheckpointInstalled`] or [`Input::CheckpointRefused`].
-    InstallCheckpoint(OffsetAndEpoch),
-    /// Send a request; its end is told by [`Input::Response`].
+    /// Create the file for a fetched snapshot, discarding any unfinished one.
+    BeginSnapshot(OffsetAndEpoch),
+    /// Append a chunk to the fetched snapshot.
+    WriteSnapshot(Bytes),
+    /// Validate the fetched snapshot and replace the log with it. Report [`Input::SnapshotInstalled`] or
+    /// [`Input::SnapshotRejected`].
+    InstallSnapshot(OffsetAndEpoch),
+    /// Send a request and report the result with [`Input::Response`].
     Send {
-        /// Names the answer.
+        /// Identifies the request in [`Input::Response`].
         id: RequestId,
-        /// To whom.
+        /// The destination.
         to: Endpoint,
-        /// What.
+        /// The request to send.
         request: AnyRequest,
     },
-    /// The answer to this request is not waited for any more.
-    Forget(RequestId),
-    /// Answer a request.
-    Answer {
-        /// Which.
+    /// The response to this request is no longer needed.
+    Cancel(RequestId),
+    /// Send the response to an inbound request.
+    Respond {
+        /// The inbound request.
         call: CallId,
-        /// What.
-        answer: Answer,
+        /// The response to complete and send.
+        response: RaftResponse,
     },
-    /// More is committed.
+    /// The high watermark advanced.
     HighWatermark(Offset),
-    /// Another leader, epoch, or both.
+    /// The leader, the epoch or both changed.
     LeaderChanged(LeaderAndEpoch),
-    /// What became of [`Input::Append`].
+    /// The result of [`Input::Append`].
     Appended {
-        /// Which.
+        /// The id given in the input.
         id: AppendId,
-        /// Offset of the first record and the end behind the last; committed once the high watermark gets there in
-        /// the same epoch.
-        outcome: Result<(Offset, Offset), NotAppended>,
+        /// Base offset and end offset (exclusive) of the batch. It is committed once the high watermark
+        /// reaches the end offset in the same epoch.
+        outcome: Result<(Offset, Offset), AppendError>,
     },
-    /// What became of [`Input::UpgradeKRaftVersion`].
+    /// The result of [`Input::UpgradeKRaftVersion`].
     KRaftVersionUpgraded {
-        /// Which.
+        /// The id given in the input.
         id: AppendId,
-        /// As [`Effect::Appended`]; no records if the level was in force already, or was only to be judged.
-        outcome: Result<(Offset, Offset), NotUpgraded>,
+        /// As for [`Effect::Appended`]. The range is empty if the level was already set or only validated.
+        outcome: Result<(Offset, Offset), UpgradeError>,
     },
-    /// The node cannot go on: stop it.
-    Fail(Fault),
+    /// A fatal error: stop the node.
+    Fail(FatalError),
 }
 
-/// An answer; what has to be read from the log or a checkpoint is filled in by the caller.
+/// A response into which the caller may still have to read log or snapshot data.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Answer {
-    /// As it is.
-    Whole(AnyResponse),
-    /// With records of the log, if a range is given.
+pub enum RaftResponse {
+    /// A response that is ready to send.
+    Complete(AnyResponse),
+    /// A Fetch response, and the range of records to add, if any.
     Fetch(FetchResponse, Option<RecordRange>),
-    /// With bytes of a checkpoint, its size, or `SNAPSHOT_NOT_FOUND`, `POSITION_OUT_OF_RANGE`: its one partition names
-    /// checkpoint and position.
+    /// A FetchSnapshot response whose single partition has the snapshot id and position. The caller adds the
+    /// bytes and the size, or `SNAPSHOT_NOT_FOUND` or `POSITION_OUT_OF_RANGE`.
     FetchSnapshot {
-        /// Without the bytes.
+        /// The response without the snapshot bytes.
         response: FetchSnapshotResponse,
-        /// So many bytes are read at most.
+        /// Maximum number of bytes to read.
         bytes_max: usize,
-        /// Who asks, if it is a replica.
+        /// The requesting replica, or `None` for other clients.
         replica: Option<NodeId>,
     },
 }
@@ -207,53 +208,55 @@ pub enum Answer {
 /// Records to read from the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RecordRange {
-    /// First record.
+    /// Offset of the first record.
     pub from: Offset,
-    /// Behind the last, at most.
+    /// End offset (exclusive).
     pub end: Offset,
-    /// Most bytes; one batch comes whatever its length.
+    /// Maximum number of bytes. At least one batch is returned regardless.
     pub bytes_max: usize,
 }
 
-/// Who leads.
+/// An epoch and its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct LeaderAndEpoch {
     /// The epoch.
     pub epoch: Epoch,
     /// Its leader, if it is known.
     pub leader: Option<NodeId>,
-    /// Where this node's own epoch begins in the log, if it leads: it may act once that record is committed and replayed.
+    /// Start offset of the epoch if this node is its leader. The controller may act once that record is
+    /// committed and replayed.
     pub epoch_start: Option<Offset>,
 }
 
-/// Why records were not appended.
+/// The reason why an append was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
-pub enum NotAppended {
-    /// Another node leads, or another epoch.
-    #[error("this node does not lead that epoch")]
+pub enum AppendError {
+    /// This node is not the leader of the given epoch.
+    #[error("this node is not the leader of that epoch")]
     NotLeader,
-    /// Too much waits to be committed; try again later.
-    #[error("too much waits to be committed")]
+    /// Too much data is uncommitted. Retry later.
+    #[error("too many uncommitted bytes")]
     Full,
-    /// No batch can be that long.
-    #[error("the records are more than a batch of 8 MiB holds")]
+    /// The batch exceeds the size limit.
+    #[error("the batch exceeds the limit of 8 MiB")]
     TooLarge,
 }
 
-/// Why a node cannot go on.
+/// An error after which a node must stop.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, thiserror::Error)]
-pub enum Fault {
-    /// The leader's log lacks records that were committed.
+pub enum FatalError {
+    /// The leader's log is missing committed records.
     #[error(
-        "the leader of epoch {epoch} has a log that parts from this one at offset {offset}, below the high watermark \
-         {high_watermark}: committed records were lost there; keep this directory, it may be the only one that has them"
+        "the log of the leader of epoch {epoch} diverges at offset {offset}, below the high watermark \
+         {high_watermark}: the leader has lost committed records. Keep this directory; it may contain the \
+         only copy"
     )]
-    CommittedLost {
+    CommittedRecordsLost {
         /// The leader's epoch.
         epoch: Epoch,
-        /// Where the logs part.
+        /// The diverging offset.
         offset: Offset,
-        /// All below it is committed.
+        /// This node's high watermark.
         high_watermark: Offset,
     },
 }

@@ -1,16 +1,16 @@
-//! Votes and pre-votes: asked for, granted, counted.
+//! Requesting, granting and counting votes and pre-votes.
 //!
-//! | who is asked | a pre-vote | a vote of its epoch |
+//! | role of the voter | grants a pre-vote | grants a vote in its epoch |
 //! |---|---|---|
 //! | Leader | no | no |
-//! | Follower | if it never fetched from its leader, or lost it, and the log is no shorter | no |
-//! | Candidate, Resigned | if the log is no shorter | no |
-//! | Unattached, Prospective | if the log is no shorter | the same one again; else if no leader is known and the log is no shorter |
+//! | Follower | if it never fetched from its leader or lost it, and the candidate's log is up to date | no |
+//! | Candidate, Resigned | if the candidate's log is up to date | no |
+//! | Unattached, Prospective | if the candidate's log is up to date | to the same candidate again; otherwise if no leader is known and the candidate's log is up to date |
 //!
-//! A vote is bound to its epoch and on disk before it is told. A pre-vote binds nobody.
+//! A vote is binding for its epoch and is persisted before the response. A pre-vote is not binding.
 //!
-//! Two that stand at the same moment may split the votes. Each knows it as soon as the others have refused or are out of
-//! reach, like a leader that was killed, and tries again in a turn of its own.
+//! Simultaneous candidates may split the vote. Each detects this as soon as the other voters have rejected it
+//! or are unreachable (such as a killed leader), and retries in its own time slot.
 //!
 //! Source: KIP-595, KIP-996.
 
@@ -23,30 +23,30 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch, Uuid};
 
-use super::outbox::Purpose;
-use super::responses::Learned;
+use super::outbox::RequestKind;
+use super::responses::ResponseOutcome;
 use super::roles::{Role, Votes};
 use super::{ANY_DIRECTORY, Raft, ReplicaKey};
 
 impl Raft {
     pub(super) fn handle_vote(&mut self, listener: &str, request: &VoteRequest) -> VoteResponse {
-        let refused = |error_code| VoteResponse {
+        let error_response = |error_code| VoteResponse {
             error_code,
             ..Default::default()
         };
         if let Err(error) = self.check_cluster(request.cluster_id.as_deref()) {
-            return refused(error);
+            return error_response(error);
         }
-        let Some(asked) = VoteTopic::only_metadata_log(&request.topics) else {
-            return refused(ErrorCode::InvalidRequest);
+        let Some(requested) = VoteTopic::only_metadata_log(&request.topics) else {
+            return error_response(ErrorCode::InvalidRequest);
         };
-        let (error_code, vote_granted) = match self.judge_vote(request.voter_id, asked) {
+        let (error_code, vote_granted) = match self.process_vote(request.voter_id, requested) {
             Ok(vote_granted) => (ErrorCode::None, vote_granted),
             Err(error_code) => (error_code, false),
         };
         let partition = VotePartitionResponse {
             error_code,
-            leader_id: self.named_leader(),
+            leader_id: self.advertised_leader(),
             leader_epoch: self.epoch,
             vote_granted,
             ..Default::default()
@@ -58,13 +58,13 @@ impl Raft {
         }
     }
 
-    fn judge_vote(&mut self, voter: Option<NodeId>, asked: &VotePartition) -> Result<bool, ErrorCode> {
-        let (epoch, last) = (asked.replica_epoch, asked.last_offset_epoch);
-        let is_sane = asked.last_offset.0 >= 0
-            && last >= Epoch(0)
-            && (last < epoch || asked.pre_vote && last == epoch)
-            && asked.replica_id >= NodeId(0);
-        if !is_sane {
+    fn process_vote(&mut self, voter: Option<NodeId>, requested: &VotePartition) -> Result<bool, ErrorCode> {
+        let (epoch, last_epoch) = (requested.replica_epoch, requested.last_offset_epoch);
+        let is_valid = requested.last_offset.0 >= 0
+            && last_epoch >= Epoch(0)
+            && (last_epoch < epoch || requested.pre_vote && last_epoch == epoch)
+            && requested.replica_id >= NodeId(0);
+        if !is_valid {
             return Err(ErrorCode::InvalidRequest);
         }
         if epoch < self.epoch {
@@ -73,31 +73,31 @@ impl Raft {
         if epoch > self.epoch {
             self.become_unattached(epoch, None);
         }
-        self.check_voter_key(voter, asked.voter_directory_id)?;
+        self.check_voter_key(voter, requested.voter_directory_id)?;
         let candidate = ReplicaKey {
-            id: asked.replica_id,
-            directory: asked.replica_directory_id,
+            id: requested.replica_id,
+            directory: requested.replica_directory_id,
         };
-        let log = OffsetAndEpoch {
-            epoch: last,
-            offset: asked.last_offset,
+        let candidate_end = OffsetAndEpoch {
+            epoch: last_epoch,
+            offset: requested.last_offset,
         };
-        Ok(match asked.pre_vote {
-            true => self.would_vote_for(log),
-            false => self.vote_for(candidate, log),
+        Ok(match requested.pre_vote {
+            true => self.grants_pre_vote(candidate_end),
+            false => self.vote_for(candidate, candidate_end),
         })
     }
 
-    fn would_vote_for(&self, log: OffsetAndEpoch) -> bool {
-        let is_free = match &self.role {
+    fn grants_pre_vote(&self, candidate_end: OffsetAndEpoch) -> bool {
+        let has_no_leader = match &self.role {
             Role::Leader(_) => false,
-            Role::Follower(follower) => !follower.has_fetched || follower.lost.is_some(),
+            Role::Follower(follower) => !follower.has_fetched || follower.leader_lost.is_some(),
             _ => true,
         };
-        is_free && (log >= self.log_end() || mutant!(VotesForShorterLogs))
+        has_no_leader && (candidate_end >= self.log_end() || mutant!(VotesForShorterLogs))
     }
 
-    fn vote_for(&mut self, candidate: ReplicaKey, log: OffsetAndEpoch) -> bool {
+    fn vote_for(&mut self, candidate: ReplicaKey, candidate_end: OffsetAndEpoch) -> bool {
         if !matches!(self.role, Role::Unattached(_) | Role::Prospective(_)) {
             return false;
         }
@@ -108,7 +108,7 @@ impl Raft {
                 voted.directory == ANY_DIRECTORY || voted.directory == candidate.directory;
             return voted.id == candidate.id && is_same_directory;
         }
-        let is_shorter = log < self.log_end() && !mutant!(VotesForShorterLogs);
+        let is_shorter = candidate_end < self.log_end() && !mutant!(VotesForShorterLogs);
         if self.leader().is_some() || is_shorter {
             return false;
         }
@@ -117,32 +117,32 @@ impl Raft {
         true
     }
 
-    /// A request that names a voter is for that one only.
+    /// Checks that a request addressed to a specific voter is addressed to this one.
     pub(super) fn check_voter_key(&self, id: Option<NodeId>, directory: Uuid) -> Result<(), ErrorCode> {
-        let own = self.config.replica;
-        let is_meant =
-            id.is_none_or(|id| id == own.id) && (directory == ANY_DIRECTORY || directory == own.directory);
-        is_meant.then_some(()).ok_or(ErrorCode::InvalidVoterKey)
+        let local = self.config.replica;
+        let is_addressee = id.is_none_or(|id| id == local.id)
+            && (directory == ANY_DIRECTORY || directory == local.directory);
+        is_addressee.then_some(()).ok_or(ErrorCode::InvalidVoterKey)
     }
 
-    /// Asks every voter that has not answered.
-    pub(super) fn ask_for_votes(&mut self) {
+    /// Sends a Vote request to every voter that has not responded.
+    pub(super) fn request_votes(&mut self) {
         let (votes, pre_vote) = match &self.role {
             Role::Prospective(prospective) => (&prospective.votes, true),
             Role::Candidate(candidate) if !candidate.has_lost => (&candidate.votes, false),
             _ => return,
         };
-        let unasked: Vec<ReplicaKey> = self
+        let pending: Vec<ReplicaKey> = self
             .voters
             .current()
             .keys()
-            .filter(|voter| !votes.has_answered(voter.id))
+            .filter(|voter| !votes.has_responded(voter.id))
             .collect();
-        for voter in unasked {
+        for voter in pending {
             let request = AnyRequest::Vote(self.vote_request(voter, pre_vote));
             self.send_to_voter(
                 voter.id,
-                Purpose::Vote {
+                RequestKind::Vote {
                     voter: voter.id,
                     pre_vote,
                 },
@@ -155,7 +155,7 @@ impl Raft {
         let end = self.log_end();
         let partition = VotePartition {
             replica_epoch: self.epoch,
-            replica_id: self.own_id(),
+            replica_id: self.local_id(),
             replica_directory_id: self.config.replica.directory,
             voter_directory_id: voter.directory,
             last_offset_epoch: end.epoch,
@@ -171,33 +171,35 @@ impl Raft {
         }
     }
 
-    /// Takes an answer to a vote or pre-vote that still matters.
+    /// Handles the response to a vote or pre-vote that is still in flight.
     pub(super) fn handle_vote_response(
         &mut self,
         voter: NodeId,
         pre_vote: bool,
         response: &AnyResponse,
-    ) -> Learned {
+    ) -> ResponseOutcome {
         let AnyResponse::Vote(response) = response else {
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         };
-        let Some(answered) = VoteTopicResponse::only_metadata_log(&response.topics) else {
-            return self.learn_top_level(response.error_code);
+        let Some(partition) = VoteTopicResponse::only_metadata_log(&response.topics) else {
+            return self.handle_top_level_error(response.error_code);
         };
-        let endpoints = Raft::named_endpoint(&response.node_endpoints, answered.leader_id);
-        let learned = self.learn(
-            answered.error_code,
-            answered.leader_epoch,
-            answered.leader_id,
+        let endpoints = Raft::find_leader_endpoint(&response.node_endpoints, partition.leader_id);
+        let outcome = self.handle_common_response(
+            partition.error_code,
+            partition.leader_epoch,
+            partition.leader_id,
             endpoints,
         );
-        match learned {
-            Learned::Payload => self.record_vote(voter, pre_vote, answered.vote_granted),
-            // Another replica is in the voter's place and cannot vote for it; the voter may come back.
-            Learned::Done if answered.error_code == ErrorCode::InvalidVoterKey => return Learned::Failed,
+        match outcome {
+            ResponseOutcome::Payload => self.record_vote(voter, pre_vote, partition.vote_granted),
+            // Another replica is at the voter's endpoint and cannot vote for it. The voter may return.
+            ResponseOutcome::Done if partition.error_code == ErrorCode::InvalidVoterKey => {
+                return ResponseOutcome::Failed;
+            }
             _ => {}
         }
-        learned
+        outcome
     }
 
     pub(super) fn record_vote(&mut self, voter: NodeId, pre_vote: bool, is_granted: bool) {
@@ -214,23 +216,23 @@ impl Raft {
         }
     }
 
-    /// There is no connection to a voter. It is asked again, but not waited for if others have refused.
-    pub(super) fn voter_unreached(&mut self, voter: NodeId, pre_vote: bool) {
+    /// Records an unreachable voter. It is retried, but not waited for once another voter has rejected.
+    pub(super) fn record_unreachable_voter(&mut self, voter: NodeId, pre_vote: bool) {
         match &mut self.role {
             Role::Prospective(prospective) if pre_vote => {
-                prospective.votes.unreached.insert(voter);
+                prospective.votes.unreachable.insert(voter);
                 self.count_pre_votes();
             }
             Role::Candidate(candidate) if !pre_vote => {
-                candidate.votes.unreached.insert(voter);
+                candidate.votes.unreachable.insert(voter);
                 self.count_votes();
             }
             _ => {}
         }
     }
 
-    /// A voter that knows no pre-votes is there, and that is all it can say.
-    pub(super) fn pre_vote_unsupported(&mut self, voter: NodeId) {
+    /// Handles a voter without pre-vote support, of which it is known only that it is reachable.
+    pub(super) fn handle_pre_vote_unsupported(&mut self, voter: NodeId) {
         if let Role::Prospective(prospective) = &self.role {
             let is_granted = prospective.counts_unsupported;
             self.record_vote(voter, true, is_granted);
@@ -242,10 +244,10 @@ impl Raft {
             return;
         };
         let votes = &prospective.votes;
-        if self.of_voters(&votes.granted) >= self.voters.current().majority() {
+        if self.count_voters(&votes.granted) >= self.voters.current().majority() {
             self.become_candidate();
-        } else if self.is_hopeless(votes) {
-            self.give_up_standing();
+        } else if self.is_election_lost(votes) {
+            self.abandon_pre_vote();
         }
     }
 
@@ -254,44 +256,44 @@ impl Raft {
             return;
         };
         let votes = &candidate.votes;
-        if self.of_voters(&votes.granted) >= self.voters.current().majority() {
+        if self.count_voters(&votes.granted) >= self.voters.current().majority() {
             let granting = votes.granted.clone();
             self.become_leader(&granting);
-        } else if !candidate.has_lost && self.is_hopeless(votes) {
-            let retry = self.next_turn(candidate.tries);
+        } else if !candidate.has_lost && self.is_election_lost(votes) {
+            let retry = self.retry_deadline(candidate.attempts);
             if let Role::Candidate(candidate) = &mut self.role {
                 candidate.has_lost = true;
-                candidate.election = retry;
+                candidate.election_deadline = retry;
             }
         }
     }
 
-    /// When a candidate that lost tries again. Whoever won says so before; of those that split the votes each has a part
-    /// of the time to itself, so that they do not meet again. It is longer the oftener nobody won.
-    fn next_turn(&mut self, tries: u32) -> Duration {
+    /// Returns the time at which a defeated candidate retries. A winner announces itself before then. Each
+    /// voter has its own time slot, to avoid another split vote, and the slots grow with each attempt.
+    fn retry_deadline(&mut self, attempts: u32) -> Duration {
         let timeouts = self.config.timeouts;
         let voters = self.voters.current();
-        let all = (timeouts.lost_leader_delay * (2 << tries.min(10))).min(timeouts.backoff_max);
-        let part = all / u32::try_from(voters.len().max(1)).expect("a few voters");
-        let earlier = voters.ids().take_while(|id| *id != self.own_id()).count();
-        let begin = part * u32::try_from(earlier).expect("a few voters");
-        self.after(timeouts.lost_leader_delay + begin) + self.random.up_to(part / 2)
+        let window = (timeouts.lost_leader_delay * (2 << attempts.min(10))).min(timeouts.backoff_max);
+        let slot = window / u32::try_from(voters.len().max(1)).expect("the number of voters fits in u32");
+        let earlier = voters.ids().take_while(|id| *id != self.local_id()).count();
+        let begin = slot * u32::try_from(earlier).expect("the number of voters fits in u32");
+        self.after(timeouts.lost_leader_delay + begin) + self.random.up_to(slot / 2)
     }
 
-    /// Whether those that may still say yes are too few. Whoever is out of reach may, but as long as nobody has refused
-    /// there is nothing better to do than to ask on.
-    fn is_hopeless(&self, votes: &Votes) -> bool {
+    /// Returns true if a majority can no longer be reached. Unreachable voters count as rejections only after
+    /// a real rejection; until then retrying is the best option.
+    fn is_election_lost(&self, votes: &Votes) -> bool {
         let voters = self.voters.current();
-        let rejected = self.of_voters(&votes.rejected);
-        let unreached = match rejected {
+        let rejected = self.count_voters(&votes.rejected);
+        let unreachable = match rejected {
             0 => 0,
-            _ => self.of_voters(&votes.unreached),
+            _ => self.count_voters(&votes.unreachable),
         };
-        voters.len() - rejected - unreached < voters.majority()
+        voters.len() - rejected - unreachable < voters.majority()
     }
 
-    /// How many of these still vote.
-    fn of_voters(&self, ids: &BTreeSet<NodeId>) -> usize {
+    /// Returns how many of `ids` are current voters.
+    fn count_voters(&self, ids: &BTreeSet<NodeId>) -> usize {
         let voters = self.voters.current();
         ids.iter().filter(|id| voters.get(**id).is_some()).count()
     }

@@ -1,4 +1,4 @@
-//! BeginQuorumEpoch and EndQuorumEpoch: a leader tells the voters that it leads, and that it does so no more.
+//! BeginQuorumEpoch and EndQuorumEpoch: a leader announces its election and its resignation to the voters.
 //!
 //! Source: KIP-595, KIP-853.
 
@@ -14,8 +14,8 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId};
 
-use super::outbox::Purpose;
-use super::responses::Learned;
+use super::outbox::RequestKind;
+use super::responses::ResponseOutcome;
 use super::roles::{LostLeader, Role};
 use super::{ANY_DIRECTORY, Listener, Raft, ReplicaKey};
 
@@ -25,11 +25,11 @@ impl Raft {
         listener: &str,
         request: &BeginQuorumEpochRequest,
     ) -> BeginQuorumEpochResponse {
-        let begun = BeginEpochTopic::only_metadata_log(&request.topics);
+        let partition = BeginEpochTopic::only_metadata_log(&request.topics);
         let cluster = self.check_cluster(request.cluster_id.as_deref());
-        let outcome = cluster.and_then(|()| begun.ok_or(ErrorCode::InvalidRequest));
-        let begun = match outcome {
-            Ok(begun) => begun,
+        let outcome = cluster.and_then(|()| partition.ok_or(ErrorCode::InvalidRequest));
+        let partition = match outcome {
+            Ok(partition) => partition,
             Err(error_code) => {
                 return BeginQuorumEpochResponse {
                     error_code,
@@ -37,11 +37,11 @@ impl Raft {
                 };
             }
         };
-        let endpoint = self.listener_of(&request.leader_endpoints);
+        let endpoint = self.matching_endpoint(&request.leader_endpoints);
         let outcome = self
-            .told_of_epoch(begun.leader_epoch, begun.leader_id, endpoint)
-            .and_then(|()| self.check_voter_key(request.voter_id, begun.voter_directory_id));
-        let (topics, node_endpoints) = self.epoch_answer(listener, outcome);
+            .handle_announced_epoch(partition.leader_epoch, partition.leader_id, endpoint)
+            .and_then(|()| self.check_voter_key(request.voter_id, partition.voter_directory_id));
+        let (topics, node_endpoints) = self.epoch_response(listener, outcome);
         BeginQuorumEpochResponse {
             topics,
             node_endpoints,
@@ -54,11 +54,11 @@ impl Raft {
         listener: &str,
         request: &EndQuorumEpochRequest,
     ) -> EndQuorumEpochResponse {
-        let ended = EndEpochTopic::only_metadata_log(&request.topics);
+        let partition = EndEpochTopic::only_metadata_log(&request.topics);
         let cluster = self.check_cluster(request.cluster_id.as_deref());
-        let outcome = cluster.and_then(|()| ended.ok_or(ErrorCode::InvalidRequest));
-        let ended = match outcome {
-            Ok(ended) => ended,
+        let outcome = cluster.and_then(|()| partition.ok_or(ErrorCode::InvalidRequest));
+        let partition = match outcome {
+            Ok(partition) => partition,
             Err(error_code) => {
                 return EndQuorumEpochResponse {
                     error_code,
@@ -66,12 +66,12 @@ impl Raft {
                 };
             }
         };
-        let endpoint = self.listener_of(&request.leader_endpoints);
-        let outcome = self.told_of_epoch(ended.leader_epoch, ended.leader_id, endpoint);
+        let endpoint = self.matching_endpoint(&request.leader_endpoints);
+        let outcome = self.handle_announced_epoch(partition.leader_epoch, partition.leader_id, endpoint);
         if outcome.is_ok() {
-            self.succeed(ended);
+            self.schedule_succession(partition);
         }
-        let (topics, node_endpoints) = self.epoch_answer(listener, outcome);
+        let (topics, node_endpoints) = self.epoch_response(listener, outcome);
         EndQuorumEpochResponse {
             topics,
             node_endpoints,
@@ -79,8 +79,8 @@ impl Raft {
         }
     }
 
-    /// The leader names itself.
-    fn told_of_epoch(
+    /// Handles the epoch and endpoint that a leader announces for itself.
+    fn handle_announced_epoch(
         &mut self,
         epoch: Epoch,
         leader: NodeId,
@@ -92,27 +92,27 @@ impl Raft {
         if leader < NodeId(0) {
             return Err(ErrorCode::InvalidRequest);
         }
-        let is_believed = self.adopt(epoch, Some(leader), endpoint);
-        is_believed.then_some(()).ok_or(ErrorCode::UnknownServerError)
+        let is_accepted = self.maybe_transition(epoch, Some(leader), endpoint);
+        is_accepted.then_some(()).ok_or(ErrorCode::UnknownServerError)
     }
 
-    /// Where a leader that tells its listeners is reached by this node.
-    pub(super) fn listener_of(&self, endpoints: &[VoterEndpoint]) -> Option<Endpoint> {
-        let own = &self.config.listeners[0].name;
+    /// Returns the endpoint among `endpoints` whose listener name matches this node's first listener.
+    pub(super) fn matching_endpoint(&self, endpoints: &[VoterEndpoint]) -> Option<Endpoint> {
+        let listener = &self.config.listeners[0].name;
         let matching = endpoints
             .iter()
-            .find(|endpoint| endpoint.name.eq_ignore_ascii_case(own));
+            .find(|endpoint| endpoint.name.eq_ignore_ascii_case(listener));
         Some(Listener::from(matching?).endpoint)
     }
 
-    fn epoch_answer(
+    fn epoch_response(
         &self,
         listener: &str,
         outcome: Result<(), ErrorCode>,
     ) -> (Vec<QuorumEpochTopic>, Vec<LeaderEndpoint>) {
         let partition = QuorumEpochPartition {
             error_code: outcome.err().unwrap_or(ErrorCode::None),
-            leader_id: self.named_leader(),
+            leader_id: self.advertised_leader(),
             leader_epoch: self.epoch,
             ..Default::default()
         };
@@ -122,71 +122,78 @@ impl Raft {
         )
     }
 
-    /// Stands when it is its turn among the successors.
-    fn succeed(&mut self, ended: &EndEpochPartition) {
+    /// Schedules an election according to this node's position among the preferred successors.
+    fn schedule_succession(&mut self, partition: &EndEpochPartition) {
         let timeouts = &self.config.timeouts;
-        let delay = match self.lets_others_succeed {
+        let delay = match self.defers_succession {
             true => timeouts.succession_delay.max(2 * timeouts.election),
             false => timeouts.succession_delay,
         };
-        let stand = self.after(self.successor_delay(ended) + delay);
+        let election_deadline = self.after(self.successor_delay(partition) + delay);
         if let Role::Follower(follower) = &mut self.role
-            && follower.leader.id == ended.leader_id
+            && follower.leader.id == partition.leader_id
         {
-            follower.lost = Some(LostLeader { stand, tries: 0 });
+            follower.leader_lost = Some(LostLeader {
+                election_deadline,
+                attempts: 0,
+            });
         }
     }
 
-    fn successor_delay(&self, ended: &EndEpochPartition) -> Duration {
-        let own = self.config.replica;
-        let is_own = |candidate: &PreferredCandidate| {
+    fn successor_delay(&self, partition: &EndEpochPartition) -> Duration {
+        let local = self.config.replica;
+        let is_local = |candidate: &PreferredCandidate| {
             let directory = candidate.candidate_directory_id;
-            candidate.candidate_id == own.id && (directory == ANY_DIRECTORY || directory == own.directory)
+            candidate.candidate_id == local.id && (directory == ANY_DIRECTORY || directory == local.directory)
         };
-        let (length, position) = if ended.preferred_candidates.is_empty() {
-            let position = ended.preferred_successors.iter().position(|id| *id == own.id);
-            (ended.preferred_successors.len(), position)
+        let (length, position) = if partition.preferred_candidates.is_empty() {
+            let position = partition
+                .preferred_successors
+                .iter()
+                .position(|id| *id == local.id);
+            (partition.preferred_successors.len(), position)
         } else {
-            let position = ended.preferred_candidates.iter().position(is_own);
-            (ended.preferred_candidates.len(), position)
+            let position = partition.preferred_candidates.iter().position(is_local);
+            (partition.preferred_candidates.len(), position)
         };
-        let longest = self.config.timeouts.backoff_max;
+        let backoff_max = self.config.timeouts.backoff_max;
         match position {
             _ if length == 0 => Duration::ZERO,
             Some(0) => Duration::ZERO,
             Some(position) => {
                 let steps = u32::try_from(length - position).unwrap_or(u32::MAX).min(20);
-                longest / (1 << steps)
+                backoff_max / (1 << steps)
             }
-            None => longest,
+            None => backoff_max,
         }
     }
 
-    /// Tells every voter that has not heard it: a leader that it leads, one that resigned that it does not.
-    pub(super) fn tell_voters(&mut self) {
+    /// Sends BeginQuorumEpoch (leader) or EndQuorumEpoch (resigned) to the voters that have not acknowledged
+    /// it.
+    pub(super) fn notify_voters(&mut self) {
         match &self.role {
             Role::Leader(leader) => {
                 for voter in leader.unacknowledged.clone() {
-                    let request = AnyRequest::BeginQuorumEpoch(self.begin_request(voter));
-                    self.send_to_voter(voter, Purpose::BeginEpoch { voter }, request);
+                    let request = AnyRequest::BeginQuorumEpoch(self.begin_epoch_request(voter));
+                    self.send_to_voter(voter, RequestKind::BeginEpoch { voter }, request);
                 }
             }
             Role::Resigned(resigned) => {
-                let request = self.end_request(&resigned.successors);
+                let request = self.end_epoch_request(&resigned.successors);
                 for voter in resigned.unacknowledged.clone() {
                     let request = AnyRequest::EndQuorumEpoch(request.clone());
-                    self.send_to_voter(voter, Purpose::EndEpoch { voter }, request);
+                    self.send_to_voter(voter, RequestKind::EndEpoch { voter }, request);
                 }
             }
             _ => {}
         }
     }
 
-    fn begin_request(&self, voter: NodeId) -> BeginQuorumEpochRequest {
+    fn begin_epoch_request(&self, voter: NodeId) -> BeginQuorumEpochRequest {
         let directory = self.voters.current().get(voter).map(|voter| voter.directory);
         let partition = BeginEpochPartition {
             voter_directory_id: directory.unwrap_or(ANY_DIRECTORY),
-            leader_id: self.own_id(),
+            leader_id: self.local_id(),
             leader_epoch: self.epoch,
             ..Default::default()
         };
@@ -194,19 +201,19 @@ impl Raft {
             cluster_id: Some(self.config.cluster_id.clone()),
             voter_id: Some(voter),
             topics: BeginEpochTopic::metadata_log(partition),
-            leader_endpoints: self.own_endpoints(),
+            leader_endpoints: self.local_endpoints(),
             ..Default::default()
         }
     }
 
-    fn end_request(&self, successors: &[ReplicaKey]) -> EndQuorumEpochRequest {
+    fn end_epoch_request(&self, successors: &[ReplicaKey]) -> EndQuorumEpochRequest {
         let candidate = |successor: &ReplicaKey| PreferredCandidate {
             candidate_id: successor.id,
             candidate_directory_id: successor.directory,
             ..Default::default()
         };
         let partition = EndEpochPartition {
-            leader_id: self.own_id(),
+            leader_id: self.local_id(),
             leader_epoch: self.epoch,
             preferred_successors: successors.iter().map(|successor| successor.id).collect(),
             preferred_candidates: successors.iter().map(candidate).collect(),
@@ -215,53 +222,66 @@ impl Raft {
         EndQuorumEpochRequest {
             cluster_id: Some(self.config.cluster_id.clone()),
             topics: EndEpochTopic::metadata_log(partition),
-            leader_endpoints: self.own_endpoints(),
+            leader_endpoints: self.local_endpoints(),
             ..Default::default()
         }
     }
 
-    pub(super) fn own_endpoints(&self) -> Vec<VoterEndpoint> {
-        self.config.listeners.iter().map(Listener::on_wire).collect()
+    pub(super) fn local_endpoints(&self) -> Vec<VoterEndpoint> {
+        self.config.listeners.iter().map(Listener::to_wire).collect()
     }
 
-    pub(super) fn handle_begin_epoch_response(&mut self, voter: NodeId, response: &AnyResponse) -> Learned {
+    pub(super) fn handle_begin_epoch_response(
+        &mut self,
+        voter: NodeId,
+        response: &AnyResponse,
+    ) -> ResponseOutcome {
         let AnyResponse::BeginQuorumEpoch(response) = response else {
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         };
-        let answer = QuorumEpochTopic::only_metadata_log(&response.topics);
-        let learned = self.learn_of_epoch(response.error_code, answer, &response.node_endpoints);
-        if learned != Learned::Failed
+        let partition = QuorumEpochTopic::only_metadata_log(&response.topics);
+        let outcome = self.handle_epoch_response(response.error_code, partition, &response.node_endpoints);
+        if outcome != ResponseOutcome::Failed
             && let Role::Leader(leader) = &mut self.role
         {
             leader.unacknowledged.remove(&voter);
         }
-        learned
+        outcome
     }
 
-    pub(super) fn handle_end_epoch_response(&mut self, voter: NodeId, response: &AnyResponse) -> Learned {
+    pub(super) fn handle_end_epoch_response(
+        &mut self,
+        voter: NodeId,
+        response: &AnyResponse,
+    ) -> ResponseOutcome {
         let AnyResponse::EndQuorumEpoch(response) = response else {
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         };
-        let answer = QuorumEpochTopic::only_metadata_log(&response.topics);
-        let learned = self.learn_of_epoch(response.error_code, answer, &response.node_endpoints);
-        if learned != Learned::Failed
+        let partition = QuorumEpochTopic::only_metadata_log(&response.topics);
+        let outcome = self.handle_epoch_response(response.error_code, partition, &response.node_endpoints);
+        if outcome != ResponseOutcome::Failed
             && let Role::Resigned(resigned) = &mut self.role
         {
             resigned.unacknowledged.remove(&voter);
         }
-        learned
+        outcome
     }
 
-    fn learn_of_epoch(
+    fn handle_epoch_response(
         &mut self,
         error_code: ErrorCode,
-        answer: Option<&QuorumEpochPartition>,
+        partition: Option<&QuorumEpochPartition>,
         endpoints: &[LeaderEndpoint],
-    ) -> Learned {
-        let Some(answer) = answer else {
-            return self.learn_top_level(error_code);
+    ) -> ResponseOutcome {
+        let Some(partition) = partition else {
+            return self.handle_top_level_error(error_code);
         };
-        let endpoint = Raft::named_endpoint(endpoints, answer.leader_id);
-        self.learn(answer.error_code, answer.leader_epoch, answer.leader_id, endpoint)
+        let endpoint = Raft::find_leader_endpoint(endpoints, partition.leader_id);
+        self.handle_common_response(
+            partition.error_code,
+            partition.leader_epoch,
+            partition.leader_id,
+            endpoint,
+        )
     }
 }

@@ -1,13 +1,13 @@
-//! What a node answers when replicas fetch from it.
+//! Handles inbound Fetch and FetchSnapshot requests.
 //!
-//! | a fetch | answer |
+//! | fetch | response |
 //! |---|---|
-//! | of another cluster, or of anything but the metadata log | an error for the whole request |
-//! | of an earlier or later epoch, or of a node that does not lead | an error with leader and epoch; a leader stands anew beyond the later one |
-//! | by a replica that has what the leader lacks | an error until one of them is mended; an observer waits for it as long as it is ready to |
-//! | from where the logs part | where they do |
-//! | from before the log | the newest checkpoint |
-//! | otherwise | records, committed or not; at the end of the log it waits for more, or for a high watermark that it lacks; a voter for that a little longer |
+//! | for another cluster or another partition | a top-level error |
+//! | with an older or newer epoch, or to a non-leader | an error with leader and epoch; for a newer epoch the leader starts an election above it |
+//! | from a replica with records that the leader is missing | an error until one of the logs is repaired; for an observer it is delayed by the maximum wait |
+//! | from a diverging log | the diverging epoch and its end offset |
+//! | below the log start offset | the id of the latest snapshot |
+//! | otherwise | records, committed or not; at the log end it waits for records or a higher high watermark, which voters receive after a short delay |
 //!
 //! Source: KIP-595, KIP-630, KIP-853, KIP-1166.
 
@@ -23,130 +23,135 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::effects::{Answer, CallId, RecordRange};
-use super::roles::{Parked, Role};
+use super::effects::{CallId, RaftResponse, RecordRange};
+use super::roles::{DelayedFetch, Role};
 use super::{Raft, ReplicaKey};
 use crate::log::FetchPosition;
 
-/// How long a voter is left without a new high watermark, in case that more records come: a voter that is on its way to fetch
-/// again gets them later than one that waits for them, and they could be committed later for it.
+/// Time for which a new high watermark is withheld from a voter in case more records follow. A waiting fetch
+/// receives them sooner than a new one would, which reduces commit latency.
 const HIGH_WATERMARK_DELAY: Duration = Duration::from_millis(5);
 
-/// What a valid fetch found.
+/// The result of a valid fetch.
 enum FetchOutcome {
     Records(RecordRange),
     Diverging(EpochEndOffset),
-    Checkpoint(SnapshotId),
+    Snapshot(SnapshotId),
 }
 
 impl Raft {
     pub(super) fn handle_fetch(&mut self, call: CallId, listener: &str, request: &FetchRequest) {
         if let Err(error_code) = self.check_cluster(request.cluster_id.as_deref()) {
-            return self.refuse_fetch(call, error_code);
+            return self.reject_fetch(call, error_code);
         }
-        let Some(asked) = FetchTopic::only_metadata_log(&request.topics) else {
-            return self.refuse_fetch(call, ErrorCode::InvalidRequest);
+        let Some(requested) = FetchTopic::only_metadata_log(&request.topics) else {
+            return self.reject_fetch(call, ErrorCode::InvalidRequest);
         };
-        // Nobody keeps track of tools that read along.
+        // Clients that are not replicas are not tracked.
         let replica = request.replica().map(|id| ReplicaKey {
             id,
-            directory: asked.replica_directory_id,
+            directory: requested.replica_directory_id,
         });
         let bytes_max = usize::try_from(request.max_bytes)
             .unwrap_or(0)
             .min(BATCH_BYTES_MAX);
-        let judged = self.judge_fetch(request, asked, replica, bytes_max);
-        if judged.is_ok()
+        let validated = self.validate_fetch(request, requested, replica, bytes_max);
+        if validated.is_ok()
             && let (Some(replica), Role::Leader(leader)) = (replica, &mut self.role)
         {
-            // Its log was taken away, and it begins anew.
+            // The replica is no longer ahead, for example because its log was deleted.
             leader.ahead.remove(&replica.id);
         }
         let is_voter = replica.is_some_and(|replica| self.voters.current().contains(replica));
-        let parked = Parked {
+        let delayed = DelayedFetch {
             call,
-            refusal: None,
+            error: None,
             listener: listener.to_owned(),
-            from: asked.fetch_offset,
+            from: requested.fetch_offset,
             bytes_max,
-            known_high_watermark: asked.high_watermark,
+            known_high_watermark: requested.high_watermark,
             is_voter,
-            deadline: self.after(wait(request)),
+            deadline: self.after(max_wait(request)),
         };
-        match judged {
+        match validated {
             Err(error_code) => {
-                let its_end = end_of_replica(asked);
-                if replica.is_some_and(|replica| !is_voter && self.keeps_waiting(replica, its_end)) {
-                    let refusal = Some(error_code);
-                    self.answer_or_park(Parked { refusal, ..parked });
+                let replica_end = replica_log_end(requested);
+                if replica.is_some_and(|replica| !is_voter && self.should_delay_error(replica, replica_end)) {
+                    let error = Some(error_code);
+                    self.respond_or_delay(DelayedFetch { error, ..delayed });
                 } else {
-                    self.answer_fetch(call, listener, Err(error_code));
+                    self.respond_to_fetch(call, listener, Err(error_code));
                 }
                 if let Some(replica) = replica {
-                    self.lead_beyond(asked.current_leader_epoch, replica, its_end);
+                    self.handle_replica_ahead(requested.current_leader_epoch, replica, replica_end);
                 }
             }
             Ok(FetchOutcome::Records(range)) => {
                 if let Some(replica) = replica {
-                    self.replica_fetched(replica, range.from);
+                    self.record_fetch(replica, range.from);
                 }
-                self.answer_or_park(parked);
+                self.respond_or_delay(delayed);
             }
-            Ok(other) => self.answer_fetch(call, listener, Ok(other)),
+            Ok(other) => self.respond_to_fetch(call, listener, Ok(other)),
         }
     }
 
-    /// Whether an observer is to hear only later that this leader lacks what it has: Kafka's own ask again at once.
-    fn keeps_waiting(&self, replica: ReplicaKey, its_end: OffsetAndEpoch) -> bool {
-        let does_lead = matches!(self.role, Role::Leader(_)) && !self.is_shutting_down;
-        does_lead && self.lacks(replica, its_end)
+    /// Returns true if the error for an observer that is ahead should be delayed. Apache Kafka's observers
+    /// retry immediately.
+    fn should_delay_error(&self, replica: ReplicaKey, replica_end: OffsetAndEpoch) -> bool {
+        let is_leader = matches!(self.role, Role::Leader(_)) && !self.is_shutting_down;
+        is_leader && self.is_replica_ahead(replica, replica_end)
     }
 
-    fn judge_fetch(
+    fn validate_fetch(
         &self,
         request: &FetchRequest,
-        asked: &FetchPartition,
+        requested: &FetchPartition,
         replica: Option<ReplicaKey>,
         bytes_max: usize,
     ) -> Result<FetchOutcome, ErrorCode> {
-        let last = asked.last_fetched_epoch;
-        let is_sane = request.max_wait_ms >= 0
-            && asked.fetch_offset >= Offset(0)
-            && last >= Epoch(0)
-            && (last <= asked.current_leader_epoch || asked.current_leader_epoch < Epoch(0));
-        if !is_sane {
+        let last_epoch = requested.last_fetched_epoch;
+        let is_valid = request.max_wait_ms >= 0
+            && requested.fetch_offset >= Offset(0)
+            && last_epoch >= Epoch(0)
+            && (last_epoch <= requested.current_leader_epoch || requested.current_leader_epoch < Epoch(0));
+        if !is_valid {
             return Err(ErrorCode::InvalidRequest);
         }
-        self.check_leads(asked.current_leader_epoch)?;
-        if replica.is_some_and(|replica| replica.id == self.own_id()) {
+        self.check_leader(requested.current_leader_epoch)?;
+        if replica.is_some_and(|replica| replica.id == self.local_id()) {
             return Err(ErrorCode::UnknownServerError);
         }
-        if replica.is_some_and(|replica| self.lacks(replica, end_of_replica(asked))) {
-            // The one error that brokers take quietly, and ask again after a pause.
+        if replica.is_some_and(|replica| self.is_replica_ahead(replica, replica_log_end(requested))) {
+            // This is the only error that brokers retry quietly and with a backoff.
             return Err(ErrorCode::BrokerNotAvailable);
         }
-        Ok(match self.log.fetch_position(asked.fetch_offset, last) {
-            FetchPosition::Valid => FetchOutcome::Records(RecordRange {
-                from: asked.fetch_offset,
-                end: self.readable_end(),
-                bytes_max,
-            }),
-            FetchPosition::Diverging(_) if mutant!(HidesDivergence) => FetchOutcome::Records(RecordRange {
-                from: asked.fetch_offset.min(self.log.end),
-                end: self.log.end,
-                bytes_max,
-            }),
-            FetchPosition::Diverging(at) => FetchOutcome::Diverging(EpochEndOffset {
-                epoch: at.epoch,
-                end_offset: at.offset,
-                ..Default::default()
-            }),
-            FetchPosition::Checkpoint(id) => FetchOutcome::Checkpoint(id.into()),
-        })
+        Ok(
+            match self.log.fetch_position(requested.fetch_offset, last_epoch) {
+                FetchPosition::Valid => FetchOutcome::Records(RecordRange {
+                    from: requested.fetch_offset,
+                    end: self.readable_end(),
+                    bytes_max,
+                }),
+                FetchPosition::Diverging(_) if mutant!(HidesDivergence) => {
+                    FetchOutcome::Records(RecordRange {
+                        from: requested.fetch_offset.min(self.log.end),
+                        end: self.log.end,
+                        bytes_max,
+                    })
+                }
+                FetchPosition::Diverging(diverging) => FetchOutcome::Diverging(EpochEndOffset {
+                    epoch: diverging.epoch,
+                    end_offset: diverging.offset,
+                    ..Default::default()
+                }),
+                FetchPosition::Snapshot(id) => FetchOutcome::Snapshot(id.into()),
+            },
+        )
     }
 
-    /// Whether this node leads the epoch that the request is of.
-    pub(super) fn check_leads(&self, epoch: Epoch) -> Result<(), ErrorCode> {
+    /// Checks that this node is the leader of `epoch`.
+    pub(super) fn check_leader(&self, epoch: Epoch) -> Result<(), ErrorCode> {
         if epoch < self.epoch {
             return Err(ErrorCode::FencedLeaderEpoch);
         }
@@ -160,8 +165,8 @@ impl Raft {
         }
     }
 
-    /// Where the records end that others may have. Of the only voter they are on disk: what a power cut took from it alone,
-    /// replicas would have and it would lack.
+    /// Returns the end offset up to which replicas may read. A sole voter exposes only synced records,
+    /// because after a power failure replicas would otherwise be ahead of it.
     fn readable_end(&self) -> Offset {
         match self.has_had_peers {
             true => self.log.end,
@@ -169,49 +174,52 @@ impl Raft {
         }
     }
 
-    fn answer_or_park(&mut self, parked: Parked) {
+    fn respond_or_delay(&mut self, delayed: DelayedFetch) {
         if let Role::Leader(leader) = &mut self.role {
-            leader.parked.push(parked);
-            self.answer_parked();
-            self.answer_late();
+            leader.delayed_fetches.push(delayed);
+            self.complete_delayed_fetches();
+            self.expire_delayed_fetches();
         }
     }
 
-    /// Answers the fetches that have something to get by now.
-    pub(super) fn answer_parked(&mut self) {
+    /// Completes the delayed fetches for which there are new records or a new high watermark.
+    pub(super) fn complete_delayed_fetches(&mut self) {
         let end = self.readable_end();
-        let soon = self.after(HIGH_WATERMARK_DELAY);
+        let deadline = self.after(HIGH_WATERMARK_DELAY);
         if let Role::Leader(leader) = &mut self.role {
             let high_watermark = leader.high_watermark;
-            let voters = leader.parked.iter_mut().filter(|parked| parked.is_voter);
-            for voter in voters.filter(|voter| voter.lacks(high_watermark)) {
-                voter.deadline = voter.deadline.min(soon);
+            let voters = leader
+                .delayed_fetches
+                .iter_mut()
+                .filter(|delayed| delayed.is_voter);
+            for voter in voters.filter(|voter| voter.is_behind(high_watermark)) {
+                voter.deadline = voter.deadline.min(deadline);
             }
         }
-        self.answer_those(|parked, high_watermark| {
-            let has_news = parked.from < end || !parked.is_voter && parked.lacks(high_watermark);
-            has_news && parked.refusal.is_none()
+        self.complete_fetches_if(|delayed, high_watermark| {
+            let has_update = delayed.from < end || !delayed.is_voter && delayed.is_behind(high_watermark);
+            has_update && delayed.error.is_none()
         });
     }
 
-    /// Answers the fetches that waited long enough.
-    pub(super) fn answer_late(&mut self) {
+    /// Completes the delayed fetches whose deadline has passed.
+    pub(super) fn expire_delayed_fetches(&mut self) {
         let now = self.now.elapsed;
-        self.answer_those(|parked, _| parked.deadline <= now);
+        self.complete_fetches_if(|delayed, _| delayed.deadline <= now);
     }
 
-    fn answer_those(&mut self, is_ready: impl Fn(&Parked, Option<Offset>) -> bool) {
+    fn complete_fetches_if(&mut self, is_ready: impl Fn(&DelayedFetch, Option<Offset>) -> bool) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         let high_watermark = leader.high_watermark;
-        let (ready, parked) = std::mem::take(&mut leader.parked)
+        let (ready, delayed) = std::mem::take(&mut leader.delayed_fetches)
             .into_iter()
-            .partition(|parked| is_ready(parked, high_watermark));
-        leader.parked = parked;
-        for Parked {
+            .partition(|delayed| is_ready(delayed, high_watermark));
+        leader.delayed_fetches = delayed;
+        for DelayedFetch {
             call,
-            refusal,
+            error,
             listener,
             from,
             bytes_max,
@@ -220,44 +228,44 @@ impl Raft {
         {
             let end = self.readable_end();
             let range = RecordRange { from, end, bytes_max };
-            let outcome = refusal.map_or(Ok(FetchOutcome::Records(range)), Err);
-            self.answer_fetch(call, &listener, outcome);
+            let outcome = error.map_or(Ok(FetchOutcome::Records(range)), Err);
+            self.respond_to_fetch(call, &listener, outcome);
         }
     }
 
-    /// A node that leads no more has nothing to wait for.
-    pub(super) fn dismiss_callers(&mut self) {
+    /// Fails all delayed fetches and the pending voter change on loss of leadership.
+    pub(super) fn fail_pending_requests(&mut self) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        for parked in std::mem::take(&mut leader.parked) {
+        for delayed in std::mem::take(&mut leader.delayed_fetches) {
             let outcome = Err(ErrorCode::NotLeaderOrFollower);
-            self.answer_fetch(parked.call, &parked.listener, outcome);
+            self.respond_to_fetch(delayed.call, &delayed.listener, outcome);
         }
-        self.dismiss_change();
+        self.abort_change();
     }
 
-    pub(super) fn forget_caller(&mut self, call: CallId) {
+    pub(super) fn handle_client_disconnected(&mut self, call: CallId) {
         if let Role::Leader(leader) = &mut self.role {
-            leader.parked.retain(|parked| parked.call != call);
+            leader.delayed_fetches.retain(|delayed| delayed.call != call);
             if let Some(change) = &mut leader.change {
-                change.forget_caller(call);
+                change.detach_client(call);
             }
         }
     }
 
-    fn refuse_fetch(&mut self, call: CallId, error_code: ErrorCode) {
+    fn reject_fetch(&mut self, call: CallId, error_code: ErrorCode) {
         let response = FetchResponse {
             error_code,
             ..Default::default()
         };
-        self.answer(call, Answer::Fetch(response, None));
+        self.respond(call, RaftResponse::Fetch(response, None));
     }
 
-    fn answer_fetch(&mut self, call: CallId, listener: &str, outcome: Result<FetchOutcome, ErrorCode>) {
+    fn respond_to_fetch(&mut self, call: CallId, listener: &str, outcome: Result<FetchOutcome, ErrorCode>) {
         let mut partition = FetchPartitionResponse {
             high_watermark: Offset(-1),
-            current_leader: self.named_leader_and_epoch(listener),
+            current_leader: self.advertised_leader_and_epoch(listener),
             records: Some(LogBytes::default()),
             ..Default::default()
         };
@@ -271,8 +279,8 @@ impl Raft {
         match outcome {
             Err(error_code) => partition.error_code = error_code,
             Ok(FetchOutcome::Records(range)) => records = (range.from < range.end).then_some(range),
-            Ok(FetchOutcome::Diverging(at)) => partition.diverging_epoch = at,
-            Ok(FetchOutcome::Checkpoint(id)) => partition.snapshot_id = id,
+            Ok(FetchOutcome::Diverging(diverging)) => partition.diverging_epoch = diverging,
+            Ok(FetchOutcome::Snapshot(id)) => partition.snapshot_id = id,
         }
         let endpoint =
             |(node_id, endpoint): (NodeId, kraft_bridge_protocol::endpoint::Endpoint)| NodeEndpoint {
@@ -283,10 +291,14 @@ impl Raft {
             };
         let response = FetchResponse {
             responses: FetchTopicResponse::metadata_log(partition),
-            node_endpoints: self.named_leader_at(listener).map(endpoint).into_iter().collect(),
+            node_endpoints: self
+                .advertised_leader_at(listener)
+                .map(endpoint)
+                .into_iter()
+                .collect(),
             ..Default::default()
         };
-        self.answer(call, Answer::Fetch(response, records));
+        self.respond(call, RaftResponse::Fetch(response, records));
     }
 
     pub(super) fn handle_fetch_snapshot(
@@ -301,19 +313,22 @@ impl Raft {
                 error_code,
                 ..Default::default()
             };
-            return self.answer(call, Answer::Whole(AnyResponse::FetchSnapshot(response)));
+            return self.respond(call, RaftResponse::Complete(AnyResponse::FetchSnapshot(response)));
         }
-        let asked = SnapshotTopic::only_metadata_log(&request.topics);
-        let judged = self.judge_fetch_snapshot(request.replica_id, asked);
+        let requested = SnapshotTopic::only_metadata_log(&request.topics);
+        let validated = self.validate_fetch_snapshot(request.replica_id, requested);
         let partition = SnapshotPartitionResponse {
-            error_code: judged.err().unwrap_or(ErrorCode::None),
-            // Left at its default it would name a checkpoint that there might be.
-            snapshot_id: judged
+            error_code: validated.err().unwrap_or(ErrorCode::None),
+            // An error response must not contain a valid snapshot id.
+            snapshot_id: validated
                 .ok()
-                .and(asked)
-                .map_or_else(SnapshotId::default, |asked| asked.snapshot_id.clone()),
-            current_leader: self.named_leader_and_epoch(listener),
-            position: judged.ok().and(asked).map_or(0, |asked| asked.position),
+                .and(requested)
+                .map_or_else(SnapshotId::default, |requested| requested.snapshot_id.clone()),
+            current_leader: self.advertised_leader_and_epoch(listener),
+            position: validated
+                .ok()
+                .and(requested)
+                .map_or(0, |requested| requested.position),
             ..Default::default()
         };
         let response = FetchSnapshotResponse {
@@ -321,63 +336,63 @@ impl Raft {
             node_endpoints: self.leader_endpoint(listener),
             ..Default::default()
         };
-        let Ok(replica) = judged else {
-            return self.answer(call, Answer::Whole(AnyResponse::FetchSnapshot(response)));
+        let Ok(replica) = validated else {
+            return self.respond(call, RaftResponse::Complete(AnyResponse::FetchSnapshot(response)));
         };
         if let Some(replica) = replica {
-            self.voter_is_there(replica);
-            let begins = asked.is_some_and(|asked| {
-                asked.position == 0 && asked.snapshot_id.id() == self.log.newest_checkpoint
+            self.record_voter_contact(replica);
+            let is_first_chunk = requested.is_some_and(|requested| {
+                requested.position == 0 && requested.snapshot_id.id() == self.log.latest_snapshot
             });
-            self.is_checkpoint_doubted |= begins && self.given_checkpoint.remove(&replica.id);
+            self.is_snapshot_suspect |= is_first_chunk && self.snapshot_sent_to.remove(&replica.id);
         }
         let bytes_max = usize::try_from(request.max_bytes)
             .unwrap_or(0)
             .min(BATCH_BYTES_MAX);
         let replica = replica.map(|replica| replica.id);
-        let answer = Answer::FetchSnapshot {
+        let reply = RaftResponse::FetchSnapshot {
             response,
             bytes_max,
             replica,
         };
-        self.answer(call, answer);
+        self.respond(call, reply);
     }
 
-    /// The replica that asks, if it may.
-    fn judge_fetch_snapshot(
+    /// Validates a FetchSnapshot request and returns the requesting replica, if any.
+    fn validate_fetch_snapshot(
         &self,
         replica: Option<NodeId>,
-        asked: Option<&SnapshotPartition>,
+        requested: Option<&SnapshotPartition>,
     ) -> Result<Option<ReplicaKey>, ErrorCode> {
-        let asked = asked.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        self.check_leads(asked.current_leader_epoch)?;
-        if replica == Some(self.own_id()) {
+        let requested = requested.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        self.check_leader(requested.current_leader_epoch)?;
+        if replica == Some(self.local_id()) {
             return Err(ErrorCode::UnknownServerError);
         }
-        // The checkpoint that a quorum is formatted with is each node's own.
-        let id = asked.snapshot_id.id().filter(|id| id.offset > Offset(0));
+        // The bootstrap snapshot is local to each node and is never served.
+        let id = requested.snapshot_id.id().filter(|id| id.offset > Offset(0));
         id.ok_or(ErrorCode::SnapshotNotFound)?;
         Ok(replica.map(|id| ReplicaKey {
             id,
-            directory: asked.replica_directory_id,
+            directory: requested.replica_directory_id,
         }))
     }
 }
 
-impl Parked {
-    fn lacks(&self, high_watermark: Option<Offset>) -> bool {
+impl DelayedFetch {
+    fn is_behind(&self, high_watermark: Option<Offset>) -> bool {
         high_watermark.is_some_and(|known| self.known_high_watermark < known)
     }
 }
 
-fn end_of_replica(asked: &FetchPartition) -> OffsetAndEpoch {
+fn replica_log_end(requested: &FetchPartition) -> OffsetAndEpoch {
     OffsetAndEpoch {
-        epoch: asked.last_fetched_epoch,
-        offset: asked.fetch_offset,
+        epoch: requested.last_fetched_epoch,
+        offset: requested.fetch_offset,
     }
 }
 
-/// How long the caller is ready to wait.
-fn wait(request: &FetchRequest) -> Duration {
+/// Returns the maximum wait time of a fetch.
+fn max_wait(request: &FetchRequest) -> Duration {
     Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0))
 }

@@ -1,13 +1,13 @@
-//! Checkpoints, fetched in place of records that the leader has no more: piece by piece, gone on with after a cut.
+//! Fetches a snapshot in resumable chunks when the leader no longer has the records.
 //!
 //! ```text
-//!  offered ─▶ BeginCheckpoint ─▶ FetchSnapshot, WriteCheckpoint … ─▶ InstallCheckpoint ─▶ installed: the log goes on behind it
-//!                                     └─ gone, or another leader's ─▶ Fetch, and whatever is offered then
+//!  snapshot id ─▶ BeginSnapshot ─▶ FetchSnapshot, WriteSnapshot … ─▶ InstallSnapshot ─▶ Fetch from its end offset
+//!                                      └─ deleted, or the leader changed ─▶ Fetch again
 //! ```
 //!
-//! One that is not sound when it has come is most likely damaged at the leader, and would come so again at once. It is left
-//! alone for longer each time; another one, or another leader's, is fetched as soon as it is offered. A leader writes another one
-//! when a replica begins the same anew: it may need this very replica to commit anything.
+//! A snapshot that arrives corrupt is most likely corrupt on the leader, so it is retried with exponential
+//! backoff. A different snapshot, or one from another leader, is fetched immediately. A leader writes a new
+//! snapshot when a replica fetches the same one again, because it may need that replica to commit anything.
 //!
 //! Source: KIP-630.
 
@@ -22,76 +22,77 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
 use super::Raft;
 use super::effects::Effect;
-use super::responses::Learned;
+use super::responses::ResponseOutcome;
 use super::roles::KnownLeader;
 use crate::log::{EpochHistory, LogOutline};
 
-/// A checkpoint on its way. Another leader's of the same id has other bytes.
+/// A snapshot download in progress. Another leader's snapshot with the same id has different bytes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Download {
     pub(super) id: OffsetAndEpoch,
     pub(super) leader: NodeId,
-    /// In a later epoch the log may have grown meanwhile, and the file at the leader be another one.
+    /// The download is invalid in a later epoch: the log may have grown and the leader's file may differ.
     pub(super) epoch: Epoch,
-    /// Bytes that have come.
+    /// Number of bytes received.
     pub(super) position: i64,
 }
 
-/// A checkpoint that was not sound when it had come.
+/// A snapshot that failed validation after it was downloaded.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Damaged {
+pub(super) struct CorruptDownload {
     id: OffsetAndEpoch,
     leader: NodeId,
-    /// How often it has come.
-    times: u32,
-    /// When it may come again.
-    again: Duration,
+    /// Number of failed downloads.
+    attempts: u32,
+    /// Earliest time of the next attempt.
+    retry_at: Duration,
 }
 
-/// Longest that a damaged checkpoint is left alone.
-const DAMAGED_PAUSE_MAX: Duration = Duration::from_secs(300);
+/// Maximum backoff before a corrupt snapshot is fetched again.
+const CORRUPT_BACKOFF_MAX: Duration = Duration::from_secs(300);
 
 impl Raft {
     pub(super) fn fetch_snapshot_request(&self, download: &Download) -> FetchSnapshotRequest {
-        let own = self.config.replica;
+        let local = self.config.replica;
         let partition = SnapshotPartition {
             current_leader_epoch: self.epoch,
             snapshot_id: download.id.into(),
             position: download.position,
-            replica_directory_id: own.directory,
+            replica_directory_id: local.directory,
             ..Default::default()
         };
         FetchSnapshotRequest {
             cluster_id: Some(self.config.cluster_id.clone()),
-            replica_id: Some(own.id),
+            replica_id: Some(local.id),
             max_bytes: self.config.snapshot_bytes_max,
             topics: SnapshotTopic::metadata_log(partition),
             ..Default::default()
         }
     }
 
-    pub(super) fn take_offer(&mut self, id: OffsetAndEpoch) -> Learned {
-        if self.loses_committed(id.offset) {
-            return Learned::Failed;
+    pub(super) fn handle_snapshot_id(&mut self, id: OffsetAndEpoch) -> ResponseOutcome {
+        if self.would_lose_committed(id.offset) {
+            return ResponseOutcome::Failed;
         }
         let end = self.log_end();
-        // Records of a later epoch, which the leader does not have, would make the log count as ahead of the checkpoint.
-        if id.epoch < end.epoch && self.log.diverging_end(id) < end.offset {
-            return self.take_diverging(id);
+        // Records of a later epoch, which the leader does not have, would rank this log ahead of the
+        // snapshot.
+        if id.epoch < end.epoch && self.log.truncation_offset(id) < end.offset {
+            return self.handle_diverging_epoch(id);
         }
         if id <= end {
-            tracing::warn!(node = %self.own_id(), ?id, "a checkpoint is offered that the log reaches beyond");
-            return Learned::Failed;
+            tracing::warn!(node = %self.local_id(), ?id, "Ignoring snapshot from the leader because it is not ahead of the log");
+            return ResponseOutcome::Failed;
         }
         let Some(leader) = self.leader() else {
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         };
         if self
-            .known_damage(id, leader)
-            .is_some_and(|damaged| !self.is_due(damaged.again))
+            .corrupt_download(id, leader)
+            .is_some_and(|corrupt| !self.is_due(corrupt.retry_at))
         {
-            self.leader_answered();
-            return Learned::Unchanged;
+            self.reset_fetch_timer();
+            return ResponseOutcome::Unchanged;
         }
         if self
             .fetching
@@ -99,8 +100,8 @@ impl Raft {
             .as_ref()
             .is_none_or(|download| download.id != id)
         {
-            tracing::info!(node = %self.own_id(), ?id, "fetches a checkpoint");
-            self.emit(Effect::BeginCheckpoint(id));
+            tracing::info!(node = %self.local_id(), ?id, "Fetching snapshot from the leader");
+            self.emit(Effect::BeginSnapshot(id));
             self.fetching.download = Some(Download {
                 id,
                 leader,
@@ -108,66 +109,66 @@ impl Raft {
                 position: 0,
             });
         }
-        Learned::Done
+        ResponseOutcome::Done
     }
 
-    pub(super) fn handle_fetch_snapshot_response(&mut self, response: &AnyResponse) -> Learned {
-        self.fetching.is_asking = false;
+    pub(super) fn handle_fetch_snapshot_response(&mut self, response: &AnyResponse) -> ResponseOutcome {
+        self.fetching.is_in_flight = false;
         let AnyResponse::FetchSnapshot(response) = response else {
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         };
         let Some(partition) = SnapshotTopicResponse::only_metadata_log(&response.topics) else {
             self.fetching.download = None;
-            return self.learn_top_level(response.error_code);
+            return self.handle_top_level_error(response.error_code);
         };
         let leader = &partition.current_leader;
-        let endpoint = Raft::named_endpoint(&response.node_endpoints, leader.leader_id);
-        let learned = self.learn(
+        let endpoint = Raft::find_leader_endpoint(&response.node_endpoints, leader.leader_id);
+        let outcome = self.handle_common_response(
             partition.error_code,
             leader.leader_epoch,
             leader.leader_id,
             endpoint,
         );
-        if learned != Learned::Payload {
+        if outcome != ResponseOutcome::Payload {
             self.fetching.download = None;
-            return learned;
+            return outcome;
         }
-        self.take_piece(partition)
+        self.handle_chunk(partition)
     }
 
-    fn take_piece(&mut self, partition: &SnapshotPartitionResponse) -> Learned {
+    fn handle_chunk(&mut self, partition: &SnapshotPartitionResponse) -> ResponseOutcome {
         let Some(download) = &mut self.fetching.download else {
-            return Learned::Done;
+            return ResponseOutcome::Done;
         };
         let bytes = &partition.unaligned_records.0;
         let is_next =
             partition.snapshot_id.id() == Some(download.id) && partition.position == download.position;
         if !is_next || bytes.is_empty() {
             self.fetching.download = None;
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         }
         let id = download.id;
-        download.position += i64::try_from(bytes.len()).expect("shorter than a frame");
-        let is_whole = download.position >= partition.size;
-        self.emit(Effect::WriteCheckpoint(bytes.clone()));
-        if is_whole {
+        download.position += i64::try_from(bytes.len()).expect("a chunk is smaller than a frame");
+        let is_complete = download.position >= partition.size;
+        self.emit(Effect::WriteSnapshot(bytes.clone()));
+        if is_complete {
             self.fetching.download = None;
-            self.fetching.is_changing = true;
-            self.emit(Effect::InstallCheckpoint(id));
+            self.fetching.is_rewriting_log = true;
+            self.emit(Effect::InstallSnapshot(id));
         }
-        self.leader_answered();
-        Learned::Done
+        self.reset_fetch_timer();
+        ResponseOutcome::Done
     }
 
-    pub(super) fn handle_checkpoint_installed(&mut self, id: OffsetAndEpoch, controls: &[ControlRecord]) {
-        self.fetching.is_changing = false;
-        self.fetching.damaged = None;
+    pub(super) fn handle_snapshot_installed(&mut self, id: OffsetAndEpoch, controls: &[ControlRecord]) {
+        self.fetching.is_rewriting_log = false;
+        self.fetching.corrupt = None;
         self.log = LogOutline {
             start: id.offset,
             end: id.offset,
             epochs: EpochHistory::default(),
-            oldest_checkpoint: Some(id),
-            newest_checkpoint: Some(id),
+            oldest_snapshot: Some(id),
+            latest_snapshot: Some(id),
         };
         self.durable_end = id.offset;
         self.voters.clear();
@@ -178,44 +179,46 @@ impl Raft {
         self.raise_high_watermark(id.offset);
     }
 
-    pub(super) fn handle_checkpoint_refused(&mut self, id: OffsetAndEpoch, problem: &str) {
-        self.fetching.is_changing = false;
+    pub(super) fn handle_snapshot_rejected(&mut self, id: OffsetAndEpoch, problem: &str) {
+        self.fetching.is_rewriting_log = false;
         let Some(KnownLeader { id: leader, endpoint }) = self.role.other_leader().cloned() else {
             return;
         };
-        let before = self.known_damage(id, leader).map_or(0, |damaged| damaged.times);
-        let pause = (self.config.timeouts.fetch * (1 << before.min(10))).min(DAMAGED_PAUSE_MAX);
+        let attempts = self
+            .corrupt_download(id, leader)
+            .map_or(0, |corrupt| corrupt.attempts);
+        let pause = (self.config.timeouts.fetch * (1 << attempts.min(10))).min(CORRUPT_BACKOFF_MAX);
         tracing::error!(
-            node = %self.own_id(), %leader, %endpoint, problem, ?pause,
-            "the leader's checkpoint is damaged, there or on the way: check its disk, and this node's, but do not restart the leader \
-             before it has written another one; this one is fetched again after a pause"
+            node = %self.local_id(), %leader, %endpoint, problem, ?pause,
+            "Snapshot fetched from the leader is corrupt; retrying after a backoff. Check the disks of both \
+             nodes, but do not restart the leader until it has written a new snapshot"
         );
-        self.fetching.damaged = Some(Damaged {
+        self.fetching.corrupt = Some(CorruptDownload {
             id,
             leader,
-            times: before + 1,
-            again: self.after(pause),
+            attempts: attempts + 1,
+            retry_at: self.after(pause),
         });
     }
 
-    fn known_damage(&self, id: OffsetAndEpoch, leader: NodeId) -> Option<&Damaged> {
-        let damaged = self.fetching.damaged.as_ref();
-        damaged.filter(|damaged| (damaged.id, damaged.leader) == (id, leader))
+    fn corrupt_download(&self, id: OffsetAndEpoch, leader: NodeId) -> Option<&CorruptDownload> {
+        let corrupt = self.fetching.corrupt.as_ref();
+        corrupt.filter(|corrupt| (corrupt.id, corrupt.leader) == (id, leader))
     }
 
-    pub(super) fn handle_checkpoints(
+    pub(super) fn handle_snapshots_changed(
         &mut self,
         start: Offset,
         oldest: Option<OffsetAndEpoch>,
-        newest: Option<OffsetAndEpoch>,
+        latest: Option<OffsetAndEpoch>,
     ) {
-        if newest != self.log.newest_checkpoint {
-            self.given_checkpoint.clear();
-            self.is_checkpoint_doubted = false;
+        if latest != self.log.latest_snapshot {
+            self.snapshot_sent_to.clear();
+            self.is_snapshot_suspect = false;
         }
         self.log.start = start;
         self.log.epochs.advance_start(start);
-        self.log.oldest_checkpoint = oldest;
-        self.log.newest_checkpoint = newest;
+        self.log.oldest_snapshot = oldest;
+        self.log.latest_snapshot = latest;
     }
 }

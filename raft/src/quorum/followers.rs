@@ -1,7 +1,8 @@
-//! What a leader knows of those that fetch from it, and what is committed by it.
+//! The leader's tracking of replica progress and of the high watermark.
 //!
-//! A fetch from an offset says that all below it is on that replica's disk. What more than half of the voters have is
-//! committed, provided that the epoch's own first record is among it. A leader that is no voter does not count itself.
+//! A fetch offset acknowledges that all records below it are durable on that replica. Records are committed
+//! when a majority of the voters has them, provided that they include the first record of the current epoch.
+//! A leader that is not a voter does not count itself.
 //!
 //! Source: KIP-595, KIP-836, KIP-853.
 
@@ -10,15 +11,15 @@ use std::time::Duration;
 use kraft_bridge_protocol::Offset;
 
 use super::effects::Effect;
-use super::roles::{Leader, Progress, Role};
+use super::roles::{Leader, ReplicaProgress, Role};
 use super::{Raft, ReplicaKey, VoterSet};
 
-/// Observers that were silent for so long are forgotten.
-const OBSERVER_SESSION: Duration = Duration::from_secs(300);
+/// Time without a fetch after which an observer is removed.
+const OBSERVER_SESSION_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Raft {
-    /// The name under which a replica's progress is kept: a voter's is that of the voter set, so that a static voter
-    /// with a new directory replaces the old one.
+    /// Returns the key for a replica's progress. A voter uses its key from the voter set, so that a static
+    /// voter with a new directory replaces its old entry.
     fn progress_key(&self, replica: ReplicaKey) -> ReplicaKey {
         match self.voters.current().get(replica.id) {
             Some(voter) if self.voters.current().contains(replica) => ReplicaKey {
@@ -29,67 +30,68 @@ impl Raft {
         }
     }
 
-    /// Takes note of a valid fetch.
-    pub(super) fn replica_fetched(&mut self, replica: ReplicaKey, from: Offset) {
+    /// Updates a replica's progress after a valid fetch.
+    pub(super) fn record_fetch(&mut self, replica: ReplicaKey, from: Offset) {
         let key = self.progress_key(replica);
         let (now, end) = (self.now, self.log.end);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         let progress = leader.replicas.entry(key).or_default();
-        let previous = progress.fetched;
+        let previous = progress.last_fetch;
         if from >= end {
-            progress.caught_up = Some(now.wall);
+            progress.last_caught_up = Some(now.wall);
         } else if progress.leader_end > Offset(0) && from >= progress.leader_end {
-            progress.caught_up = progress.caught_up.max(previous);
+            progress.last_caught_up = progress.last_caught_up.max(previous);
         }
-        *progress = Progress {
+        *progress = ReplicaProgress {
             directory: replica.directory,
             end: Some(from),
-            fetched: Some(now.wall),
-            fetched_elapsed: now.elapsed,
-            caught_up: progress.caught_up,
+            last_fetch: Some(now.wall),
+            last_fetch_elapsed: now.elapsed,
+            last_caught_up: progress.last_caught_up,
             leader_end: end,
         };
-        self.voter_is_there(key);
+        self.record_voter_contact(key);
         self.advance_high_watermark();
     }
 
-    /// Counts for the check that a majority still fetches; a checkpoint's bytes count like records.
-    pub(super) fn voter_is_there(&mut self, replica: ReplicaKey) {
+    /// Counts a voter toward the check-quorum majority. FetchSnapshot counts like Fetch.
+    pub(super) fn record_voter_contact(&mut self, replica: ReplicaKey) {
         if !self.voters.current().contains(replica) {
             return;
         }
-        let own = usize::from(self.is_voter());
-        let needed = self.voters.current().majority() - own;
+        let local_count = usize::from(self.is_voter());
+        let needed = self.voters.current().majority() - local_count;
         let deadline = self.after(self.config.timeouts.fetch * 3 / 2);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         leader.unacknowledged.remove(&replica.id);
         leader.fetched.insert(replica.id);
-        // Whoever slept past the time has been given up, and must not count who fetched before.
-        if leader.fetched.len() >= needed && leader.check_quorum > self.now.elapsed {
+        // A leader that stalled past the deadline may have been replaced, so earlier fetches must not reset
+        // the timer.
+        if leader.fetched.len() >= needed && leader.check_quorum_deadline > self.now.elapsed {
             leader.fetched.clear();
-            leader.check_quorum = deadline;
+            leader.check_quorum_deadline = deadline;
         }
     }
 
-    /// Commits what a majority has.
+    /// Advances the high watermark to the offset that a majority of the voters has reached.
     pub(super) fn advance_high_watermark(&mut self) {
         let Role::Leader(leader) = &self.role else { return };
-        let own = self.config.replica;
-        let counts_itself = self.is_voter();
-        let reached = |voter: ReplicaKey| match voter.id == own.id && counts_itself {
+        let local = self.config.replica;
+        let is_voter = self.is_voter();
+        let end_offset = |voter: ReplicaKey| match voter.id == local.id && is_voter {
             true if mutant!(LeaderCountsUndurable) => Some(self.log.end),
             true => Some(self.durable_end),
             false => leader.replicas.get(&voter).and_then(|progress| progress.end),
         };
-        let voters = match self.voters.newest_offset() {
-            Some(newest) if mutant!(CountsByOldVoters) => self.voters.before(newest).1,
+        let voters = match self.voters.latest_offset() {
+            Some(latest) if mutant!(CountsByOldVoters) => self.voters.before(latest).1,
             _ => self.voters.current(),
         };
-        let mut ends: Vec<Option<Offset>> = voters.keys().map(reached).collect();
+        let mut ends: Vec<Option<Offset>> = voters.keys().map(end_offset).collect();
         if mutant!(CountsObservers) {
             let observers = leader
                 .replicas
@@ -97,14 +99,14 @@ impl Raft {
                 .filter(|(replica, _)| !voters.contains(**replica));
             ends.extend(observers.map(|(_, progress)| progress.end));
         }
-        ends.sort_by(|one, other| other.cmp(one));
+        ends.sort_by(|left, right| right.cmp(left));
         let needed = (voters.len() / 2).saturating_sub(usize::from(mutant!(CommitsByMinority)));
         let Some(Some(committed)) = ends.get(needed).copied() else {
             return;
         };
-        // What earlier epochs left counts only once something of this one does.
-        let is_own_epoch = committed > leader.epoch_start || mutant!(CommitsOldEpochs);
-        if is_own_epoch && leader.high_watermark.is_none_or(|known| known < committed) {
+        // Records of earlier epochs are committed only together with a record of this epoch.
+        let is_current_epoch = committed > leader.epoch_start || mutant!(CommitsOldEpochs);
+        if is_current_epoch && leader.high_watermark.is_none_or(|known| known < committed) {
             self.commit(committed);
         }
     }
@@ -115,13 +117,13 @@ impl Raft {
         };
         leader.high_watermark = Some(end);
         leader.uncommitted = leader.uncommitted.split_off(&Offset(end.0 + 1));
-        self.is_high_watermark_told = true;
+        self.is_high_watermark_known = true;
         self.raise_high_watermark(end);
-        self.answer_parked();
+        self.complete_delayed_fetches();
         self.finish_change();
     }
 
-    /// The high watermark never goes back.
+    /// Sets the high watermark if `to` is higher.
     pub(super) fn raise_high_watermark(&mut self, to: Offset) {
         if to > self.high_watermark {
             self.high_watermark = to;
@@ -131,10 +133,10 @@ impl Raft {
 }
 
 impl Leader {
-    /// Forgets the observers that have not fetched for so long that they count as gone.
-    pub(super) fn forget_observers(&mut self, voters: &VoterSet, now: Duration) {
+    /// Removes the observers whose session has expired.
+    pub(super) fn expire_observers(&mut self, voters: &VoterSet, now: Duration) {
         self.replicas.retain(|replica, progress| {
-            voters.contains(*replica) || progress.fetched_elapsed + OBSERVER_SESSION > now
+            voters.contains(*replica) || progress.last_fetch_elapsed + OBSERVER_SESSION_TIMEOUT > now
         });
     }
 }

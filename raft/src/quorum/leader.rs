@@ -1,8 +1,7 @@
-//! What a leader does: begins its epoch, appends, and steps down when no majority fetches.
+//! The leader's duties: starting its epoch, appending, and resigning when no majority fetches.
 //!
-//! An append is on its way to the followers before it is on the leader's own disk; it counts for the leader itself once
-//! it is. One flush is under way at a time and takes along all that was appended before it began, so that appends share
-//! the wait for the disk without anybody waiting for more of them.
+//! Records are sent to followers before they are durable on the leader, which counts itself only after its
+//! flush. One flush runs at a time and covers all earlier appends, so appends share a sync without lingering.
 //!
 //! Source: KIP-595, KIP-853.
 
@@ -14,16 +13,16 @@ use kraft_bridge_protocol::control::{ControlRecord, KRaftVersion, LeaderChange, 
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 
 use super::Raft;
-use super::effects::{AppendId, Effect, NotAppended};
+use super::effects::{AppendError, AppendId, Effect};
 use super::roles::{Leader, Role};
 
-/// Lowest and highest `kraft.version` that this node supports, which it must say to who asks with ApiVersions.
+/// The minimum and maximum supported `kraft.version`, to be advertised in ApiVersions.
 pub const KRAFT_VERSIONS: (i16, i16) = (0, 1);
 
 impl Raft {
-    /// The first batch of an epoch: who leads it, and with dynamic voters who they are unless the log says so already.
+    /// Appends the first batch of an epoch: the LeaderChange record and, if needed, the voter set.
     pub(super) fn begin_epoch(&mut self, granting: &BTreeSet<NodeId>) {
-        let named = |ids: &mut dyn Iterator<Item = NodeId>| {
+        let to_voters = |ids: &mut dyn Iterator<Item = NodeId>| {
             ids.map(|voter_id| LeaderChangeVoter {
                 voter_id,
                 ..Default::default()
@@ -31,17 +30,17 @@ impl Raft {
             .collect()
         };
         let mut records = vec![ControlRecord::LeaderChange(LeaderChange {
-            leader_id: self.own_id(),
-            voters: named(&mut self.voters.current().ids()),
-            granting_voters: named(&mut granting.iter().copied()),
+            leader_id: self.local_id(),
+            voters: to_voters(&mut self.voters.current().ids()),
+            granting_voters: to_voters(&mut granting.iter().copied()),
             ..Default::default()
         })];
         records.extend(self.voters_to_write());
         self.append_control(&records);
     }
 
-    /// Voters as the log should say and does not: those of the checkpoint that the quorum was formatted with, or with
-    /// this node's entry as it is now.
+    /// Returns the voter records missing from the log: the bootstrap snapshot's voter set, or one with this
+    /// node's updated entry.
     fn voters_to_write(&self) -> Vec<ControlRecord> {
         let kraft_version = self.voters.kraft_version();
         if kraft_version == 0 {
@@ -51,13 +50,13 @@ impl Raft {
         let is_out_of_date = self.is_entry_out_of_date();
         let is_in_log = self
             .voters
-            .newest_offset()
+            .latest_offset()
             .is_some_and(|offset| offset >= Offset(0));
         if is_in_log && !is_out_of_date {
             return Vec::new();
         }
         let voters = match is_out_of_date {
-            true => voters.with(self.own_id(), self.own_entry()),
+            true => voters.with(self.local_id(), self.local_entry()),
             false => voters.clone(),
         };
         let version = KRaftVersion {
@@ -74,11 +73,11 @@ impl Raft {
             let (key, value) = record.encode();
             batch.push(Some(&key), &value);
         }
-        let bytes = self.finish(&mut batch, true);
+        let bytes = self.finish_batch(&mut batch, true);
         self.append(bytes);
     }
 
-    fn finish(&self, batch: &mut BatchBuilder, control: bool) -> Vec<u8> {
+    fn finish_batch(&self, batch: &mut BatchBuilder, control: bool) -> Vec<u8> {
         batch.finish(BatchHeader {
             base_offset: self.log.end,
             epoch: self.epoch,
@@ -94,14 +93,14 @@ impl Raft {
             leader.uncommitted.insert(self.log.end, length);
         }
         self.emit(Effect::Append(bytes.into()));
-        self.answer_parked();
+        self.complete_delayed_fetches();
     }
 
-    /// Carries the outline on over whole batches, which are known to be sound and to continue the log.
+    /// Extends the outline with complete batches that are valid and continue the log.
     pub(super) fn extend_outline(&mut self, bytes: &[u8]) {
         let mut rest = bytes;
         while !rest.is_empty() {
-            let (batch, length) = Batch::decode(rest).expect("checked, or made here");
+            let (batch, length) = Batch::decode(rest).expect("the batch was validated or built locally");
             let header = batch.header;
             self.log.epochs.add(header.epoch, header.base_offset);
             self.log.end = batch.end_offset();
@@ -118,7 +117,7 @@ impl Raft {
             match ControlRecord::decode(key, record.value) {
                 Ok(control) => self.replay_control(record.offset, &control),
                 Err(error) => {
-                    tracing::warn!(offset = %record.offset, %error, "an unknown control record is left alone")
+                    tracing::warn!(offset = %record.offset, %error, "Ignoring control record that cannot be decoded")
                 }
             }
         }
@@ -131,19 +130,19 @@ impl Raft {
         }
     }
 
-    /// A node that stands from now on needs an election timer; one that does not needs none.
+    /// Updates the role after a voter set change. Only a node that may be a candidate has an election timer.
     pub(super) fn voters_changed(&mut self) {
-        let may_stand = self.may_stand();
-        let election = may_stand.then(|| self.election_deadline());
+        let is_electable = self.is_electable();
+        let election = is_electable.then(|| self.election_deadline());
         let others = self.other_voters();
         self.has_had_peers |= !others.is_empty();
         match &mut self.role {
-            Role::Prospective(_) if !may_stand => self.give_up_standing(),
-            Role::Candidate(_) if !may_stand => self.become_unattached(self.epoch, None),
-            Role::Unattached(unattached) if unattached.election.is_some() != election.is_some() => {
-                unattached.election = election;
+            Role::Prospective(_) if !is_electable => self.abandon_pre_vote(),
+            Role::Candidate(_) if !is_electable => self.become_unattached(self.epoch, None),
+            Role::Unattached(unattached) if unattached.election_deadline.is_some() != election.is_some() => {
+                unattached.election_deadline = election;
             }
-            Role::Leader(_) => self.sort_replicas(),
+            Role::Leader(_) => self.prune_replicas(),
             Role::Resigned(resigned) => resigned.unacknowledged.retain(|voter| others.contains(voter)),
             _ => {}
         }
@@ -155,22 +154,22 @@ impl Raft {
         self.emit(Effect::Appended { id, outcome });
     }
 
-    fn try_append(&mut self, epoch: Epoch, mut batch: BatchBuilder) -> Result<(Offset, Offset), NotAppended> {
+    fn try_append(&mut self, epoch: Epoch, mut batch: BatchBuilder) -> Result<(Offset, Offset), AppendError> {
         let Role::Leader(leader) = &self.role else {
-            return Err(NotAppended::NotLeader);
+            return Err(AppendError::NotLeader);
         };
         if epoch != self.epoch || self.is_shutting_down {
-            return Err(NotAppended::NotLeader);
+            return Err(AppendError::NotLeader);
         }
         if leader.uncommitted.values().sum::<usize>() >= self.config.uncommitted_bytes_max {
-            return Err(NotAppended::Full);
+            return Err(AppendError::Full);
         }
         if batch.length() > BATCH_BYTES_MAX {
-            return Err(NotAppended::TooLarge);
+            return Err(AppendError::TooLarge);
         }
         let base = self.log.end;
         if batch.count() > 0 {
-            let bytes = self.finish(&mut batch, false);
+            let bytes = self.finish_batch(&mut batch, false);
             self.append(bytes);
         }
         Ok((base, self.log.end))
@@ -182,11 +181,11 @@ impl Raft {
         self.advance_high_watermark();
     }
 
-    /// Does what the role wants done and nothing stands against.
-    pub(super) fn act(&mut self) {
-        self.ask_for_votes();
-        self.tell_voters();
-        self.keep_own_entry();
+    /// Sends the requests that the current role needs, and starts a flush if one is due.
+    pub(super) fn poll(&mut self) {
+        self.request_votes();
+        self.notify_voters();
+        self.maybe_update_entry();
         self.fetch();
         if !self.is_flushing && self.durable_end < self.log.end {
             self.is_flushing = true;
@@ -195,10 +194,14 @@ impl Raft {
     }
 
     pub(super) fn leader_deadline(&self, leader: &Leader) -> Duration {
-        let parked = leader.parked.iter().map(|parked| parked.deadline);
-        let timers = [leader.announce, leader.check_quorum];
+        let delayed = leader.delayed_fetches.iter().map(|delayed| delayed.deadline);
+        let timers = [leader.announce_deadline, leader.check_quorum_deadline];
         let change = leader.change.as_ref().map(|change| change.deadline);
-        parked.chain(timers).chain(change).min().expect("two at least")
+        delayed
+            .chain(timers)
+            .chain(change)
+            .min()
+            .expect("the iterator is not empty")
     }
 
     pub(super) fn expire_leader(&mut self) {
@@ -214,20 +217,20 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        if leader.announce <= now {
-            leader.announce = now + timeouts.fetch / 2;
+        if leader.announce_deadline <= now {
+            leader.announce_deadline = now + timeouts.fetch / 2;
             leader.unacknowledged = others.clone();
-            leader.forget_observers(voters, now);
+            leader.expire_observers(voters, now);
         }
         if others.is_empty() || mutant!(LeadsWithoutMajority) {
-            // Nobody could fetch, nor be missed.
-            leader.check_quorum = now + timeouts.fetch * 3 / 2;
+            // Without other voters there is no quorum to check.
+            leader.check_quorum_deadline = now + timeouts.fetch * 3 / 2;
         }
-        if leader.check_quorum <= now {
-            tracing::warn!(node = %self.own_id(), epoch = %self.epoch, "no majority fetched for too long");
+        if leader.check_quorum_deadline <= now {
+            tracing::warn!(node = %self.local_id(), epoch = %self.epoch, "Resigning because a majority of the voters has not fetched in time");
             self.resign();
             return;
         }
-        self.answer_late();
+        self.expire_delayed_fetches();
     }
 }

@@ -1,22 +1,24 @@
-//! One node of the metadata quorum, as a pure machine: it is told the time and what happened, and says what must be done.
+//! A replica of the metadata quorum as a sans-IO state machine: it receives the time and an input, and
+//! returns effects.
 //!
 //! ```text
-//!                  timer, or the leader is gone            majority of pre-votes
+//!                  timer, or the leader is lost            majority of pre-votes
 //!  Unattached ◀──────────────────────────────▶ Prospective ───────────────────────▶ Candidate
-//!    ▲   │ a leader is heard of                    ▲  │ lost                           │    │ majority of votes
+//!    ▲   │ leader discovered                       ▲  │ lost                           │    │ majority of votes
 //!    │   ▼                                         │  ▼                       lost      │    ▼
 //!    │  Follower ──────── fetch timer ─────────────┘ Follower, Unattached ◀─────────────┘  Leader
 //!    │                                                                                        │ resigns, shuts down,
 //!    └──────────── timer, epoch + 1 ◀── Resigned ◀────────────────────────────────────────────┘ no majority fetches
 //!
-//!  any role ── a later epoch is heard of ──▶ Follower if its leader is known, else Unattached
+//!  any role ── higher epoch seen ──▶ Follower if its leader is known, else Unattached
 //! ```
 //!
-//! Replicas pull: a follower's Fetch tells how far its log goes, which is what commits. The machine knows a log by its
-//! outline only; records are bytes, of which it reads the control records.
+//! Replication is pull-based: a follower's fetch offset acknowledges all records below it. The state machine
+//! keeps only the log's outline, and decodes only control records.
 //!
-//! Effects are to be carried out in order. Those that change files are done before the next is begun, so that nothing is
-//! said that a crash could make untrue; only a flush is waited for elsewhere, and its end told by [`Input::Flushed`].
+//! Effects must be executed in order. A storage effect must complete before the next effect starts, so that
+//! no message depends on state that a crash could lose. Only a flush is asynchronous; [`Input::Flushed`]
+//! reports its completion.
 //!
 //! Source: KIP-595, KIP-630, KIP-853, KIP-996.
 
@@ -51,12 +53,12 @@ use std::time::Duration;
 
 pub use config::{RaftConfig, Timeouts};
 pub use effects::{
-    Answer, AppendId, CallId, Effect, Fault, Input, LeaderAndEpoch, NoAnswer, NotAppended, RecordRange,
-    RequestId,
+    AppendError, AppendId, CallId, Effect, FatalError, Input, LeaderAndEpoch, RaftResponse, RecordRange,
+    RequestFailure, RequestId,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Uuid};
 pub use leader::KRAFT_VERSIONS;
-pub use membership::NotUpgraded;
+pub use membership::UpgradeError;
 #[cfg(feature = "model")]
 pub use model::{Timer, outline};
 use outbox::Outbox;
@@ -65,44 +67,44 @@ pub use voters::{Listener, ReplicaKey, Voter, VoterHistory, VoterSet};
 
 use crate::log::LogOutline;
 use crate::random::Random;
-use crate::storage::quorum_state::{Form, QuorumState};
+use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 
-/// What a node finds when it starts.
+/// The persistent state that a node starts from.
 #[derive(Clone, Debug)]
-pub struct Found {
-    /// Its log, all of it durable.
+pub struct RecoveredState {
+    /// The log, which is entirely durable.
     pub log: LogOutline,
-    /// All below it is committed: the end of the newest checkpoint, or 0.
+    /// End offset of the records known to be committed, or 0.
     pub high_watermark: Offset,
-    /// What the checkpoint and the log say of the voters, replayed onto those configured.
+    /// The configured voters, updated by the control records of the snapshot and the log.
     pub voters: VoterHistory,
-    /// Its `quorum-state`.
+    /// Content of `quorum-state`, or `None` if the file does not exist.
     pub quorum_state: Option<QuorumState>,
 }
 
-impl Found {
-    /// Whether others than this one have ever voted, or may have: those that the log lists a checkpoint leaves out that was written
-    /// since they were removed.
-    fn may_have_had_peers(&self, own: NodeId) -> bool {
-        let newest = self.log.newest_checkpoint;
-        if self.voters.kraft_version() > 0 && newest.is_some_and(|newest| newest.offset > Offset(0)) {
+impl RecoveredState {
+    /// Returns true if another node has been, or may have been, a voter. A snapshot omits the voters that
+    /// were removed before it.
+    fn may_have_had_peers(&self, local_id: NodeId) -> bool {
+        let latest = self.log.latest_snapshot;
+        if self.voters.kraft_version() > 0 && latest.is_some_and(|latest| latest.offset > Offset(0)) {
             return true;
         }
         let sets = self.voters.since(Offset(i64::MIN));
         let configured_before = match self.quorum_state.as_ref().map(|state| &state.form) {
-            Some(Form::StaticVoters(ids)) => ids.as_slice(),
+            Some(QuorumStateFormat::StaticVoters(ids)) => ids.as_slice(),
             _ => &[],
         };
         let mut ids = sets
             .flat_map(VoterSet::ids)
             .chain(configured_before.iter().copied());
-        ids.any(|id| id != own)
+        ids.any(|id| id != local_id)
     }
 }
 
-/// What a node is at present.
+/// The current role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[expect(missing_docs, reason = "the roles in the drawing of the module")]
+#[expect(missing_docs, reason = "the module documentation describes the roles")]
 pub enum RoleName {
     Unattached,
     Prospective,
@@ -112,7 +114,7 @@ pub enum RoleName {
     Resigned,
 }
 
-/// One node of the quorum.
+/// The Raft state machine of one quorum node.
 #[derive(Clone, Debug)]
 pub struct Raft {
     config: RaftConfig,
@@ -120,37 +122,37 @@ pub struct Raft {
     now: Now,
     effects: Vec<Effect>,
     epoch: Epoch,
-    /// Whom it voted for in this epoch.
+    /// The candidate that this node voted for in the current epoch.
     voted: Option<ReplicaKey>,
     role: Role,
     log: LogOutline,
-    /// All below it is on disk.
+    /// End offset of the synced records.
     durable_end: Offset,
     is_flushing: bool,
     high_watermark: Offset,
-    /// Whether a leader has said so, or this node has committed something.
-    is_high_watermark_told: bool,
+    /// True once a leader has reported a high watermark, or this node has committed a record.
+    is_high_watermark_known: bool,
     voters: VoterHistory,
-    /// Whether others may have voted: then replicas may have records of theirs that this node lacks.
+    /// True if there may have been other voters, whose records replicas may have and this node may not.
     has_had_peers: bool,
     outbox: Outbox,
-    fetching: fetch_client::Fetching,
-    /// Replicas that were given the newest checkpoint to its end.
-    given_checkpoint: BTreeSet<NodeId>,
-    is_checkpoint_doubted: bool,
-    /// Leader and epoch, as last told.
-    told: Option<LeaderAndEpoch>,
-    /// `quorum-state` as last written.
+    fetching: fetch_client::FetchState,
+    /// Replicas that have been sent the last chunk of the latest snapshot.
+    snapshot_sent_to: BTreeSet<NodeId>,
+    is_snapshot_suspect: bool,
+    /// The last value emitted in [`Effect::LeaderChanged`].
+    notified_leader: Option<LeaderAndEpoch>,
+    /// The last `quorum-state` written.
     persisted: Option<QuorumState>,
     is_shutting_down: bool,
-    /// Whether it was told once that it cannot lead.
-    lets_others_succeed: bool,
+    /// True once this node was told to resign. It then delays its candidacy when another leader resigns.
+    defers_succession: bool,
 }
 
 impl Raft {
-    /// A node that starts, with what must be done first.
-    pub fn start(config: RaftConfig, found: Found, now: Now) -> (Raft, Vec<Effect>) {
-        let has_had_peers = found.may_have_had_peers(config.replica.id);
+    /// Creates the state machine and returns its initial effects.
+    pub fn start(config: RaftConfig, recovered: RecoveredState, now: Now) -> (Raft, Vec<Effect>) {
+        let has_had_peers = recovered.may_have_had_peers(config.replica.id);
         let mut raft = Raft {
             random: Random::new(config.seed),
             now,
@@ -158,30 +160,30 @@ impl Raft {
             epoch: Epoch(0),
             voted: None,
             role: Role::unattached(None, None),
-            durable_end: found.log.end,
+            durable_end: recovered.log.end,
             is_flushing: false,
-            high_watermark: found.high_watermark,
-            is_high_watermark_told: false,
-            voters: found.voters,
+            high_watermark: recovered.high_watermark,
+            is_high_watermark_known: false,
+            voters: recovered.voters,
             has_had_peers,
             outbox: Outbox::default(),
-            fetching: fetch_client::Fetching::default(),
-            given_checkpoint: BTreeSet::new(),
-            is_checkpoint_doubted: false,
-            told: None,
-            persisted: found.quorum_state.clone(),
+            fetching: fetch_client::FetchState::default(),
+            snapshot_sent_to: BTreeSet::new(),
+            is_snapshot_suspect: false,
+            notified_leader: None,
+            persisted: recovered.quorum_state.clone(),
             is_shutting_down: false,
-            lets_others_succeed: false,
-            log: found.log,
+            defers_succession: false,
+            log: recovered.log,
             config,
         };
-        raft.take_up(found.quorum_state);
-        raft.act();
+        raft.restore_role(recovered.quorum_state);
+        raft.poll();
         let effects = std::mem::take(&mut raft.effects);
         (raft, effects)
     }
 
-    /// Advances the node by one input and returns what must be done, in order.
+    /// Handles one input and returns the effects to execute, in order.
     pub fn step(&mut self, now: Now, input: Input) -> Vec<Effect> {
         self.now = now;
         match input {
@@ -191,18 +193,18 @@ impl Raft {
                 listener,
                 request,
             } => self.handle_request(call, &listener, request),
-            Input::CallerGone { call } => self.forget_caller(call),
+            Input::ClientDisconnected { call } => self.handle_client_disconnected(call),
             Input::Response { id, outcome } => self.handle_response(id, outcome),
             Input::ConnectionLost { endpoint } => self.handle_connection_lost(&endpoint),
             Input::Flushed { durable_end } => self.handle_flushed(durable_end),
             Input::Truncated { end } => self.handle_truncated(end),
-            Input::CheckpointInstalled { id, controls } => self.handle_checkpoint_installed(id, &controls),
-            Input::CheckpointRefused { id, problem } => self.handle_checkpoint_refused(id, &problem),
-            Input::Checkpoints {
+            Input::SnapshotInstalled { id, controls } => self.handle_snapshot_installed(id, &controls),
+            Input::SnapshotRejected { id, problem } => self.handle_snapshot_rejected(id, &problem),
+            Input::SnapshotsChanged {
                 start,
                 oldest,
-                newest,
-            } => self.handle_checkpoints(start, oldest, newest),
+                latest,
+            } => self.handle_snapshots_changed(start, oldest, latest),
             Input::Append { id, epoch, batch } => self.handle_append(id, epoch, batch),
             Input::UpgradeKRaftVersion {
                 id,
@@ -214,86 +216,86 @@ impl Raft {
             Input::ShutDown => self.handle_shut_down(),
         }
         self.expire_timers();
-        self.act();
+        self.poll();
         std::mem::take(&mut self.effects)
     }
 
-    /// When [`Input::Tick`] is due at the latest, if nothing else happens before.
+    /// Returns the time by which [`Input::Tick`] is due, unless another input arrives first.
     pub fn deadline(&self) -> Option<Duration> {
         let role = self.role_deadline();
         let requests = self.outbox.deadline(self.now.elapsed);
         role.into_iter().chain(requests).min()
     }
 
-    /// Who the node is.
+    /// Returns this node's id and directory id.
     pub fn replica(&self) -> ReplicaKey {
         self.config.replica
     }
 
-    /// Its epoch.
+    /// Returns the current epoch.
     pub fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// What it is.
+    /// Returns the current role.
     pub fn role(&self) -> RoleName {
         self.role.name()
     }
 
-    /// Who leads this epoch, as far as it knows.
+    /// Returns the leader of the current epoch, if known.
     pub fn leader(&self) -> Option<NodeId> {
         self.role.leader(self.config.replica.id)
     }
 
-    /// Whom it voted for in this epoch.
+    /// Returns the candidate that this node voted for in the current epoch.
     pub fn voted(&self) -> Option<ReplicaKey> {
         self.voted
     }
 
-    /// Its log, the part included that is not durable.
+    /// Returns the outline of the log, including unsynced records.
     pub fn log(&self) -> &LogOutline {
         &self.log
     }
 
-    /// All below it is on its disk.
+    /// Returns the end offset of the synced records.
     pub fn durable_end(&self) -> Offset {
         self.durable_end
     }
 
-    /// All below it is committed, as far as it knows.
+    /// Returns the last known high watermark.
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
     }
 
-    /// Whether the quorum has said since the node started what is committed: before, more may be than it knows.
-    pub fn is_high_watermark_told(&self) -> bool {
-        self.is_high_watermark_told
+    /// Returns true if the quorum has confirmed the high watermark since startup. Until then it may be stale.
+    pub fn is_high_watermark_known(&self) -> bool {
+        self.is_high_watermark_known
     }
 
-    /// The voters in force, and those before them.
+    /// Returns the current and earlier voter sets.
     pub fn voters(&self) -> &VoterHistory {
         &self.voters
     }
 
-    /// Takes note that a replica was given the last bytes of a checkpoint.
-    pub(crate) fn checkpoint_given(&mut self, replica: NodeId, id: OffsetAndEpoch) {
-        if self.log.newest_checkpoint == Some(id) {
-            self.given_checkpoint.insert(replica);
+    /// Records that a replica was sent the last chunk of a snapshot.
+    pub(crate) fn record_snapshot_sent(&mut self, replica: NodeId, id: OffsetAndEpoch) {
+        if self.log.latest_snapshot == Some(id) {
+            self.snapshot_sent_to.insert(replica);
         }
     }
 
-    /// Whether a replica that was given all of this node's newest checkpoint began to fetch it again: it may have come damaged, and
-    /// another one be of use.
-    pub fn is_checkpoint_doubted(&self) -> bool {
-        self.is_checkpoint_doubted
+    /// Returns true if a replica restarted its fetch of the latest snapshot after receiving all of it. The
+    /// snapshot may be corrupt, and writing a new one may help.
+    pub fn is_snapshot_suspect(&self) -> bool {
+        self.is_snapshot_suspect
     }
 
-    /// Whether it votes.
+    /// Returns true if this node is a voter.
     pub fn is_voter(&self) -> bool {
         self.voters.current().contains(self.config.replica)
     }
 
-    /// Whether a node that was told to shut down has nothing left to say.
+    /// Returns true if a shutdown was requested and no EndQuorumEpoch request is unacknowledged.
     pub fn has_shut_down(&self) -> bool {
         self.is_shutting_down
             && match &self.role {
@@ -307,7 +309,7 @@ impl Raft {
         self.effects.push(effect);
     }
 
-    fn own_id(&self) -> NodeId {
+    fn local_id(&self) -> NodeId {
         self.config.replica.id
     }
 
@@ -324,5 +326,5 @@ impl Raft {
     }
 }
 
-/// No directory known.
+/// The directory id that stands in for an unknown directory.
 const ANY_DIRECTORY: Uuid = Uuid::ZERO;

@@ -1,8 +1,8 @@
-//! The machine without its clock, for a checker that explores everything it can do.
+//! Abstracts time out of the state machine, for exhaustive model checking.
 //!
-//! Of a time only this is left: whether it is over. What is to come is to come at any moment, in any order, so that the
-//! checker lets any [`Timer`] fire whenever it likes; it sees all that real clocks allow, and more. With times, names of
-//! requests, and what only operators are shown taken out, states are equal that behave alike.
+//! A deadline is reduced to expired or pending. The checker may fire any pending [`Timer`] at any step, which
+//! covers every behavior of real clocks and more. With times, request ids and diagnostic state removed,
+//! states that behave the same are equal.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -11,35 +11,35 @@ use std::time::Duration;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, Offset};
 
-use super::roles::{Follower, Leader, Progress, Role};
+use super::roles::{Follower, Leader, ReplicaProgress, Role};
 use super::{CallId, Raft, RequestId};
 use crate::log::LogOutline;
 use crate::random::Random;
 
-/// A moment that is over at any time.
-const OVER: Duration = Duration::ZERO;
+/// A deadline that has always expired.
+const EXPIRED: Duration = Duration::ZERO;
 
-/// A moment that is to come, seen from any time of a model.
-const TO_COME: Duration = Duration::from_secs(1 << 30);
+/// A deadline that no model run reaches.
+const PENDING: Duration = Duration::from_secs(1 << 30);
 
-/// What may fire.
+/// A timer that the checker can fire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
-    /// The election timeout of whoever follows nobody, or the delay after which a follower stands whose leader is lost.
+    /// The election timeout of a non-follower, or a follower's election delay after losing its leader.
     Election,
     /// The fetch timeout of a follower.
     Fetch,
-    /// A leader tells the voters again that it leads.
+    /// The leader's timer for resending BeginQuorumEpoch.
     Announce,
-    /// A leader counts as cut off from the majority.
+    /// The leader's timer for resigning when no majority fetches.
     CheckQuorum,
-    /// A fetch has waited long enough at the leader.
+    /// The maximum wait of a delayed fetch.
     Wait(CallId),
-    /// Whoever failed to answer may be asked again.
+    /// The retry backoff after a failed request.
     Retry,
 }
 
-/// The outline of a log that ends at `end`, with the epoch and first offset of each of its batches, in order.
+/// Builds the outline of a log that ends at `end` from the epoch and base offset of each batch, in order.
 pub fn outline(end: Offset, batches: impl IntoIterator<Item = (Epoch, Offset)>) -> LogOutline {
     let mut outline = LogOutline {
         end,
@@ -52,143 +52,156 @@ pub fn outline(end: Offset, batches: impl IntoIterator<Item = (Epoch, Offset)>) 
 }
 
 impl Raft {
-    /// Forgets all that a model leaves out, and names the requests under way anew: `name` is told where each goes and
-    /// whether it is a fetch, of which there is one at most. Returns the old names with the new ones.
-    pub fn forget_time(
+    /// Removes the state that the model ignores and renumbers the requests in flight. `canonical_id` maps a
+    /// destination and whether the request is a fetch (there is at most one) to the new id. Returns the map
+    /// from old to new ids.
+    pub fn normalize_time(
         &mut self,
-        name: impl Fn(&Endpoint, bool) -> RequestId,
+        canonical_id: impl Fn(&Endpoint, bool) -> RequestId,
     ) -> BTreeMap<RequestId, RequestId> {
         let now = self.now.elapsed;
-        let forget = |moment: &mut Duration| {
-            *moment = if *moment <= now { OVER } else { TO_COME };
+        let normalize = |deadline: &mut Duration| {
+            *deadline = if *deadline <= now { EXPIRED } else { PENDING };
         };
         match &mut self.role {
-            Role::Unattached(unattached) => unattached.election.iter_mut().for_each(forget),
+            Role::Unattached(unattached) => unattached.election_deadline.iter_mut().for_each(normalize),
             Role::Prospective(prospective) => {
-                forget(&mut prospective.election);
-                prospective.tries = 0;
-                if let Some(follower) = &mut prospective.lost {
-                    forget_follower(follower, forget);
-                    // Both begin anew when it goes back to that leader.
-                    follower.fetch = TO_COME;
-                    follower.lost = None;
+                normalize(&mut prospective.election_deadline);
+                prospective.attempts = 0;
+                if let Some(follower) = &mut prospective.previous {
+                    normalize_follower(follower, normalize);
+                    // Both are reset when the node returns to that leader.
+                    follower.fetch_deadline = PENDING;
+                    follower.leader_lost = None;
                 }
             }
             Role::Candidate(candidate) => {
-                forget(&mut candidate.election);
-                candidate.tries = 0;
+                normalize(&mut candidate.election_deadline);
+                candidate.attempts = 0;
             }
-            Role::Leader(leader) => forget_leader(leader),
-            Role::Follower(follower) => forget_follower(follower, forget),
-            Role::Resigned(resigned) => forget(&mut resigned.election),
+            Role::Leader(leader) => normalize_leader(leader),
+            Role::Follower(follower) => normalize_follower(follower, normalize),
+            Role::Resigned(resigned) => normalize(&mut resigned.election_deadline),
         }
-        self.outbox.forget_time(TO_COME, name)
+        self.outbox.normalize_time(PENDING, canonical_id)
     }
 
-    /// Forgets what matters only where a voter knows no pre-votes.
-    pub fn forget_older_peers(&mut self) {
+    /// Clears the state that matters only if a voter does not support pre-votes.
+    pub fn assume_pre_vote_support(&mut self) {
         if let Role::Prospective(prospective) = &mut self.role {
             prospective.counts_unsupported = false;
         }
     }
 
-    /// Lets the random numbers begin from `seed`.
-    pub fn draw_from(&mut self, seed: u64) {
+    /// Reseeds the random number generator.
+    pub fn reseed(&mut self, seed: u64) {
         self.random = Random::new(seed);
     }
 
-    /// The timers that run.
+    /// Returns the running timers.
     pub fn timers(&self) -> Vec<Timer> {
         let mut timers = match &self.role {
-            Role::Unattached(unattached) => {
-                unattached.election.map(|_| Timer::Election).into_iter().collect()
-            }
+            Role::Unattached(unattached) => unattached
+                .election_deadline
+                .map(|_| Timer::Election)
+                .into_iter()
+                .collect(),
             Role::Prospective(_) | Role::Candidate(_) | Role::Resigned(_) => vec![Timer::Election],
             Role::Follower(follower) => {
-                let lost = follower.lost.as_ref().map(|_| Timer::Election);
+                let lost = follower.leader_lost.as_ref().map(|_| Timer::Election);
                 [Timer::Fetch].into_iter().chain(lost).collect()
             }
             Role::Leader(leader) => {
-                let parked = leader.parked.iter().map(|parked| Timer::Wait(parked.call));
+                let delayed = leader
+                    .delayed_fetches
+                    .iter()
+                    .map(|delayed| Timer::Wait(delayed.call));
                 [Timer::Announce, Timer::CheckQuorum]
                     .into_iter()
-                    .chain(parked)
+                    .chain(delayed)
                     .collect()
             }
         };
-        timers.extend(self.outbox.backs_off().then_some(Timer::Retry));
+        timers.extend(self.outbox.has_backoff().then_some(Timer::Retry));
         timers
     }
 
-    /// Makes a timer that runs due for the next step.
-    pub fn make_due(&mut self, timer: Timer) {
+    /// Expires a running timer, so that it fires in the next step.
+    pub fn expire_timer(&mut self, timer: Timer) {
         match (&mut self.role, timer) {
             (_, Timer::Retry) => self.outbox.end_backoff(),
-            (Role::Unattached(unattached), _) => unattached.election = Some(OVER),
-            (Role::Prospective(prospective), _) => prospective.election = OVER,
-            (Role::Candidate(candidate), _) => candidate.election = OVER,
-            (Role::Resigned(resigned), _) => resigned.election = OVER,
-            (Role::Follower(follower), Timer::Fetch) => follower.fetch = OVER,
+            (Role::Unattached(unattached), _) => unattached.election_deadline = Some(EXPIRED),
+            (Role::Prospective(prospective), _) => prospective.election_deadline = EXPIRED,
+            (Role::Candidate(candidate), _) => candidate.election_deadline = EXPIRED,
+            (Role::Resigned(resigned), _) => resigned.election_deadline = EXPIRED,
+            (Role::Follower(follower), Timer::Fetch) => follower.fetch_deadline = EXPIRED,
             (Role::Follower(follower), _) => {
-                if let Some(lost) = &mut follower.lost {
-                    lost.stand = OVER;
+                if let Some(lost) = &mut follower.leader_lost {
+                    lost.election_deadline = EXPIRED;
                 }
             }
-            (Role::Leader(leader), Timer::Announce) => leader.announce = OVER,
+            (Role::Leader(leader), Timer::Announce) => leader.announce_deadline = EXPIRED,
             (Role::Leader(leader), Timer::Wait(call)) => {
-                let parked = leader.parked.iter_mut().filter(|parked| parked.call == call);
-                parked.for_each(|parked| parked.deadline = OVER);
+                let delayed = leader
+                    .delayed_fetches
+                    .iter_mut()
+                    .filter(|delayed| delayed.call == call);
+                delayed.for_each(|delayed| delayed.deadline = EXPIRED);
             }
-            (Role::Leader(leader), _) => leader.check_quorum = OVER,
+            (Role::Leader(leader), _) => leader.check_quorum_deadline = EXPIRED,
         }
     }
 
-    /// The calls that wait for an answer.
-    pub fn waiting_calls(&self) -> Vec<CallId> {
+    /// Returns the inbound requests that have no response yet.
+    pub fn pending_calls(&self) -> Vec<CallId> {
         match &self.role {
-            Role::Leader(leader) => leader.parked.iter().map(|parked| parked.call).collect(),
+            Role::Leader(leader) => leader
+                .delayed_fetches
+                .iter()
+                .map(|delayed| delayed.call)
+                .collect(),
             _ => Vec::new(),
         }
     }
 
-    /// The requests that wait for an answer.
-    pub fn waiting_requests(&self) -> impl Iterator<Item = RequestId> {
-        self.outbox.waiting_ids()
+    /// Returns the outbound requests in flight.
+    pub fn in_flight_requests(&self) -> impl Iterator<Item = RequestId> {
+        self.outbox.in_flight_ids()
     }
 }
 
-/// How often it stood in vain bears on delays only.
-fn forget_follower(follower: &mut Follower, forget: impl Fn(&mut Duration)) {
-    forget(&mut follower.fetch);
-    follower.entry_check = TO_COME;
-    if let Some(lost) = &mut follower.lost {
-        lost.stand = TO_COME;
-        lost.tries = 0;
+/// The attempt count only affects delays, so it is reset.
+fn normalize_follower(follower: &mut Follower, normalize: impl Fn(&mut Duration)) {
+    normalize(&mut follower.fetch_deadline);
+    follower.entry_check_deadline = PENDING;
+    if let Some(lost) = &mut follower.leader_lost {
+        lost.election_deadline = PENDING;
+        lost.attempts = 0;
     }
 }
 
-/// Who fetched lately bears on when it counts as cut off, which may be at any moment.
-fn forget_leader(leader: &mut Leader) {
-    leader.announce = TO_COME;
-    leader.check_quorum = TO_COME;
+/// Recent fetches only affect the check-quorum timer, which the checker may fire at any time.
+fn normalize_leader(leader: &mut Leader) {
+    leader.announce_deadline = PENDING;
+    leader.check_quorum_deadline = PENDING;
     leader.fetched.clear();
     leader.ahead.clear();
     for progress in leader.replicas.values_mut() {
-        *progress = Progress {
+        *progress = ReplicaProgress {
             directory: progress.directory,
             end: progress.end,
-            ..Progress::default()
+            ..ReplicaProgress::default()
         };
     }
-    for parked in &mut leader.parked {
-        parked.deadline = TO_COME;
+    for delayed in &mut leader.delayed_fetches {
+        delayed.deadline = PENDING;
     }
-    leader.parked.sort_by_key(|parked| parked.call);
-    leader.parked.dedup();
+    leader.delayed_fetches.sort_by_key(|delayed| delayed.call);
+    leader.delayed_fetches.dedup();
 }
 
-/// What tells one state from another, once times are forgotten. What follows from it, or from the node's files, is left
-/// out.
+/// Hashes the state that remains after time is normalized. Omits state derived from it or from the node's
+/// files.
 impl Hash for Raft {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.config.replica.id.hash(hasher);

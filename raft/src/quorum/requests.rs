@@ -1,13 +1,14 @@
-//! Which requests the quorum answers, and who does.
+//! Dispatches inbound requests to their handlers.
 
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 
 use super::Raft;
-use super::effects::{Answer, CallId, Effect};
+use super::effects::{CallId, Effect, RaftResponse};
 
 impl Raft {
-    /// Whether the quorum answers a request; nothing else may be handed to [`Input::Request`](super::Input::Request).
-    pub fn serves(request: &AnyRequest) -> bool {
+    /// Returns true if the quorum handles `request`. Only such requests may be passed in
+    /// [`Input::Request`](super::Input::Request).
+    pub fn handles(request: &AnyRequest) -> bool {
         matches!(
             request,
             AnyRequest::Fetch(_)
@@ -44,14 +45,14 @@ impl Raft {
                 AnyResponse::UpdateRaftVoter(self.handle_update_voter(listener, &request))
             }
             _ => {
-                tracing::error!(node = %self.own_id(), "a request that the quorum does not answer was handed to it");
+                tracing::error!(node = %self.local_id(), "Ignoring request that the quorum does not handle");
                 return;
             }
         };
-        self.answer(call, Answer::Whole(response));
+        self.respond(call, RaftResponse::Complete(response));
     }
 
-    pub(super) fn answer(&mut self, call: CallId, answer: Answer) {
-        self.emit(Effect::Answer { call, answer });
+    pub(super) fn respond(&mut self, call: CallId, response: RaftResponse) {
+        self.emit(Effect::Respond { call, response });
     }
 }

@@ -1,12 +1,12 @@
-//! What an answer tells besides its content: later epochs, and leaders. The same for every request.
+//! Common handling of the epoch and leader that every response carries.
 //!
-//! | the answer | follows |
+//! | response | action |
 //! |---|---|
-//! | an earlier epoch, or `UNKNOWN_LEADER_EPOCH` | nothing: it is late |
-//! | a later epoch | its leader is followed, if it is known and where, else nobody |
-//! | a leader of this epoch, where none was known | it is followed |
-//! | the leader that is known, reached elsewhere | that counts if the leader never answered a fetch |
-//! | another leader of this epoch | an error that no sound quorum makes; it is logged and not believed |
+//! | an older epoch, or `UNKNOWN_LEADER_EPOCH` | ignore it as stale |
+//! | a newer epoch | follow its leader if id and endpoint are known, otherwise become unattached |
+//! | a leader of this epoch, when none was known | follow it |
+//! | the known leader with another endpoint | use that endpoint if no fetch from the leader has succeeded |
+//! | a different leader of this epoch | log and ignore it; a correct quorum cannot produce this |
 //!
 //! Source: KIP-595.
 
@@ -18,108 +18,114 @@ use super::Raft;
 use super::roles::Role;
 use super::voters::endpoint_at;
 
-/// What is left to do with an answer.
+/// The result of handling a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Learned {
-    /// Its content counts.
+pub(super) enum ResponseOutcome {
+    /// The response is current and its payload must be handled.
     Payload,
-    /// It said all that it had to say.
+    /// The response is fully handled.
     Done,
-    /// Ask again after a while.
+    /// Retry after the retry backoff.
     Failed,
-    /// The answer would be the same for longer than that.
+    /// Retry after a longer backoff, because the response would be the same.
     Unchanged,
 }
 
 impl Raft {
-    /// Takes what an answer says of epoch and leader.
-    pub(super) fn learn(
+    /// Handles the error code, epoch and leader of a response.
+    pub(super) fn handle_common_response(
         &mut self,
         error: ErrorCode,
         epoch: Epoch,
         leader: Option<NodeId>,
         endpoint: Option<Endpoint>,
-    ) -> Learned {
+    ) -> ResponseOutcome {
         if epoch < self.epoch && mutant!(TakesStaleAnswers) {
-            return Learned::Payload;
+            return ResponseOutcome::Payload;
         }
         if epoch < self.epoch || error == ErrorCode::UnknownLeaderEpoch {
-            return Learned::Done;
+            return ResponseOutcome::Done;
         }
-        self.adopt(epoch, leader, endpoint);
+        self.maybe_transition(epoch, leader, endpoint);
         match error {
-            ErrorCode::None => Learned::Payload,
+            ErrorCode::None => ResponseOutcome::Payload,
             ErrorCode::FencedLeaderEpoch | ErrorCode::NotLeaderOrFollower | ErrorCode::InvalidVoterKey => {
-                Learned::Done
+                ResponseOutcome::Done
             }
             error => {
-                tracing::debug!(node = %self.own_id(), %error, "another node refused");
-                Learned::Failed
+                tracing::debug!(node = %self.local_id(), %error, "Received error response");
+                ResponseOutcome::Failed
             }
         }
     }
 
-    /// An answer without content.
-    pub(super) fn learn_top_level(&self, error: ErrorCode) -> Learned {
-        tracing::debug!(node = %self.own_id(), %error, "another node refused");
-        Learned::Failed
+    /// Handles a response that has only a top-level error.
+    pub(super) fn handle_top_level_error(&self, error: ErrorCode) -> ResponseOutcome {
+        tracing::debug!(node = %self.local_id(), %error, "Received top-level error response");
+        ResponseOutcome::Failed
     }
 
-    /// Follows the leader of a later epoch, or of this one if none was known. Returns whether the leader, if one was
-    /// named, is the one that this node knows now.
-    pub(super) fn adopt(&mut self, epoch: Epoch, leader: Option<NodeId>, endpoint: Option<Endpoint>) -> bool {
-        let own = self.own_id();
-        let is_told_where = endpoint.is_some();
-        let reached = leader.and_then(|id| {
+    /// Follows the leader of a newer epoch, or of this epoch if none was known. Returns false if `leader`
+    /// conflicts with the local state.
+    pub(super) fn maybe_transition(
+        &mut self,
+        epoch: Epoch,
+        leader: Option<NodeId>,
+        endpoint: Option<Endpoint>,
+    ) -> bool {
+        let local_id = self.local_id();
+        let has_endpoint = endpoint.is_some();
+        let reachable = leader.and_then(|id| {
             let endpoint = endpoint.or_else(|| self.voter_endpoint(id).cloned())?;
-            Some((id, endpoint)).filter(|(id, _)| *id != own)
+            Some((id, endpoint)).filter(|(id, _)| *id != local_id)
         });
         if epoch > self.epoch {
-            match reached {
+            match reachable {
                 Some((id, endpoint)) => self.become_follower(epoch, id, endpoint),
-                None => self.become_unattached(epoch, leader.filter(|id| *id != own)),
+                None => self.become_unattached(epoch, leader.filter(|id| *id != local_id)),
             }
             return true;
         }
-        let Some(named) = leader else { return true };
-        match (self.leader(), reached) {
-            (Some(known), _) if known != named => {
-                tracing::warn!(node = %own, %epoch, %known, %named, "two leaders are named for one epoch");
+        let Some(reported) = leader else { return true };
+        match (self.leader(), reachable) {
+            (Some(known), _) if known != reported => {
+                tracing::warn!(node = %local_id, %epoch, %known, %reported, "Ignoring a second leader reported for the same epoch");
                 false
             }
             (known, Some((id, endpoint))) => {
                 if known.is_none() || matches!(self.role, Role::Unattached(_)) {
                     self.become_follower(epoch, id, endpoint);
-                } else if is_told_where && let Some(unreached) = self.role.unreached_leader() {
+                } else if has_endpoint && let Some(unreached) = self.role.unreached_leader() {
                     unreached.endpoint = endpoint;
                 }
                 true
             }
-            // A node that lost its directory may be told that it leads: it does not.
-            (_, None) => named != own || matches!(self.role, Role::Leader(_) | Role::Resigned(_)),
+            // A node that lost its directory may still be reported as the leader, but it is not.
+            (_, None) => reported != local_id || matches!(self.role, Role::Leader(_) | Role::Resigned(_)),
         }
     }
 
-    /// The leader that answers name: never one that the reader could not reach.
-    pub(super) fn named_leader(&self) -> Option<NodeId> {
+    /// Returns the leader id to put in responses. Omits a leader whose endpoint is unknown.
+    pub(super) fn advertised_leader(&self) -> Option<NodeId> {
         match &self.role {
             Role::Unattached(_) => None,
             _ => self.leader(),
         }
     }
 
-    /// The same with its epoch, for whoever asks at this listener: a stock broker that is told who leads, and not where, ends.
-    pub(super) fn named_leader_and_epoch(&self, listener: &str) -> LeaderIdAndEpoch {
+    /// Returns the leader and epoch for a response on `listener`. Omits a leader without an endpoint there,
+    /// because that makes Apache Kafka brokers exit.
+    pub(super) fn advertised_leader_and_epoch(&self, listener: &str) -> LeaderIdAndEpoch {
         LeaderIdAndEpoch {
-            leader_id: self.named_leader_at(listener).map(|(id, _)| id),
+            leader_id: self.advertised_leader_at(listener).map(|(id, _)| id),
             leader_epoch: self.epoch,
             ..Default::default()
         }
     }
 
-    /// Where it is reached by whoever asks at this listener.
+    /// Returns the leader's endpoint for a response on `listener`.
     pub(super) fn leader_endpoint(&self, listener: &str) -> Vec<LeaderEndpoint> {
-        self.named_leader_at(listener)
+        self.advertised_leader_at(listener)
             .map(|(node_id, endpoint)| LeaderEndpoint {
                 node_id,
                 host: endpoint.host,
@@ -130,33 +136,37 @@ impl Raft {
             .collect()
     }
 
-    /// The leader and where it is reached by whoever asks at this listener: another may be secured in a way that the reader is not
-    /// set up for. Nothing if that is not known: the reader asks on until it finds the leader itself.
-    pub(super) fn named_leader_at(&self, listener: &str) -> Option<(NodeId, Endpoint)> {
-        let id = self.named_leader()?;
-        let own = &self.config.listeners;
+    /// Returns the leader and its endpoint on `listener`, because the client may not be configured for the
+    /// security of another listener. Returns `None` if that endpoint is unknown; the client then tries other
+    /// nodes.
+    pub(super) fn advertised_leader_at(&self, listener: &str) -> Option<(NodeId, Endpoint)> {
+        let id = self.advertised_leader()?;
+        let listeners = &self.config.listeners;
         let endpoint = match self.role.other_leader() {
-            None => endpoint_at(own, listener),
-            Some(leader) if own[0].name.eq_ignore_ascii_case(listener) => Some(&leader.endpoint),
+            None => endpoint_at(listeners, listener),
+            Some(leader) if listeners[0].name.eq_ignore_ascii_case(listener) => Some(&leader.endpoint),
             Some(_) => endpoint_at(&self.voters.current().get(id)?.listeners, listener),
         };
         Some((id, endpoint?.clone()))
     }
 
-    /// Where an answer says that the leader is reached.
-    pub(super) fn named_endpoint(endpoints: &[LeaderEndpoint], leader: Option<NodeId>) -> Option<Endpoint> {
-        let named = endpoints
+    /// Returns the leader's endpoint from the endpoints in a response.
+    pub(super) fn find_leader_endpoint(
+        endpoints: &[LeaderEndpoint],
+        leader: Option<NodeId>,
+    ) -> Option<Endpoint> {
+        let found = endpoints
             .iter()
             .find(|endpoint| Some(endpoint.node_id) == leader)?;
         Some(Endpoint {
-            host: named.host.clone(),
-            port: named.port,
+            host: found.host.clone(),
+            port: found.port,
         })
     }
 
-    /// Whether a request is meant for this cluster, as far as it says.
+    /// Checks the cluster id of a request, if it has one.
     pub(super) fn check_cluster(&self, cluster_id: Option<&str>) -> Result<(), ErrorCode> {
-        let is_ours = cluster_id.is_none_or(|id| id == self.config.cluster_id);
-        is_ours.then_some(()).ok_or(ErrorCode::InconsistentClusterId)
+        let matches = cluster_id.is_none_or(|id| id == self.config.cluster_id);
+        matches.then_some(()).ok_or(ErrorCode::InconsistentClusterId)
     }
 }

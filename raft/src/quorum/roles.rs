@@ -1,4 +1,4 @@
-//! What a node can be, each with what only that role needs.
+//! The roles of a node and the state of each.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,202 +10,209 @@ use kraft_bridge_protocol::{NodeId, Offset, OffsetAndEpoch, Timestamp, Uuid};
 use super::membership::VoterChange;
 use super::{CallId, ReplicaKey, RoleName, Voter};
 
-/// What a node is.
+/// The current role and its state.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub(super) enum Role {
-    /// It follows nobody.
+    /// Not following any leader.
     Unattached(Unattached),
-    /// It asks whether it would be elected.
+    /// Collecting pre-votes.
     Prospective(Prospective),
-    /// It stands for election.
+    /// Collecting votes.
     Candidate(Candidate),
-    /// It leads.
+    /// The leader of the current epoch.
     Leader(Box<Leader>),
-    /// It follows a leader.
+    /// Fetching from a leader.
     Follower(Follower),
-    /// It led this epoch, and does not any more.
+    /// The former leader of the current epoch.
     Resigned(Resigned),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Unattached {
-    /// The leader of this epoch, if it is known but not where it is reached.
+    /// The leader of this epoch, if its id is known but its endpoint is not.
     pub(super) leader: Option<NodeId>,
-    /// When to stand; never for an observer.
-    pub(super) election: Option<Duration>,
+    /// Time at which to start an election; `None` for an observer.
+    pub(super) election_deadline: Option<Duration>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Prospective {
     pub(super) votes: Votes,
-    /// When to give up.
-    pub(super) election: Duration,
-    /// The leader that it lost, to go back to.
-    pub(super) lost: Option<Follower>,
-    /// Whether a voter without pre-votes counts as granting: not if only a connection broke, because a real vote, the
-    /// next step, would depose a leader that is well.
+    /// Time at which to abandon the pre-vote.
+    pub(super) election_deadline: Duration,
+    /// The follower state to return to if the pre-vote fails.
+    pub(super) previous: Option<Follower>,
+    /// True if a voter without pre-vote support counts as granting. False if only the connection broke,
+    /// because the real vote that follows would depose a healthy leader.
     pub(super) counts_unsupported: bool,
-    /// How often it stood in vain before.
-    pub(super) tries: u32,
+    /// Number of earlier failed attempts.
+    pub(super) attempts: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Candidate {
     pub(super) votes: Votes,
-    /// When to give up, or to try again if it has lost.
-    pub(super) election: Duration,
+    /// Time at which the election times out, or is retried if it was lost.
+    pub(super) election_deadline: Duration,
     pub(super) has_lost: bool,
-    /// How often it stood in vain before.
-    pub(super) tries: u32,
+    /// Number of earlier failed attempts.
+    pub(super) attempts: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Follower {
     pub(super) leader: KnownLeader,
-    /// When the leader counts as gone.
-    pub(super) fetch: Duration,
-    /// Whether the leader ever answered a fetch.
+    /// Deadline for the next successful fetch. When it passes, the leader is presumed lost.
+    pub(super) fetch_deadline: Duration,
+    /// True once a fetch from this leader has succeeded.
     pub(super) has_fetched: bool,
-    /// Set from when the leader resigned, or the connection to it broke, until a fetch succeeds.
-    pub(super) lost: Option<LostLeader>,
-    /// When its entry among the voters is looked at.
-    pub(super) entry_check: Duration,
-    /// Whether the leader was told what this node is.
+    /// Set when the leader resigns or the connection to it breaks. Cleared by a successful fetch.
+    pub(super) leader_lost: Option<LostLeader>,
+    /// Time of the next check of this node's entry in the voter set.
+    pub(super) entry_check_deadline: Duration,
+    /// True once the leader has received UpdateRaftVoter, or turned out not to support it.
     pub(super) has_reported: bool,
-    /// Whether the log was told that another directory votes in this one's place.
+    /// True once the warning about a voter with this id and another directory was logged.
     pub(super) has_warned: bool,
-    /// Whether the leader tells who joins only once that is committed, as those before Kafka 4.2 do.
-    pub(super) adds_late: bool,
+    /// True if the leader responds to AddRaftVoter only after the commit, as before Kafka 4.2.
+    pub(super) acks_on_commit: bool,
 }
 
-/// What a follower does about a leader that went.
+/// The election that a follower has scheduled after losing its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct LostLeader {
-    /// When to stand for election.
-    pub(super) stand: Duration,
-    /// How often it stood in vain.
-    pub(super) tries: u32,
+    /// Time at which to start the election.
+    pub(super) election_deadline: Duration,
+    /// Number of earlier failed attempts.
+    pub(super) attempts: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Resigned {
-    /// Voters that are to be told.
+    /// Voters that have not acknowledged EndQuorumEpoch.
     pub(super) unacknowledged: BTreeSet<NodeId>,
-    /// Who should stand, best first.
+    /// Preferred successors, best first.
     pub(super) successors: Vec<ReplicaKey>,
-    /// When to begin another epoch.
-    pub(super) election: Duration,
+    /// Time at which to move to the next epoch.
+    pub(super) election_deadline: Duration,
 }
 
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub(super) struct Leader {
-    /// Offset of the first record of its epoch.
+    /// Offset of the first record of this epoch.
     pub(super) epoch_start: Offset,
-    /// All below it is committed; `None` until the epoch's first record is.
+    /// The high watermark; `None` until the epoch's first record is committed.
     pub(super) high_watermark: Option<Offset>,
-    /// The replicas that fetch, but for itself.
-    pub(super) replicas: BTreeMap<ReplicaKey, Progress>,
-    /// Voters to be told of the epoch.
+    /// Progress of the other replicas.
+    pub(super) replicas: BTreeMap<ReplicaKey, ReplicaProgress>,
+    /// Voters that have not acknowledged BeginQuorumEpoch.
     pub(super) unacknowledged: BTreeSet<NodeId>,
-    /// When all voters are told again.
-    pub(super) announce: Duration,
-    /// Voters that fetched since the timer was set.
+    /// Time at which BeginQuorumEpoch is sent to all voters again.
+    pub(super) announce_deadline: Duration,
+    /// Voters that have fetched since the check-quorum timer was reset.
     pub(super) fetched: BTreeSet<NodeId>,
-    /// When it counts as cut off from the majority.
-    pub(super) check_quorum: Duration,
-    /// Fetches that wait for something to answer.
-    pub(super) parked: Vec<Parked>,
-    /// Bytes appended, by the end offset of their batch, that are not committed.
+    /// Time at which the leader resigns unless a majority has fetched.
+    pub(super) check_quorum_deadline: Duration,
+    /// Fetches that wait for records or a new high watermark.
+    pub(super) delayed_fetches: Vec<DelayedFetch>,
+    /// Size in bytes of each uncommitted batch, by end offset.
     pub(super) uncommitted: BTreeMap<Offset, usize>,
     /// The voter that is being added or removed.
     pub(super) change: Option<VoterChange>,
-    /// What static voters said of themselves, which nothing but `kraft.version` 1 needs.
+    /// Entries that static voters sent in UpdateRaftVoter, for the upgrade to `kraft.version` 1.
     pub(super) reported: BTreeMap<NodeId, Voter>,
-    /// Replicas that have records which this leader lacks, with where their logs end.
+    /// Log end of each replica that has records missing from this leader's log.
     pub(super) ahead: BTreeMap<NodeId, OffsetAndEpoch>,
 }
 
-/// A leader and where it is reached.
+/// A leader and its endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct KnownLeader {
     pub(super) id: NodeId,
     pub(super) endpoint: Endpoint,
 }
 
-/// Answers to a request for votes.
+/// The responses in an election or pre-vote.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Votes {
     pub(super) granted: BTreeSet<NodeId>,
     pub(super) rejected: BTreeSet<NodeId>,
-    /// Voters that have not answered, and could not be reached when they were asked last.
-    pub(super) unreached: BTreeSet<NodeId>,
+    /// Voters that have not responded and were unreachable at the last attempt.
+    pub(super) unreachable: BTreeSet<NodeId>,
 }
 
-/// How far a replica has come.
+/// The replication progress of a replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Progress {
-    /// The directory that it fetched into, which a static voter set does not tell.
+pub(super) struct ReplicaProgress {
+    /// Directory id from the last fetch. A static voter set does not contain it.
     pub(super) directory: Uuid,
-    /// All below it is durable there.
+    /// End offset of the records that are durable on the replica.
     pub(super) end: Option<Offset>,
-    /// When it fetched last.
-    pub(super) fetched: Option<Timestamp>,
-    /// The same by the clock of the timers.
-    pub(super) fetched_elapsed: Duration,
-    /// When it had last all that the leader had.
-    pub(super) caught_up: Option<Timestamp>,
-    /// End of the leader's log when it fetched last.
+    /// Wall-clock time of the last fetch.
+    pub(super) last_fetch: Option<Timestamp>,
+    /// Monotonic time of the last fetch.
+    pub(super) last_fetch_elapsed: Duration,
+    /// Wall-clock time at which the replica was last caught up.
+    pub(super) last_caught_up: Option<Timestamp>,
+    /// The leader's log end offset at the last fetch.
     pub(super) leader_end: Offset,
 }
 
-/// A fetch that waits.
+/// A fetch that waits at the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Parked {
+pub(super) struct DelayedFetch {
     pub(super) call: CallId,
-    /// What it gets in the end if it gets no records.
-    pub(super) refusal: Option<ErrorCode>,
-    /// Name of the listener at which it came.
+    /// The error to return at the deadline, instead of records.
+    pub(super) error: Option<ErrorCode>,
+    /// Name of the listener that received it.
     pub(super) listener: String,
     pub(super) from: Offset,
     pub(super) bytes_max: usize,
-    /// High watermark that the replica knows; it waits for a higher one, too.
+    /// The replica's high watermark. A higher one also completes the fetch.
     pub(super) known_high_watermark: Offset,
-    /// Voters do nothing with a high watermark but know it, and can learn it with the next records.
+    /// Voters do not act on the high watermark, so they can receive it with the next records.
     pub(super) is_voter: bool,
     pub(super) deadline: Duration,
 }
 
 impl Follower {
-    /// When it stands for election, or gives the leader up.
+    /// Returns the time at which the follower starts an election or gives up on the leader.
     pub(super) fn deadline(&self) -> Duration {
-        let stand = self.lost.as_ref().map(|lost| lost.stand);
-        stand.into_iter().chain([self.fetch]).min().expect("one at least")
+        let election = self.leader_lost.as_ref().map(|lost| lost.election_deadline);
+        election
+            .into_iter()
+            .chain([self.fetch_deadline])
+            .min()
+            .expect("the iterator is not empty")
     }
 }
 
 impl Votes {
-    /// Takes an answer; the first one of a voter counts.
+    /// Records a response. Only a voter's first response counts.
     pub(super) fn record(&mut self, voter: NodeId, is_granted: bool) {
-        if self.has_answered(voter) {
+        if self.has_responded(voter) {
             return;
         }
-        self.unreached.remove(&voter);
-        let answers = if is_granted {
+        self.unreachable.remove(&voter);
+        let voters = if is_granted {
             &mut self.granted
         } else {
             &mut self.rejected
         };
-        answers.insert(voter);
+        voters.insert(voter);
     }
 
-    pub(super) fn has_answered(&self, voter: NodeId) -> bool {
+    pub(super) fn has_responded(&self, voter: NodeId) -> bool {
         self.granted.contains(&voter) || self.rejected.contains(&voter)
     }
 }
 
 impl Role {
-    pub(super) fn unattached(leader: Option<NodeId>, election: Option<Duration>) -> Role {
-        Role::Unattached(Unattached { leader, election })
+    pub(super) fn unattached(leader: Option<NodeId>, election_deadline: Option<Duration>) -> Role {
+        Role::Unattached(Unattached {
+            leader,
+            election_deadline,
+        })
     }
 
     pub(super) fn name(&self) -> RoleName {
@@ -219,52 +226,52 @@ impl Role {
         }
     }
 
-    /// Who leads the epoch; `own` is this node.
-    pub(super) fn leader(&self, own: NodeId) -> Option<NodeId> {
+    /// Returns the leader of the epoch. `local_id` is this node's id.
+    pub(super) fn leader(&self, local_id: NodeId) -> Option<NodeId> {
         match self {
             Role::Unattached(unattached) => unattached.leader,
-            Role::Prospective(prospective) => Some(prospective.lost.as_ref()?.leader.id),
+            Role::Prospective(prospective) => Some(prospective.previous.as_ref()?.leader.id),
             Role::Candidate(_) => None,
-            Role::Leader(_) | Role::Resigned(_) => Some(own),
+            Role::Leader(_) | Role::Resigned(_) => Some(local_id),
             Role::Follower(follower) => Some(follower.leader.id),
         }
     }
 
-    /// The leader with where it is reached, if it is another node.
+    /// Returns the leader and its endpoint, if it is another node.
     pub(super) fn other_leader(&self) -> Option<&KnownLeader> {
         match self {
-            Role::Prospective(prospective) => Some(&prospective.lost.as_ref()?.leader),
+            Role::Prospective(prospective) => Some(&prospective.previous.as_ref()?.leader),
             Role::Follower(follower) => Some(&follower.leader),
             _ => None,
         }
     }
 
-    /// The leader that never answered a fetch: it may have moved.
+    /// Returns the leader if no fetch from it has succeeded yet. Its endpoint may be stale.
     pub(super) fn unreached_leader(&mut self) -> Option<&mut KnownLeader> {
         let follower = match self {
-            Role::Prospective(prospective) => prospective.lost.as_mut()?,
+            Role::Prospective(prospective) => prospective.previous.as_mut()?,
             Role::Follower(follower) => follower,
             _ => return None,
         };
         (!follower.has_fetched).then_some(&mut follower.leader)
     }
 
-    /// How often a node that stands next stood in vain before.
-    pub(super) fn tries(&self) -> u32 {
+    /// Returns the number of failed election attempts before the next one.
+    pub(super) fn attempts(&self) -> u32 {
         match self {
-            Role::Prospective(prospective) => prospective.tries,
-            Role::Candidate(candidate) => candidate.tries + 1,
-            Role::Follower(follower) => follower.lost.as_ref().map_or(0, |lost| lost.tries),
+            Role::Prospective(prospective) => prospective.attempts,
+            Role::Candidate(candidate) => candidate.attempts + 1,
+            Role::Follower(follower) => follower.leader_lost.as_ref().map_or(0, |lost| lost.attempts),
             _ => 0,
         }
     }
 
-    /// When an election was to begin that the next epoch need not wait anew for.
+    /// Returns the election deadline that carries over into a new epoch.
     pub(super) fn pending_election(&self) -> Option<Duration> {
         match self {
-            Role::Unattached(unattached) => unattached.election,
-            Role::Prospective(prospective) => Some(prospective.election),
-            Role::Candidate(candidate) => Some(candidate.election),
+            Role::Unattached(unattached) => unattached.election_deadline,
+            Role::Prospective(prospective) => Some(prospective.election_deadline),
+            Role::Candidate(candidate) => Some(candidate.election_deadline),
             _ => None,
         }
     }

@@ -1,4 +1,4 @@
-//! A few nodes on disks in memory, with a network that delivers at once unless a test cuts it.
+//! A test cluster with in-memory disks and a network that delivers instantly unless a node is isolated.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -7,15 +7,16 @@ use std::time::Duration;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersionsResponse};
 use kraft_bridge_protocol::{Epoch, Now, Offset, OffsetAndEpoch, Timestamp};
 
-use super::membership::NotUpgraded;
+use super::membership::UpgradeError;
 use super::testing_setup::formatted;
-pub(super) use super::testing_setup::{asked, config, endpoint, speaks_kraft_version};
+pub(super) use super::testing_setup::{api_versions, config, endpoint, inbound};
 use super::{
-    AppendId, CallId, Input, LeaderAndEpoch, NoAnswer, NotAppended, Raft, RaftConfig, RequestId, RoleName,
+    AppendError, AppendId, CallId, Input, LeaderAndEpoch, Raft, RaftConfig, RequestFailure, RequestId,
+    RoleName,
 };
-use crate::log::{LogConfig, MemoryDisk, Survivors};
+use crate::log::{CrashOutcome, LogConfig, MemoryDisk};
 use crate::node::{Node, Outgoing};
-use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
 enum Message {
     Request {
@@ -25,47 +26,47 @@ enum Message {
     },
     Response {
         id: RequestId,
-        outcome: Result<AnyResponse, NoAnswer>,
+        outcome: Result<AnyResponse, RequestFailure>,
     },
 }
 
-/// Nodes by id.
-pub(super) struct Cluster {
+/// A set of test nodes, by id.
+pub(super) struct TestQuorum {
     pub(super) configs: BTreeMap<i32, RaftConfig>,
     disks: BTreeMap<i32, MemoryDisk>,
     nodes: BTreeMap<i32, Node>,
     network: VecDeque<(i32, Message)>,
     calls: BTreeMap<(i32, CallId), (i32, RequestId)>,
-    /// What [`Cluster::ask`] was answered.
-    answers: BTreeMap<CallId, AnyResponse>,
+    /// Responses to requests sent with [`TestQuorum::send`].
+    responses: BTreeMap<CallId, AnyResponse>,
     next_call: u64,
-    /// Every request that arrived.
+    /// All requests delivered so far.
     pub(super) sent: Vec<AnyRequest>,
-    /// What every node says that it speaks.
+    /// The ApiVersions response of every node.
     pub(super) versions: ApiVersionsResponse,
-    /// Whether leaders tell who joins only once that is committed.
-    pub(super) adds_late: bool,
-    /// Nodes that nobody reaches and that reach nobody.
-    pub(super) cut: BTreeSet<i32>,
+    /// True to simulate leaders that respond to AddRaftVoter only after the commit.
+    pub(super) acks_on_commit: bool,
+    /// Nodes that are partitioned from all others.
+    pub(super) isolated: BTreeSet<i32>,
     elapsed: Duration,
-    pub(super) led: Vec<(i32, LeaderAndEpoch)>,
-    pub(super) appended: Vec<Result<(Offset, Offset), NotAppended>>,
-    pub(super) upgraded: Vec<Result<(Offset, Offset), NotUpgraded>>,
+    pub(super) leader_changes: Vec<(i32, LeaderAndEpoch)>,
+    pub(super) appended: Vec<Result<(Offset, Offset), AppendError>>,
+    pub(super) upgraded: Vec<Result<(Offset, Offset), UpgradeError>>,
 }
 
-impl Cluster {
-    /// These voters, and observers besides.
-    pub(super) fn new(voter_ids: &[i32], observer_ids: &[i32]) -> Cluster {
-        let mut cluster = Cluster::empty();
+impl TestQuorum {
+    /// Creates a static quorum with these voters and observers.
+    pub(super) fn new(voter_ids: &[i32], observer_ids: &[i32]) -> TestQuorum {
+        let mut cluster = TestQuorum::empty();
         for id in voter_ids.iter().chain(observer_ids) {
             cluster.add(config(*id, voter_ids), MemoryDisk::default());
         }
         cluster
     }
 
-    /// The same with voters that the log lists.
-    pub(super) fn dynamic(voter_ids: &[i32], observer_ids: &[i32]) -> Cluster {
-        let mut cluster = Cluster::empty();
+    /// Creates a dynamic quorum with these voters and observers.
+    pub(super) fn dynamic(voter_ids: &[i32], observer_ids: &[i32]) -> TestQuorum {
+        let mut cluster = TestQuorum::empty();
         for id in voter_ids.iter().chain(observer_ids) {
             let disk = match voter_ids.contains(id) {
                 true => formatted(voter_ids),
@@ -81,7 +82,7 @@ impl Cluster {
         cluster
     }
 
-    /// One node more.
+    /// Adds and starts a node.
     pub(super) fn add(&mut self, config: RaftConfig, disk: MemoryDisk) {
         let id = config.replica.id.0;
         self.configs.insert(id, config);
@@ -89,21 +90,21 @@ impl Cluster {
         self.start(id);
     }
 
-    fn empty() -> Cluster {
-        Cluster {
+    fn empty() -> TestQuorum {
+        TestQuorum {
             configs: BTreeMap::new(),
             disks: BTreeMap::new(),
             nodes: BTreeMap::new(),
             network: VecDeque::new(),
             calls: BTreeMap::new(),
-            answers: BTreeMap::new(),
+            responses: BTreeMap::new(),
             next_call: 0,
             sent: Vec::new(),
-            versions: speaks_kraft_version(0, 1),
-            adds_late: false,
-            cut: BTreeSet::new(),
+            versions: api_versions(0, 1),
+            acks_on_commit: false,
+            isolated: BTreeSet::new(),
             elapsed: Duration::ZERO,
-            led: Vec::new(),
+            leader_changes: Vec::new(),
             appended: Vec::new(),
             upgraded: Vec::new(),
         }
@@ -121,24 +122,24 @@ impl Cluster {
         let config = self.configs[&id].clone();
         let (node, outgoing) = Node::start(config, disk, LogConfig::default(), self.now()).unwrap();
         self.nodes.insert(id, node);
-        self.take(id, outgoing);
+        self.execute(id, outgoing);
     }
 
-    /// Stops a node as a power cut does.
+    /// Stops a node as if by a power failure.
     pub(super) fn crash(&mut self, id: i32) {
         self.nodes.remove(&id);
-        let disk = self.disks[&id].after_crash(Survivors::Nothing);
+        let disk = self.disks[&id].after_crash(CrashOutcome::Nothing);
         self.disks.insert(id, disk);
-        let of_it = |(at, _): &(i32, CallId)| *at == id;
-        let broken: Vec<_> = self.calls.keys().copied().filter(of_it).collect();
+        let is_on_node = |(node_id, _): &(i32, CallId)| *node_id == id;
+        let broken: Vec<_> = self.calls.keys().copied().filter(is_on_node).collect();
         for call in broken {
             let (from, id) = self.calls.remove(&call).unwrap();
-            let outcome = Err(NoAnswer::Disconnected);
+            let outcome = Err(RequestFailure::Disconnected);
             self.network.push_back((from, Message::Response { id, outcome }));
         }
     }
 
-    /// What a node keeps, even if it is given another disk.
+    /// Returns a node's current disk, which remains usable if the node gets another one.
     pub(super) fn disk(&self, id: i32) -> MemoryDisk {
         self.disks[&id].clone()
     }
@@ -153,17 +154,22 @@ impl Cluster {
             return;
         };
         let outgoing = node.step(now, input).unwrap();
-        self.take(id, outgoing);
+        self.execute(id, outgoing);
     }
 
-    fn take(&mut self, id: i32, outgoing: Vec<Outgoing>) {
-        for one in outgoing {
-            match one {
+    fn execute(&mut self, id: i32, outgoing: Vec<Outgoing>) {
+        for action in outgoing {
+            match action {
                 Outgoing::Flush(flush) => {
                     let flushed = flush.perform();
                     let now = self.now();
-                    let outgoing = self.nodes.get_mut(&id).unwrap().flushed(now, flushed).unwrap();
-                    self.take(id, outgoing);
+                    let outgoing = self
+                        .nodes
+                        .get_mut(&id)
+                        .unwrap()
+                        .finish_flush(now, flushed)
+                        .unwrap();
+                    self.execute(id, outgoing);
                 }
                 Outgoing::Send {
                     id: request_id,
@@ -178,38 +184,42 @@ impl Cluster {
                     };
                     self.network.push_back((to, message));
                 }
-                Outgoing::Answer { call, response } => {
+                Outgoing::Respond { call, response } => {
                     let Some((to, request_id)) = self.calls.remove(&(id, call)) else {
-                        self.answers.insert(call, response);
+                        self.responses.insert(call, response);
                         continue;
                     };
-                    // Whoever is cut off itself notices; whoever waits for a node that is cut off does not.
-                    let outcome = match self.cut.contains(&to) {
-                        true => Err(NoAnswer::Disconnected),
+                    // An isolated requester sees a disconnect. A requester that waits for an isolated node
+                    // sees nothing.
+                    let outcome = match self.isolated.contains(&to) {
+                        true => Err(RequestFailure::Disconnected),
                         false => Ok(response),
                     };
-                    if !self.cut.contains(&id) {
+                    if !self.isolated.contains(&id) {
                         let id = request_id;
                         self.network.push_back((to, Message::Response { id, outcome }));
                     }
                 }
-                Outgoing::LeaderChanged(leader) => self.led.push((id, leader)),
+                Outgoing::LeaderChanged(leader) => self.leader_changes.push((id, leader)),
                 Outgoing::Appended { outcome, .. } => self.appended.push(outcome),
                 Outgoing::KRaftVersionUpgraded { outcome, .. } => self.upgraded.push(outcome),
-                Outgoing::Forget(_) | Outgoing::HighWatermark(_) | Outgoing::Reset(_) => {}
+                Outgoing::Cancel(_) | Outgoing::HighWatermark(_) | Outgoing::Reset(_) => {}
             }
         }
     }
 
-    /// Delivers everything that is under way, and what comes of it.
+    /// Delivers messages until the network is empty.
     fn deliver(&mut self) {
         while let Some((to, message)) = self.network.pop_front() {
             match message {
                 Message::Request { from, id, request } => {
-                    if self.cut.contains(&to) || self.cut.contains(&from) || !self.nodes.contains_key(&to) {
+                    if self.isolated.contains(&to)
+                        || self.isolated.contains(&from)
+                        || !self.nodes.contains_key(&to)
+                    {
                         let message = Message::Response {
                             id,
-                            outcome: Err(NoAnswer::Disconnected),
+                            outcome: Err(RequestFailure::Disconnected),
                         };
                         self.network.push_back((from, message));
                         continue;
@@ -219,26 +229,26 @@ impl Cluster {
                         self.network.push_back((from, Message::Response { id, outcome }));
                         continue;
                     }
-                    if self.adds_late
+                    if self.acks_on_commit
                         && matches!(&request, AnyRequest::AddRaftVoter(add) if !add.ack_when_committed)
                     {
-                        let outcome = Err(NoAnswer::Unsupported);
+                        let outcome = Err(RequestFailure::Unsupported);
                         self.network.push_back((from, Message::Response { id, outcome }));
                         continue;
                     }
-                    assert!(Raft::serves(&request), "{request:?}");
+                    assert!(Raft::handles(&request), "{request:?}");
                     self.sent.push(request.clone());
                     self.next_call += 1;
                     let call = CallId(self.next_call);
                     self.calls.insert((to, call), (from, id));
-                    self.step(to, asked(call, request));
+                    self.step(to, inbound(call, request));
                 }
                 Message::Response { id, outcome } => self.step(to, Input::Response { id, outcome }),
             }
         }
     }
 
-    /// Lets so much time go by.
+    /// Runs the cluster for `duration`.
     pub(super) fn run(&mut self, duration: Duration) {
         let end = self.elapsed + duration;
         loop {
@@ -259,17 +269,17 @@ impl Cluster {
         self.elapsed = end;
     }
 
-    /// Lets so much time go by in which no node gets to do anything.
+    /// Advances the clock without running any node.
     pub(super) fn stall(&mut self, duration: Duration) {
         self.elapsed += duration;
     }
 
-    /// Loses what is on its way to a node, which waits for it in vain.
-    pub(super) fn lose_messages_to(&mut self, id: i32) {
+    /// Drops the messages in flight to a node, without notifying it.
+    pub(super) fn drop_messages_to(&mut self, id: i32) {
         self.network.retain(|(to, _)| *to != id);
     }
 
-    /// Lets time go by until somebody leads who is not cut off.
+    /// Runs until a node that is not isolated is the leader, and returns its id.
     pub(super) fn elect(&mut self) -> i32 {
         for _ in 0..200 {
             self.run(Duration::from_millis(50));
@@ -277,15 +287,15 @@ impl Cluster {
                 return leader;
             }
         }
-        panic!("nobody was elected");
+        panic!("no leader was elected");
     }
 
     pub(super) fn leader(&self) -> Option<i32> {
-        let leads = |(id, node): (&i32, &Node)| {
-            let is_leader = node.raft().role() == RoleName::Leader && !self.cut.contains(id);
+        let as_leader = |(id, node): (&i32, &Node)| {
+            let is_leader = node.raft().role() == RoleName::Leader && !self.isolated.contains(id);
             is_leader.then_some((node.raft().epoch(), *id))
         };
-        self.nodes.iter().filter_map(leads).max().map(|(_, id)| id)
+        self.nodes.iter().filter_map(as_leader).max().map(|(_, id)| id)
     }
 
     pub(super) fn append(&mut self, id: i32, epoch: Epoch, payload: &str) {
@@ -297,40 +307,40 @@ impl Cluster {
         self.step(id, input);
     }
 
-    /// Sends a request as a tool does; [`Cluster::answer`] has the answer.
-    pub(super) fn ask(&mut self, id: i32, request: AnyRequest) -> CallId {
+    /// Sends a request as an admin client would. Get the response with [`TestQuorum::take_response`].
+    pub(super) fn send(&mut self, id: i32, request: AnyRequest) -> CallId {
         self.next_call += 1;
         let call = CallId(self.next_call);
-        self.step(id, asked(call, request));
+        self.step(id, inbound(call, request));
         call
     }
 
-    /// The answer, if it has come.
-    pub(super) fn answer(&mut self, call: CallId) -> Option<AnyResponse> {
-        self.answers.remove(&call)
+    /// Takes the response to `call`, if it has arrived.
+    pub(super) fn take_response(&mut self, call: CallId) -> Option<AnyResponse> {
+        self.responses.remove(&call)
     }
 
-    /// Has a node write a checkpoint, which stands for all that its log holds.
-    pub(super) fn checkpoint(&mut self, id: i32) -> OffsetAndEpoch {
+    /// Makes a node write a snapshot at its log end offset.
+    pub(super) fn take_snapshot(&mut self, id: i32) -> OffsetAndEpoch {
         let now = self.now();
         let node = self.nodes.get_mut(&id).unwrap();
         let end = node.log().end();
-        let mut file = node.begin_checkpoint(end).unwrap();
-        let header = CheckpointHeader {
+        let mut file = node.begin_snapshot(end).unwrap();
+        let header = SnapshotMetadata {
             epoch: end.epoch,
             timestamp: now.wall,
             last_contained_log_timestamp: now.wall,
             voters: None,
         };
-        let writer = CheckpointWriter::new(&mut file, header).unwrap();
+        let writer = SnapshotWriter::new(&mut file, header).unwrap();
         writer.finish().unwrap();
-        let outgoing = node.checkpoint_taken(now, &file).unwrap();
-        self.take(id, outgoing);
+        let outgoing = node.finish_snapshot(now, &file).unwrap();
+        self.execute(id, outgoing);
         end
     }
 
-    /// All bytes of a node's log.
-    pub(super) fn bytes(&self, id: i32) -> Vec<u8> {
+    /// Returns the entire log of a node.
+    pub(super) fn log_bytes(&self, id: i32) -> Vec<u8> {
         let log = self.nodes[&id].log();
         log.read(log.start_offset(), log.end().offset, usize::MAX)
             .unwrap()

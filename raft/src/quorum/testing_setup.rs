@@ -1,4 +1,4 @@
-//! What the nodes of the tests are called, where they listen, and what their directories hold at first.
+//! Identities, configurations, formatted disks and requests for the quorum tests.
 
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -10,9 +10,9 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp, Uu
 use super::{CallId, Input, Listener, RaftConfig, ReplicaKey, Timeouts, Voter, VoterSet};
 use crate::log::{Disk as _, MemoryDisk};
 use crate::storage::file_names;
-use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
-/// Where a node of the tests listens.
+/// Returns the endpoint of a test node.
 pub(super) fn endpoint(id: i32) -> Endpoint {
     Endpoint {
         host: format!("node{id}"),
@@ -34,8 +34,8 @@ fn listeners(id: i32) -> Vec<Listener> {
     }]
 }
 
-/// A request that comes as those of voters do.
-pub(super) fn asked(call: CallId, request: AnyRequest) -> Input {
+/// Wraps a request as received on the controller listener.
+pub(super) fn inbound(call: CallId, request: AnyRequest) -> Input {
     Input::Request {
         call,
         listener: "CONTROLLER".to_owned(),
@@ -43,7 +43,7 @@ pub(super) fn asked(call: CallId, request: AnyRequest) -> Input {
     }
 }
 
-/// Static voters with these ids.
+/// Returns a static voter set with these ids.
 pub(super) fn voters(ids: &[i32]) -> VoterSet {
     VoterSet::new(ids.iter().map(|id| {
         let voter = Voter {
@@ -72,7 +72,7 @@ pub(super) fn config(id: i32, voter_ids: &[i32]) -> RaftConfig {
     }
 }
 
-/// An entry as the voter itself would write it.
+/// Returns the up-to-date voter entry of a node.
 pub(super) fn voter(id: i32) -> Voter {
     Voter {
         directory: replica(id).directory,
@@ -81,40 +81,37 @@ pub(super) fn voter(id: i32) -> Voter {
     }
 }
 
-/// Dynamic voters with these ids.
+/// Returns a dynamic voter set with these ids.
 pub(super) fn dynamic_voters(ids: &[i32]) -> VoterSet {
     VoterSet::new(ids.iter().map(|id| (NodeId(*id), voter(*id))))
 }
 
-/// A directory as `format --initial-controllers` leaves it.
+/// Returns a disk as formatted by `format --initial-controllers`.
 pub(super) fn formatted(voter_ids: &[i32]) -> MemoryDisk {
     let ControlRecord::Voters(record) = dynamic_voters(voter_ids).record() else {
-        unreachable!("a set makes such a record")
+        unreachable!("a voter set encodes as a Voters record")
     };
-    let header = CheckpointHeader {
+    let header = SnapshotMetadata {
         epoch: Epoch(0),
         timestamp: Timestamp(0),
         last_contained_log_timestamp: Timestamp(0),
         voters: Some(record.voters),
     };
-    let (_, bytes) = CheckpointWriter::new(Vec::new(), header)
-        .unwrap()
-        .finish()
-        .unwrap();
+    let (_, bytes) = SnapshotWriter::new(Vec::new(), header).unwrap().finish().unwrap();
     let id = OffsetAndEpoch {
         epoch: Epoch(0),
         offset: Offset(0),
     };
     let disk = MemoryDisk::default();
-    let file = disk.create(&file_names::checkpoint(id)).unwrap();
+    let file = disk.create(&file_names::snapshot(id)).unwrap();
     file.write_at(0, &bytes).unwrap();
     file.sync().unwrap();
     disk.sync().unwrap();
     disk
 }
 
-/// An answer to ApiVersions by a node that supports these levels.
-pub(super) fn speaks_kraft_version(min_version: i16, max_version: i16) -> ApiVersionsResponse {
+/// Builds an ApiVersions response with this `kraft.version` range.
+pub(super) fn api_versions(min_version: i16, max_version: i16) -> ApiVersionsResponse {
     ApiVersionsResponse {
         supported_features: vec![SupportedFeature {
             name: "kraft.version".to_owned(),
@@ -126,19 +123,19 @@ pub(super) fn speaks_kraft_version(min_version: i16, max_version: i16) -> ApiVer
     }
 }
 
-/// Asks for this node to be made a voter.
+/// Builds an AddRaftVoter request for a node.
 pub(super) fn add_voter(id: i32) -> AddRaftVoterRequest {
     AddRaftVoterRequest {
         cluster_id: Some("cluster".to_owned()),
         timeout_ms: 2000,
         voter_id: NodeId(id),
         voter_directory_id: replica(id).directory,
-        listeners: voter(id).listeners.iter().map(Listener::on_wire).collect(),
+        listeners: voter(id).listeners.iter().map(Listener::to_wire).collect(),
         ..Default::default()
     }
 }
 
-/// Asks for its vote to be taken from it.
+/// Builds a RemoveRaftVoter request for a node.
 pub(super) fn remove_voter(id: i32) -> RemoveRaftVoterRequest {
     RemoveRaftVoterRequest {
         cluster_id: Some("cluster".to_owned()),

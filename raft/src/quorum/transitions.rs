@@ -1,4 +1,4 @@
-//! From one role to the next: what is remembered, what is written down, who is told.
+//! Role transitions, timers, and persistence of the election state.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,47 +12,48 @@ use super::roles::{
     Candidate, Follower, KnownLeader, Leader, LostLeader, Prospective, Resigned, Role, Votes,
 };
 use super::{ANY_DIRECTORY, Raft, ReplicaKey, Timeouts};
-use crate::storage::quorum_state::{Form, QuorumState};
+use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 
-/// More records than a young cluster's leader leaves uncommitted.
-const UNCOMMITTED_RECORDS: i64 = 1000;
+/// Upper estimate of the records that the leader of a new cluster leaves uncommitted.
+const UNCOMMITTED_RECORDS_MAX: i64 = 1000;
 
 impl Raft {
-    /// Takes up the role that `quorum-state` and the log leave a node that starts with.
+    /// Restores the role at startup from `quorum-state` and the log.
     ///
-    /// A leader never writes in its old epoch again, and a candidate does not ask again: both know no more what they said.
-    pub(super) fn take_up(&mut self, state: Option<QuorumState>) {
+    /// A former leader never appends in its old epoch again, and a former candidate does not resend its
+    /// requests, because neither knows what it sent before the restart.
+    pub(super) fn restore_role(&mut self, state: Option<QuorumState>) {
         let log_epoch = self.log_end().epoch;
         let state = state.filter(|state| state.leader_epoch >= log_epoch);
         let Some(state) = state else {
             self.become_unattached(log_epoch, None);
-            self.stand_if_alone();
+            self.elect_if_sole_voter();
             return;
         };
         self.epoch = state.leader_epoch;
         self.voted = state.voted.map(|id| ReplicaKey {
             id,
             directory: match state.form {
-                Form::DynamicVoters { voted_directory } => voted_directory,
-                Form::StaticVoters(_) => Uuid::ZERO,
+                QuorumStateFormat::DynamicVoters { voted_directory } => voted_directory,
+                QuorumStateFormat::StaticVoters(_) => Uuid::ZERO,
             },
         });
         match state.leader {
-            Some(leader) if leader == self.own_id() && mutant!(LeadsOldEpochOn) => {
+            Some(leader) if leader == self.local_id() && mutant!(LeadsOldEpochOn) => {
                 self.become_leader(&BTreeSet::new());
             }
-            Some(leader) if leader == self.own_id() => self.become_resigned(Vec::new()),
+            Some(leader) if leader == self.local_id() => self.become_resigned(Vec::new()),
             Some(leader) => match self.voter_endpoint(leader).cloned() {
                 Some(endpoint) => self.become_follower(self.epoch, leader, endpoint),
                 None => self.become_unattached(self.epoch, Some(leader)),
             },
             None => self.become_unattached(self.epoch, None),
         }
-        self.stand_if_alone();
+        self.elect_if_sole_voter();
     }
 
-    /// The only voter need not wait for anybody.
-    fn stand_if_alone(&mut self) {
+    /// Starts an election immediately if this node is the only voter.
+    fn elect_if_sole_voter(&mut self) {
         if self.is_voter() && self.voters.current().len() == 1 {
             self.become_candidate();
         }
@@ -61,30 +62,38 @@ impl Raft {
     pub(super) fn become_unattached(&mut self, epoch: Epoch, leader: Option<NodeId>) {
         let pending = self.role.pending_election().filter(|_| epoch > self.epoch);
         let election = match pending {
-            Some(pending) if self.may_stand() => Some(pending),
-            _ => self.may_stand().then(|| self.election_deadline()),
+            Some(pending) if self.is_electable() => Some(pending),
+            _ => self.is_electable().then(|| self.election_deadline()),
         };
         self.enter(epoch, Role::unattached(leader, election));
     }
 
-    /// Stands for an epoch that a replica can follow which has heard of a later one: from a voter, say, that does not
-    /// know yet that it is none any more, and asks others for votes than this leader. Kafka's own would wait for ever.
+    /// Starts an election above `epoch` so that a replica that has seen it can follow again. The epoch may
+    /// come from a removed voter that has not seen its removal and does not contact this leader. With Apache
+    /// Kafka such a replica would wait indefinitely.
     ///
-    /// Not if the replica has what this node lacks; see [`Raft::lacks`].
-    pub(super) fn lead_beyond(&mut self, epoch: Epoch, replica: ReplicaKey, its_end: OffsetAndEpoch) {
-        let own = self.own_id();
-        let lacks = self.lacks(replica, its_end);
+    /// Only logs an error if the replica has records that this leader is missing; see
+    /// [`Raft::is_replica_ahead`].
+    pub(super) fn handle_replica_ahead(
+        &mut self,
+        epoch: Epoch,
+        replica: ReplicaKey,
+        replica_end: OffsetAndEpoch,
+    ) {
+        let local_id = self.local_id();
+        let is_ahead = self.is_replica_ahead(replica, replica_end);
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        if lacks {
-            if leader.ahead.insert(replica.id, its_end) != Some(its_end) {
+        if is_ahead {
+            if leader.ahead.insert(replica.id, replica_end) != Some(replica_end) {
                 tracing::error!(
-                    node = %own, epoch = %self.epoch, end = %self.log.end, replica = %replica.id, ?its_end,
-                    "a replica has records that this leader lacks, and is not led: it would lose them. Unless another controller leads, \
-                     either this one has lost its log: stop it, and restore its directory. Or the replica has what is to be forgotten, of \
-                     an earlier quorum or of the time since the copy was made that this one was restored from: stop the replica, and \
-                     delete its __cluster_metadata-0"
+                    node = %local_id, epoch = %self.epoch, end = %self.log.end, replica = %replica.id, ?replica_end,
+                    "Rejecting fetches from a replica that has records missing from this leader's log, \
+                     because it would lose them. If no other controller is the leader, there are two \
+                     causes. If this controller lost its log, stop it and restore its directory. If the \
+                     replica's records are obsolete (from an earlier quorum, or newer than the backup this \
+                     controller was restored from), stop the replica and delete its __cluster_metadata-0"
                 );
             }
         } else if epoch > self.epoch && epoch < Epoch(i32::MAX) && !self.is_shutting_down {
@@ -93,60 +102,64 @@ impl Raft {
         }
     }
 
-    /// Whether a replica whose log ends there has records that this leader should have, and has not. Its directory was made anew,
-    /// say, and brokers that followed it would delete all that they host.
+    /// Returns true if a replica has records that this leader should have but does not. This happens when the
+    /// leader's directory was reformatted; brokers that followed it would delete all their partitions.
     ///
-    /// Records of a later epoch are such. So is with a node that has always been the only voter all that its log does not have: no
-    /// replica is given any before they are on its disk. That it has as many by now as the replica had does not make them the same.
+    /// Records of a later epoch always count. If this node has always been the sole voter, any record not in
+    /// its log counts, because replicas receive only synced records. That holds even after its log has grown
+    /// to the replica's length.
     ///
-    /// Of several voters' leaders an observer may have records that were never committed, but few beside all that were.
-    pub(super) fn lacks(&self, replica: ReplicaKey, its_end: OffsetAndEpoch) -> bool {
-        if its_end.epoch > self.epoch {
+    /// With several voters an observer may have uncommitted records, but few compared with the committed
+    /// ones.
+    pub(super) fn is_replica_ahead(&self, replica: ReplicaKey, replica_end: OffsetAndEpoch) -> bool {
+        if replica_end.epoch > self.epoch {
             return true;
         }
         if self.has_had_peers {
-            let is_far_ahead = its_end.offset.0 > 2 * self.log.end.0 + UNCOMMITTED_RECORDS;
+            let is_far_ahead = replica_end.offset.0 > 2 * self.log.end.0 + UNCOMMITTED_RECORDS_MAX;
             return is_far_ahead && !self.voters.current().contains(replica);
         }
         let is_known =
-            matches!(&self.role, Role::Leader(leader) if leader.ahead.get(&replica.id) == Some(&its_end));
-        is_known || !self.log.may_continue(its_end)
+            matches!(&self.role, Role::Leader(leader) if leader.ahead.get(&replica.id) == Some(&replica_end));
+        is_known || !self.log.may_continue(replica_end)
     }
 
     pub(super) fn become_follower(&mut self, epoch: Epoch, id: NodeId, endpoint: Endpoint) {
         let follower = Follower {
             leader: KnownLeader { id, endpoint },
-            fetch: self.after(self.config.timeouts.fetch),
+            fetch_deadline: self.after(self.config.timeouts.fetch),
             has_fetched: false,
-            lost: None,
-            entry_check: self.after(self.config.timeouts.fetch),
+            leader_lost: None,
+            entry_check_deadline: self.after(self.config.timeouts.fetch),
             has_reported: false,
             has_warned: false,
-            adds_late: false,
+            acks_on_commit: false,
         };
         self.enter(epoch, Role::Follower(follower));
     }
 
-    /// Asks first whether it would be elected: a node that was merely away does not depose anybody (KIP-996).
+    /// Starts a pre-vote, so that a node that was only disconnected does not depose the leader (KIP-996).
     pub(super) fn become_prospective(&mut self) {
-        let votes = self.own_vote();
-        let election = self.election_deadline();
-        let tries = self.role.tries();
-        let was = std::mem::replace(&mut self.role, Role::unattached(None, None));
-        let lost = match was {
+        let votes = self.self_vote();
+        let election_deadline = self.election_deadline();
+        let attempts = self.role.attempts();
+        let old_role = std::mem::replace(&mut self.role, Role::unattached(None, None));
+        let previous = match old_role {
             Role::Follower(follower) => Some(follower),
             _ => None,
         };
-        let counts_unsupported = lost.as_ref().is_none_or(|lost| self.is_due(lost.fetch));
+        let counts_unsupported = previous
+            .as_ref()
+            .is_none_or(|previous| self.is_due(previous.fetch_deadline));
         let prospective = Prospective {
             votes,
-            election,
-            lost,
+            election_deadline,
+            previous,
             counts_unsupported,
-            tries,
+            attempts,
         };
-        let begun = i32::from(mutant!(PreVoteBeginsEpoch));
-        self.enter(Epoch(self.epoch.0 + begun), Role::Prospective(prospective));
+        let epoch_bump = i32::from(mutant!(PreVoteBeginsEpoch));
+        self.enter(Epoch(self.epoch.0 + epoch_bump), Role::Prospective(prospective));
         self.count_pre_votes();
     }
 
@@ -157,10 +170,10 @@ impl Raft {
         };
         let epoch = Epoch(self.epoch.0 + 1).max(first);
         let candidate = Candidate {
-            votes: self.own_vote(),
-            election: self.election_deadline(),
+            votes: self.self_vote(),
+            election_deadline: self.election_deadline(),
             has_lost: false,
-            tries: self.role.tries(),
+            attempts: self.role.attempts(),
         };
         self.leave(epoch);
         self.voted = Some(self.config.replica);
@@ -168,9 +181,9 @@ impl Raft {
         self.count_votes();
     }
 
-    fn own_vote(&self) -> Votes {
+    fn self_vote(&self) -> Votes {
         Votes {
-            granted: self.is_voter().then(|| self.own_id()).into_iter().collect(),
+            granted: self.is_voter().then(|| self.local_id()).into_iter().collect(),
             ..Votes::default()
         }
     }
@@ -183,16 +196,16 @@ impl Raft {
             high_watermark: None,
             replicas: BTreeMap::new(),
             unacknowledged: self.other_voters(),
-            announce: self.after(timeouts.fetch / 2),
+            announce_deadline: self.after(timeouts.fetch / 2),
             fetched: BTreeSet::new(),
-            check_quorum: self.after(timeouts.fetch * 3 / 2),
-            parked: Vec::new(),
+            check_quorum_deadline: self.after(timeouts.fetch * 3 / 2),
+            delayed_fetches: Vec::new(),
             uncommitted: BTreeMap::new(),
             change: None,
             reported: BTreeMap::new(),
             ahead: BTreeMap::new(),
         };
-        tracing::info!(node = %self.own_id(), epoch = %self.epoch, %epoch_start, "became leader");
+        tracing::info!(node = %self.local_id(), epoch = %self.epoch, %epoch_start, "Became leader");
         self.enter(self.epoch, Role::Leader(Box::new(leader)));
         self.begin_epoch(granting);
     }
@@ -201,16 +214,16 @@ impl Raft {
         let resigned = Resigned {
             unacknowledged: self.other_voters(),
             successors,
-            election: self.election_deadline(),
+            election_deadline: self.election_deadline(),
         };
         self.enter(self.epoch, Role::Resigned(resigned));
     }
 
-    /// What ends with a role, or with an epoch: nothing of it counts any more.
+    /// Clears the state that belongs to the current role and, if `epoch` is higher, to the current epoch.
     fn leave(&mut self, epoch: Epoch) {
-        self.dismiss_callers();
+        self.fail_pending_requests();
         for id in self.outbox.clear() {
-            self.emit(Effect::Forget(id));
+            self.emit(Effect::Cancel(id));
         }
         self.fetching.forget_request();
         if epoch > self.epoch {
@@ -220,22 +233,23 @@ impl Raft {
     }
 
     fn enter(&mut self, epoch: Epoch, role: Role) {
-        assert!(epoch >= self.epoch, "epochs never go back");
+        assert!(epoch >= self.epoch, "the epoch must not decrease");
         self.leave(epoch);
         self.role = role;
         self.concede();
-        tracing::debug!(node = %self.own_id(), %epoch, role = ?self.role.name(), "changed");
+        tracing::debug!(node = %self.local_id(), %epoch, role = ?self.role.name(), "changed");
         self.persist();
-        self.tell_leader();
+        self.notify_leader_change();
     }
 
-    /// A candidate that has lost votes for the winner. A JVM that goes on with its directory would take a vote for itself for a
-    /// candidacy, and ask again in an epoch that its log has by then, which is invalid and ends it.
+    /// Changes a defeated candidate's vote to the winner. Apache Kafka, if started on this directory, would
+    /// treat a self-vote as a candidacy and request votes in an epoch that is already in its log, which is a
+    /// fatal error.
     fn concede(&mut self) {
-        let own = self.own_id();
-        let winner = self.leader().filter(|leader| *leader != own);
+        let local_id = self.local_id();
+        let winner = self.leader().filter(|leader| *leader != local_id);
         if let Some(id) = winner
-            && self.voted.is_some_and(|voted| voted.id == own)
+            && self.voted.is_some_and(|voted| voted.id == local_id)
         {
             let voter = self.voters.current().get(id);
             let directory = voter.map_or(ANY_DIRECTORY, |voter| voter.directory);
@@ -243,17 +257,19 @@ impl Raft {
         }
     }
 
-    /// Writes down what must not be forgotten: the epoch, whom it voted for, whom it follows.
+    /// Persists the epoch, the vote and the leader if they have changed.
     pub(super) fn persist(&mut self) {
-        let own = self.own_id();
-        // Who resigned has led the epoch all the same, and does not stand for it.
-        let has_led = self.voted.is_some_and(|voted| voted.id == own) && self.log_end().epoch == self.epoch;
-        let leader = self.leader().or(has_led.then_some(own));
-        // Its own vote is what a leader stands for; another's stays, because the leader may be forgotten before the epoch ends.
-        let voted = self.voted.filter(|_| leader != Some(own));
+        let local_id = self.local_id();
+        // A node that was the leader of this epoch must be recorded as its leader, not as a candidate.
+        let was_leader =
+            self.voted.is_some_and(|voted| voted.id == local_id) && self.log_end().epoch == self.epoch;
+        let leader = self.leader().or(was_leader.then_some(local_id));
+        // A leader's self-vote is implied. A vote for another node is kept, because the leader may be
+        // forgotten before the epoch ends.
+        let voted = self.voted.filter(|_| leader != Some(local_id));
         let form = match self.voters.kraft_version() {
-            0 => Form::StaticVoters(self.voters.current().ids().collect()),
-            _ => Form::DynamicVoters {
+            0 => QuorumStateFormat::StaticVoters(self.voters.current().ids().collect()),
+            _ => QuorumStateFormat::DynamicVoters {
                 voted_directory: voted.map_or(Uuid::ZERO, |voted| voted.directory),
             },
         };
@@ -269,24 +285,24 @@ impl Raft {
         }
     }
 
-    fn tell_leader(&mut self) {
-        // Whoever resigned is not said to lead, nor is anybody else yet.
+    fn notify_leader_change(&mut self) {
+        // After a resignation the epoch is reported as having no leader.
         let leader = match &self.role {
             Role::Resigned(_) => None,
-            role => role.leader(self.own_id()),
+            role => role.leader(self.local_id()),
         };
         let epoch_start = match &self.role {
             Role::Leader(leader) => Some(leader.epoch_start),
             _ => None,
         };
-        let told = LeaderAndEpoch {
+        let current = LeaderAndEpoch {
             epoch: self.epoch,
             leader,
             epoch_start,
         };
-        if self.told != Some(told) {
-            self.told = Some(told);
-            self.emit(Effect::LeaderChanged(told));
+        if self.notified_leader != Some(current) {
+            self.notified_leader = Some(current);
+            self.emit(Effect::LeaderChanged(current));
         }
     }
 
@@ -295,95 +311,108 @@ impl Raft {
         self.after(timeout) + self.random.up_to(timeout)
     }
 
-    /// Voters but for this node.
+    /// Returns all voters except this node.
     pub(super) fn other_voters(&self) -> BTreeSet<NodeId> {
-        let own = self.own_id();
-        self.voters.current().ids().filter(|id| *id != own).collect()
+        let local_id = self.local_id();
+        self.voters.current().ids().filter(|id| *id != local_id).collect()
     }
 
-    /// The timers of the role.
+    /// Returns the earliest deadline of the current role.
     pub(super) fn role_deadline(&self) -> Option<Duration> {
         match &self.role {
-            Role::Unattached(unattached) => unattached.election,
-            Role::Prospective(prospective) => Some(prospective.election),
-            Role::Candidate(candidate) => Some(candidate.election),
-            Role::Resigned(resigned) => Some(resigned.election),
-            Role::Follower(follower) => Some(follower.deadline().min(follower.entry_check)),
+            Role::Unattached(unattached) => unattached.election_deadline,
+            Role::Prospective(prospective) => Some(prospective.election_deadline),
+            Role::Candidate(candidate) => Some(candidate.election_deadline),
+            Role::Resigned(resigned) => Some(resigned.election_deadline),
+            Role::Follower(follower) => Some(follower.deadline().min(follower.entry_check_deadline)),
             Role::Leader(leader) => Some(self.leader_deadline(leader)),
         }
     }
 
-    /// Lets every timer fire that is due.
+    /// Fires all expired timers.
     pub(super) fn expire_timers(&mut self) {
         self.expire_requests();
         match &self.role {
-            Role::Unattached(unattached) if unattached.election.is_some_and(|at| self.is_due(at)) => {
-                if self.may_stand() {
+            Role::Unattached(unattached)
+                if unattached
+                    .election_deadline
+                    .is_some_and(|deadline| self.is_due(deadline)) =>
+            {
+                if self.is_electable() {
                     self.become_prospective();
                 } else {
                     self.enter(self.epoch, Role::unattached(None, None));
                 }
             }
-            Role::Prospective(prospective) if self.is_due(prospective.election) => self.give_up_standing(),
-            Role::Candidate(candidate) if self.is_due(candidate.election) => self.retry_standing(),
-            Role::Resigned(resigned) if self.is_due(resigned.election) => {
+            Role::Prospective(prospective) if self.is_due(prospective.election_deadline) => {
+                self.abandon_pre_vote()
+            }
+            Role::Candidate(candidate) if self.is_due(candidate.election_deadline) => self.restart_election(),
+            Role::Resigned(resigned) if self.is_due(resigned.election_deadline) => {
                 self.become_unattached(Epoch(self.epoch.0 + 1), None);
             }
-            Role::Follower(follower) if self.is_due(follower.deadline()) => self.retry_standing(),
+            Role::Follower(follower) if self.is_due(follower.deadline()) => self.restart_election(),
             Role::Leader(_) => self.expire_leader(),
             _ => {}
         }
     }
 
-    /// Stands for election if it may, else looks for another leader.
-    fn retry_standing(&mut self) {
-        if self.may_stand() {
+    /// Starts a pre-vote if this node is electable, and otherwise looks for another leader.
+    fn restart_election(&mut self) {
+        if self.is_electable() {
             self.become_prospective();
         } else {
             self.become_unattached(self.epoch, None);
         }
     }
 
-    /// Nobody, or too few, would elect this node: back to the leader, or wait.
-    pub(super) fn give_up_standing(&mut self) {
+    /// Ends a failed pre-vote: returns to the previous leader, or becomes unattached.
+    pub(super) fn abandon_pre_vote(&mut self) {
         let Role::Prospective(prospective) = &mut self.role else {
             return;
         };
-        let tries = prospective.tries + 1;
-        let Some(mut follower) = prospective.lost.take() else {
+        let attempts = prospective.attempts + 1;
+        let Some(mut follower) = prospective.previous.take() else {
             self.become_unattached(self.epoch, None);
             return;
         };
-        if self.is_due(follower.fetch) {
-            follower.fetch = self.after(self.config.timeouts.fetch);
+        if self.is_due(follower.fetch_deadline) {
+            follower.fetch_deadline = self.after(self.config.timeouts.fetch);
         }
-        follower.lost = None;
+        follower.leader_lost = None;
         self.enter(self.epoch, Role::Follower(follower));
-        self.leader_lost(tries);
+        self.handle_leader_lost(attempts);
     }
 
-    /// The connection to the leader broke, or it resigned: reason enough to ask whether the others lost it, too. After a
-    /// random while, so that not all ask at once, and a longer one the oftener nobody agreed: in the end long enough for
-    /// a fetch to be answered, which says that the leader is there.
-    pub(super) fn leader_lost(&mut self, tries: u32) {
+    /// Schedules a pre-vote after the connection to the leader broke or the leader resigned. The delay is
+    /// random, so that voters do not start together. It grows with each attempt until it is long enough for a
+    /// fetch response to show that the leader is alive.
+    pub(super) fn handle_leader_lost(&mut self, attempts: u32) {
         let Timeouts {
             lost_leader_delay,
             backoff_max,
             ..
         } = self.config.timeouts;
-        let longest = backoff_max
+        let delay_max = backoff_max
             .max(lost_leader_delay)
-            .max(2 * self.config.timeouts.patience());
-        let limit = (lost_leader_delay * (1 << tries.min(10))).min(longest);
+            .max(2 * self.config.timeouts.fetch_max_wait());
+        let limit = (lost_leader_delay * (1 << attempts.min(10))).min(delay_max);
         let delay = self.random.up_to(limit);
-        let stand = self.after(delay);
-        let may_stand = self.may_stand();
+        let election_deadline = self.after(delay);
+        let is_electable = self.is_electable();
         if let Role::Follower(follower) = &mut self.role
-            && follower.lost.is_none()
+            && follower.leader_lost.is_none()
         {
-            // Others would name the same leader again to whoever gave it up without a vote of its own.
-            let stand = if may_stand { stand } else { follower.fetch };
-            follower.lost = Some(LostLeader { stand, tries });
+            // An observer would only be redirected to the same leader, so it waits for the fetch timeout.
+            let election_deadline = if is_electable {
+                election_deadline
+            } else {
+                follower.fetch_deadline
+            };
+            follower.leader_lost = Some(LostLeader {
+                election_deadline,
+                attempts,
+            });
         }
     }
 
@@ -392,23 +421,27 @@ impl Raft {
         self.resign();
     }
 
-    /// Whoever was told once that it cannot lead lets others go first from then on: two such would hand over to each other.
+    /// Resigns, and delays future candidacies so that two such nodes do not pass leadership back and forth.
     pub(super) fn handle_resign(&mut self, epoch: Epoch) {
         if epoch == self.epoch && matches!(self.role, Role::Leader(_)) {
-            self.lets_others_succeed = true;
+            self.defers_succession = true;
             self.resign();
         }
     }
 
-    /// Hands over what this node leads, to those first whose logs go furthest.
+    /// Resigns if this node is the leader, preferring the successors with the longest logs.
     pub(super) fn resign(&mut self) {
         let Role::Leader(leader) = &self.role else { return };
-        let own = self.own_id();
-        let reached = |key: &ReplicaKey| leader.replicas.get(key).and_then(|progress| progress.end);
-        let mut successors: Vec<ReplicaKey> =
-            self.voters.current().keys().filter(|key| key.id != own).collect();
-        successors.sort_by_key(|key| Reverse(reached(key).unwrap_or(Offset(-1))));
-        tracing::info!(node = %own, epoch = %self.epoch, "resigns");
+        let local_id = self.local_id();
+        let end_offset = |key: &ReplicaKey| leader.replicas.get(key).and_then(|progress| progress.end);
+        let mut successors: Vec<ReplicaKey> = self
+            .voters
+            .current()
+            .keys()
+            .filter(|key| key.id != local_id)
+            .collect();
+        successors.sort_by_key(|key| Reverse(end_offset(key).unwrap_or(Offset(-1))));
+        tracing::info!(node = %local_id, epoch = %self.epoch, "resigns");
         self.become_resigned(successors);
     }
 }

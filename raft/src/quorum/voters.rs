@@ -1,7 +1,7 @@
-//! Who votes: the voter set in force, and those before it that a truncation brings back.
+//! The current voter set, and the earlier ones that a truncation can restore.
 //!
-//! With static voters (kraft.version 0) the configuration says who; with dynamic ones (kraft.version 1) the newest
-//! Voters record, which counts as soon as it is in the log, committed or not.
+//! A static quorum (kraft.version 0) takes its voters from the configuration. A dynamic quorum (kraft.version
+//! 1) uses the latest Voters record, which takes effect when it is appended, even before it is committed.
 //!
 //! Source: KIP-595, KIP-853.
 
@@ -13,52 +13,52 @@ use kraft_bridge_protocol::control::{
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Offset, Uuid};
 
-/// A node with the directory that its vote and its log are bound to.
+/// A node id and the id of the directory that holds its log and its vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplicaKey {
-    /// The node.
+    /// The node id.
     pub id: NodeId,
-    /// Its directory; zero where nobody said.
+    /// The directory id, or zero if it is unknown.
     pub directory: Uuid,
 }
 
 /// A listener of a voter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Listener {
-    /// Name, as configured.
+    /// The listener name.
     pub name: String,
-    /// Where it is reached.
+    /// The advertised host and port.
     pub endpoint: Endpoint,
 }
 
-/// One voter.
+/// A voter's entry in the voter set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Voter {
-    /// Its directory; zero matches any.
+    /// The directory id. Zero matches any directory.
     pub directory: Uuid,
-    /// Where it is reached, in no order.
+    /// The voter's listeners, in no particular order.
     pub listeners: Vec<Listener>,
-    /// Lowest and highest `kraft.version` that it supports.
+    /// The minimum and maximum supported `kraft.version`.
     pub kraft_versions: (i16, i16),
 }
 
-/// Where a node with these listeners is reached at the one of this name.
+/// Returns the endpoint of the listener called `name`, ignoring case.
 pub(super) fn endpoint_at<'a>(listeners: &'a [Listener], name: &str) -> Option<&'a Endpoint> {
-    let named = listeners
+    let found = listeners
         .iter()
         .find(|listener| listener.name.eq_ignore_ascii_case(name));
-    Some(&named?.endpoint)
+    Some(&found?.endpoint)
 }
 
 impl Voter {
-    /// Where it is reached at the listener of this name; at the first if none bears it.
+    /// Returns the endpoint of this listener, or of the first listener if there is no match.
     pub fn endpoint(&self, listener: &str) -> Option<&Endpoint> {
         let first = || Some(&self.listeners.first()?.endpoint);
         endpoint_at(&self.listeners, listener).or_else(first)
     }
 
-    /// Whether both entries mean the same: listeners have no order.
-    pub fn says_the_same(&self, other: &Voter) -> bool {
+    /// Returns true if the entries are equal apart from the order of their listeners.
+    pub fn is_equivalent(&self, other: &Voter) -> bool {
         let sorted = |voter: &Voter| {
             let mut listeners = voter.listeners.clone();
             listeners.sort();
@@ -69,31 +69,31 @@ impl Voter {
     }
 }
 
-/// The voters, by node.
+/// The voters, by node id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VoterSet {
     voters: BTreeMap<NodeId, Voter>,
 }
 
 impl VoterSet {
-    /// A set of these voters.
+    /// Creates a set of these voters.
     pub fn new(voters: impl IntoIterator<Item = (NodeId, Voter)>) -> VoterSet {
         VoterSet {
             voters: voters.into_iter().collect(),
         }
     }
 
-    /// Ids, ascending.
+    /// Returns the node ids in ascending order.
     pub fn ids(&self) -> impl Iterator<Item = NodeId> {
         self.voters.keys().copied()
     }
 
-    /// The voters with their ids, ascending.
+    /// Returns the voters in ascending order of node id.
     pub fn iter(&self) -> impl Iterator<Item = (NodeId, &Voter)> {
         self.voters.iter().map(|(id, voter)| (*id, voter))
     }
 
-    /// The voters with their directories, ascending.
+    /// Returns the replica keys in ascending order of node id.
     pub fn keys(&self) -> impl Iterator<Item = ReplicaKey> {
         self.iter().map(|(id, voter)| ReplicaKey {
             id,
@@ -101,27 +101,27 @@ impl VoterSet {
         })
     }
 
-    /// How many.
+    /// Returns the number of voters.
     pub fn len(&self) -> usize {
         self.voters.len()
     }
 
-    /// Whether there is none.
+    /// Returns true if there are no voters.
     pub fn is_empty(&self) -> bool {
         self.voters.is_empty()
     }
 
-    /// Fewest voters that are more than half.
+    /// Returns the size of the smallest majority.
     pub fn majority(&self) -> usize {
         self.len() / 2 + 1
     }
 
-    /// The voter with this id, whatever its directory.
+    /// Returns the voter with this id, regardless of its directory.
     pub fn get(&self, id: NodeId) -> Option<&Voter> {
         self.voters.get(&id)
     }
 
-    /// Whether this very replica votes: the directory must be the voter's unless that is zero.
+    /// Returns true if `replica` is a voter. The directory ids must match unless the voter's is zero.
     pub fn contains(&self, replica: ReplicaKey) -> bool {
         self.get(replica.id).is_some_and(|voter| {
             let is_any = voter.directory == Uuid::ZERO || mutant!(IgnoresDirectories);
@@ -129,7 +129,7 @@ impl VoterSet {
         })
     }
 
-    /// The set with one voter more, or changed.
+    /// Returns a copy with this voter added or replaced.
     #[must_use]
     pub fn with(&self, id: NodeId, voter: Voter) -> VoterSet {
         let mut set = self.clone();
@@ -137,7 +137,7 @@ impl VoterSet {
         set
     }
 
-    /// The set with one voter less.
+    /// Returns a copy without this voter.
     #[must_use]
     pub fn without(&self, id: NodeId) -> VoterSet {
         let mut set = self.clone();
@@ -148,12 +148,12 @@ impl VoterSet {
         set
     }
 
-    /// The record that puts this set in force.
+    /// Returns the Voters control record for this set.
     pub fn record(&self) -> ControlRecord {
         let voters = self.iter().map(|(id, voter)| VoterRecord {
             voter_id: id,
             voter_directory_id: voter.directory,
-            endpoints: voter.listeners.iter().map(Listener::on_wire).collect(),
+            endpoints: voter.listeners.iter().map(Listener::to_wire).collect(),
             kraft_version_feature: KRaftVersionRange {
                 min_supported_version: voter.kraft_versions.0,
                 max_supported_version: voter.kraft_versions.1,
@@ -172,19 +172,19 @@ impl From<&Voters> for VoterSet {
     fn from(record: &Voters) -> VoterSet {
         VoterSet::new(record.voters.iter().map(|voter| {
             let range = &voter.kraft_version_feature;
-            let set_up = Voter {
+            let entry = Voter {
                 directory: voter.voter_directory_id,
                 listeners: voter.endpoints.iter().map(Listener::from).collect(),
                 kraft_versions: (range.min_supported_version, range.max_supported_version),
             };
-            (voter.voter_id, set_up)
+            (voter.voter_id, entry)
         }))
     }
 }
 
 impl Listener {
-    /// As records and requests name it.
-    pub(super) fn on_wire(&self) -> VoterEndpoint {
+    /// Converts to the form used in records and requests.
+    pub(super) fn to_wire(&self) -> VoterEndpoint {
         VoterEndpoint {
             name: self.name.clone(),
             host: self.endpoint.host.clone(),
@@ -206,45 +206,45 @@ impl From<&VoterEndpoint> for Listener {
     }
 }
 
-/// A value that control records set, with the offsets of those records.
+/// The history of a value that control records set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Timeline<T> {
-    /// By the offset of the record, ascending.
+    /// Pairs of record offset and value, in ascending order of offset.
     values: Vec<(Offset, T)>,
 }
 
 impl<T> Timeline<T> {
-    fn set(&mut self, at: Offset, value: T) {
-        self.values.push((at, value));
+    fn set(&mut self, offset: Offset, value: T) {
+        self.values.push((offset, value));
     }
 
-    fn newest(&self) -> Option<&(Offset, T)> {
+    fn latest(&self) -> Option<&(Offset, T)> {
         self.values.last()
     }
 
-    /// Forgets what was set at `end` or behind.
+    /// Removes the values set at or after `end`.
     fn truncate(&mut self, end: Offset) {
-        self.values.retain(|(at, _)| *at < end);
+        self.values.retain(|(offset, _)| *offset < end);
     }
 
-    /// What was in force just before `end`.
+    /// Returns the last value set before `end`.
     fn before(&self, end: Offset) -> Option<&T> {
-        let after = self.values.partition_point(|(at, _)| *at < end);
+        let after = self.values.partition_point(|(offset, _)| *offset < end);
         Some(&self.values[after.checked_sub(1)?].1)
     }
 }
 
-/// Which voters were in force where in the log.
+/// The voter sets and `kraft.version` levels, by log offset.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VoterHistory {
-    /// As configured; empty with dynamic voters.
+    /// The static voters; empty for a dynamic quorum.
     configured: VoterSet,
     sets: Timeline<VoterSet>,
     versions: Timeline<i16>,
 }
 
 impl VoterHistory {
-    /// A history that begins with the voters of the configuration, none if they are dynamic.
+    /// Creates a history that starts with the static voters, which are empty for a dynamic quorum.
     pub fn new(configured: VoterSet) -> VoterHistory {
         VoterHistory {
             configured,
@@ -252,7 +252,7 @@ impl VoterHistory {
         }
     }
 
-    /// Takes note of a control record at `offset`; those of a checkpoint stand just before its end.
+    /// Applies the control record at `offset`. A snapshot's records use its end offset minus 1.
     pub fn replay(&mut self, offset: Offset, record: &ControlRecord) {
         match record {
             ControlRecord::Voters(voters) => self.sets.set(offset, VoterSet::from(voters)),
@@ -261,40 +261,41 @@ impl VoterHistory {
         }
     }
 
-    /// The set in force.
+    /// Returns the current voter set.
     pub fn current(&self) -> &VoterSet {
-        self.sets.newest().map_or(&self.configured, |(_, set)| set)
+        self.sets.latest().map_or(&self.configured, |(_, set)| set)
     }
 
-    /// Offset of the newest Voters record.
-    pub fn newest_offset(&self) -> Option<Offset> {
-        self.sets.newest().map(|(offset, _)| *offset)
+    /// Returns the offset of the latest Voters record.
+    pub fn latest_offset(&self) -> Option<Offset> {
+        self.sets.latest().map(|(offset, _)| *offset)
     }
 
-    /// `kraft.version` in force.
+    /// Returns the current `kraft.version`.
     pub fn kraft_version(&self) -> i16 {
-        self.versions.newest().map_or(0, |(_, version)| *version)
+        self.versions.latest().map_or(0, |(_, version)| *version)
     }
 
-    /// Voters and `kraft.version` in force for a log that ends at `end`: what a checkpoint there has to tell.
+    /// Returns the `kraft.version` and voter set of a log that ends at `end`, as a snapshot there must record
+    /// them.
     pub fn before(&self, end: Offset) -> (i16, &VoterSet) {
         let version = self.versions.before(end).copied().unwrap_or(0);
         (version, self.sets.before(end).unwrap_or(&self.configured))
     }
 
-    /// The set in force for a log that ends at `end`, and those behind it.
+    /// Returns the voter set of a log that ends at `end`, followed by all later ones.
     pub fn since(&self, end: Offset) -> impl Iterator<Item = &VoterSet> {
-        let behind = self.sets.values.iter().filter(move |(at, _)| *at >= end);
-        [self.before(end).1].into_iter().chain(behind.map(|(_, set)| set))
+        let later = self.sets.values.iter().filter(move |(offset, _)| *offset >= end);
+        [self.before(end).1].into_iter().chain(later.map(|(_, set)| set))
     }
 
-    /// Forgets what was set at `end` or behind.
+    /// Removes the entries at or after `end`.
     pub fn truncate(&mut self, end: Offset) {
         self.sets.truncate(end);
         self.versions.truncate(end);
     }
 
-    /// Forgets all that the log said.
+    /// Removes all entries except the static voters.
     pub fn clear(&mut self) {
         self.truncate(Offset(i64::MIN));
     }

@@ -1,4 +1,4 @@
-//! Files that are whole or absent: written aside, synced, renamed, the directory synced.
+//! Atomic, durable file updates: write a temporary file, sync it, rename it, sync the directory.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -6,64 +6,64 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
-/// A file operation that failed, with the file.
+/// A failed file operation and the path it failed on.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: cannot {action}: {source}", path.display())]
 pub struct FileError {
     /// The file or directory.
     pub path: PathBuf,
-    /// What was tried: `create`, `write`, `sync`, `rename`…
+    /// The operation that failed: `create`, `write`, `sync`, `rename`…
     pub action: &'static str,
-    /// What the system said.
+    /// The underlying I/O error.
     pub source: io::Error,
 }
 
 impl FileError {
-    /// Attaches file and action to an error of the system.
+    /// Returns a `map_err` closure that adds the path and the action to an I/O error.
     pub fn at(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> FileError {
         let path = path.to_owned();
         move |source| FileError { path, action, source }
     }
 }
 
-/// Writes a file that must not exist yet, with mode 0600, and syncs it. Its directory is not synced.
+/// Creates a new file with mode 0600, writes it and syncs it. Does not sync the directory.
 ///
 /// # Errors
 ///
-/// [`FileError`]; what was written so far is left for the caller's clean-up.
+/// [`FileError`]. The caller must remove a partially written file.
 pub fn write_new(path: &Path, content: &[u8]) -> Result<(), FileError> {
     let mut file = super::private::create_file(path)?;
     file.write_all(content).map_err(FileError::at(path, "write"))?;
     file.sync_all().map_err(FileError::at(path, "sync"))
 }
 
-/// Follows a file's name while [`replace`] writes it.
+/// Suffix of the temporary file that [`replace`] writes.
 pub const TEMPORARY_SUFFIX: &str = ".kraft-bridge-tmp";
 
-/// Puts a file in place, whole: written under a temporary name, synced, renamed over what was there.
+/// Atomically creates or replaces a file by writing, syncing and renaming a temporary file.
 ///
-/// It belongs to the owner of the file that was there, or else of the directory, so that what the superuser writes
-/// can be used by whoever the directory is for.
+/// The new file gets the owner of the old file, or else of the directory, so that files written by root
+/// remain usable by the service account.
 ///
 /// # Errors
 ///
-/// [`FileError`]; the old file is still there then.
+/// [`FileError`]. The old file is left in place.
 pub fn replace(path: &Path, content: &[u8]) -> Result<(), FileError> {
-    let temporary = write_aside(path, content)?;
-    let put = || {
+    let temporary = write_temporary(path, content)?;
+    let install = || {
         let file = File::open(&temporary).map_err(FileError::at(&temporary, "open"))?;
         file.sync_all().map_err(FileError::at(&temporary, "sync"))?;
         rename(&temporary, path)
     };
-    put().inspect_err(|_| discard(&temporary))
+    install().inspect_err(|_| discard(&temporary))
 }
 
-/// Puts many files in place, each of them whole as by [`replace`], but syncs once for all of them where the system
-/// can: two syncs for each of ten thousand files take minutes.
+/// Replaces each file atomically like [`replace`], but batches the syncs where the OS supports it. Two syncs
+/// per file would take minutes for 10,000 files.
 ///
 /// # Errors
 ///
-/// [`FileError`]; each file is the old or the new one then.
+/// [`FileError`]. Each file then has either its old or its new content.
 pub fn replace_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
     if files.len() < 2 || !CAN_SYNC_FILE_SYSTEMS {
         return files
@@ -71,9 +71,9 @@ pub fn replace_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
             .try_for_each(|(path, content)| replace(path, content));
     }
     let mut temporaries = Vec::new();
-    let mut put = || {
+    let mut install = || {
         for (path, content) in files {
-            temporaries.push(write_aside(path, content)?);
+            temporaries.push(write_temporary(path, content)?);
         }
         sync_file_systems(files.iter().map(|(path, _)| path))?;
         for ((path, _), temporary) in files.iter().zip(&temporaries) {
@@ -81,14 +81,14 @@ pub fn replace_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
         }
         sync_file_systems(files.iter().map(|(path, _)| path))
     };
-    put().inspect_err(|_| temporaries.iter().for_each(|temporary| discard(temporary)))
+    install().inspect_err(|_| temporaries.iter().for_each(|temporary| discard(temporary)))
 }
 
-/// Removes files durably, with one sync for all where the system can.
+/// Removes files durably, with a single sync where the OS supports it.
 ///
 /// # Errors
 ///
-/// [`FileError`]; some may be removed then.
+/// [`FileError`]. Some of the files may already have been removed.
 pub fn remove_all(paths: &[PathBuf]) -> Result<(), FileError> {
     for path in paths {
         fs::remove_file(path).map_err(FileError::at(path, "remove"))?;
@@ -99,7 +99,7 @@ pub fn remove_all(paths: &[PathBuf]) -> Result<(), FileError> {
     paths.iter().try_for_each(|path| sync_parent(path))
 }
 
-/// Renames and syncs the directory.
+/// Renames a file and syncs the destination directory.
 ///
 /// # Errors
 ///
@@ -109,7 +109,7 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
     sync_parent(to)
 }
 
-/// Makes the entries of the directory that holds `path` durable.
+/// Syncs the parent directory of `path`.
 ///
 /// # Errors
 ///
@@ -129,15 +129,15 @@ pub fn sync_directory(path: &Path) -> Result<(), FileError> {
         .map_err(FileError::at(path, "sync"))
 }
 
-/// The path with `suffix` appended to its last part.
+/// Returns `path` with `suffix` appended to its last component.
 pub fn sibling(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     PathBuf::from(name)
 }
 
-/// Writes what shall replace `path` under a temporary name, not synced yet, for the right owner.
-fn write_aside(path: &Path, content: &[u8]) -> Result<PathBuf, FileError> {
+/// Writes the temporary file that will replace `path` and sets its owner. Does not sync it.
+fn write_temporary(path: &Path, content: &[u8]) -> Result<PathBuf, FileError> {
     let temporary = sibling(path, TEMPORARY_SUFFIX);
     match fs::remove_file(&temporary) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -148,62 +148,63 @@ fn write_aside(path: &Path, content: &[u8]) -> Result<PathBuf, FileError> {
     let mut file = File::create_new(&temporary).map_err(FileError::at(&temporary, "create"))?;
     file.write_all(content)
         .map_err(FileError::at(&temporary, "write"))
-        .and_then(|()| give_away(&temporary, path))
+        .and_then(|()| copy_owner(&temporary, path))
         .inspect_err(|_| discard(&temporary))?;
     Ok(temporary)
 }
 
-/// Makes `file` belong to the owner of `path`, or of its directory if it does not exist.
+/// Changes the owner of `file` to that of `path`, or of its parent if `path` does not exist. Does nothing if
+/// the process is not permitted to change owners.
 ///
 /// # Errors
 ///
-/// [`FileError`] if one of them can't be looked at. Whoever is not the superuser keeps what it has made.
-pub fn give_away(file: &Path, path: &Path) -> Result<(), FileError> {
+/// [`FileError`] if `stat` fails, or if `chown` fails for another reason.
+pub fn copy_owner(file: &Path, path: &Path) -> Result<(), FileError> {
     let owner_of = |path: &Path| fs::metadata(path).map(|metadata| (metadata.uid(), metadata.gid()));
-    let written = owner_of(file).map_err(FileError::at(file, "look at"))?;
-    let wanted = owner_of(path)
+    let current_owner = owner_of(file).map_err(FileError::at(file, "stat"))?;
+    let target_owner = owner_of(path)
         .or_else(|_| owner_of(parent(path)))
-        .map_err(FileError::at(path, "look at"))?;
-    if wanted == written {
+        .map_err(FileError::at(path, "stat"))?;
+    if target_owner == current_owner {
         return Ok(());
     }
-    match chown(file, Some(wanted.0), Some(wanted.1)) {
+    match chown(file, Some(target_owner.0), Some(target_owner.1)) {
         // Only the superuser can change the owner of a file.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-        given => given.map_err(FileError::at(file, "give to its owner")),
+        result => result.map_err(FileError::at(file, "change owner")),
     }
 }
 
-/// The same of a directory with everything in it.
+/// Applies [`copy_owner`] to a directory and everything below it.
 ///
 /// # Errors
 ///
-/// [`FileError`] as [`give_away`], and if the directory can't be listed.
-pub fn give_tree(directory: &Path, path: &Path) -> Result<(), FileError> {
+/// [`FileError`] as for [`copy_owner`], or if a directory cannot be listed.
+pub fn copy_owner_recursive(directory: &Path, path: &Path) -> Result<(), FileError> {
     let list = || fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>();
     for entry in list().map_err(FileError::at(directory, "list"))? {
         match entry.path() {
-            below if below.is_dir() => give_tree(&below, path)?,
-            file => give_away(&file, path)?,
+            subdirectory if subdirectory.is_dir() => copy_owner_recursive(&subdirectory, path)?,
+            file => copy_owner(&file, path)?,
         }
     }
-    give_away(directory, path)
+    copy_owner(directory, path)
 }
 
 const CAN_SYNC_FILE_SYSTEMS: bool = cfg!(target_os = "linux");
 
-/// Makes everything durable on the file systems that hold these files.
+/// Syncs each file system that contains one of `paths`.
 fn sync_file_systems<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Result<(), FileError> {
     let mut synced = BTreeSet::new();
     for path in paths {
         let directory = parent(path);
         let device = fs::metadata(directory)
-            .map_err(FileError::at(directory, "look at"))?
+            .map_err(FileError::at(directory, "stat"))?
             .dev();
         if synced.insert(device) {
             File::open(directory)
                 .and_then(|file| sync_file_system(&file))
-                .map_err(FileError::at(directory, "sync the file system of"))?;
+                .map_err(FileError::at(directory, "sync the file system"))?;
         }
     }
     Ok(())
@@ -219,7 +220,7 @@ fn sync_file_system(_: &File) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// The directory that holds `path`.
+/// Returns the parent directory of `path`, or `.` if it has none.
 pub(crate) fn parent(path: &Path) -> &Path {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
@@ -230,7 +231,7 @@ pub(crate) fn parent(path: &Path) -> &Path {
 fn discard(path: &Path) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            tracing::warn!(path = %path.display(), %error, "temporary file left behind");
+            tracing::warn!(path = %path.display(), %error, "Failed to remove temporary file");
         }
         _ => {}
     }
@@ -241,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_files_are_put_in_place_at_once_over_what_was_there() {
+    fn replace_all_overwrites_existing_and_temporary_files() {
         let dir = tempfile::tempdir().unwrap();
         let files = ["a", "b", "c"].map(|name| (dir.path().join(name), name.as_bytes().to_vec()));
         fs::write(&files[1].0, "old").unwrap();
@@ -256,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn files_that_cannot_be_put_in_place_leave_no_temporary_ones() {
+    fn replace_all_removes_temporary_files_on_failure() {
         let dir = tempfile::tempdir().unwrap();
         let files = ["a", "missing/b"].map(|name| (dir.path().join(name), b"new".to_vec()));
 

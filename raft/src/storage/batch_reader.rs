@@ -1,4 +1,4 @@
-//! Reads what consists of record batches: segments and checkpoints, from files or as a leader sends them.
+//! Reads the record batches of segments and snapshots, from files or from fetch responses.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};
@@ -9,50 +9,50 @@ use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_protocol::{Epoch, Offset};
 
-/// Why a file of batches cannot be read on.
+/// An error from reading record batches.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// The system failed to read it.
+    /// The file could not be read.
     #[error("{}: {source}", path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// A batch is damaged, cut off, or not one of the metadata log.
+    /// A batch is corrupt, truncated, or not valid in a metadata log.
     #[error("{}, byte {position}: {error}", path.display())]
     Batch {
         /// The file, or the server that sent it.
         path: PathBuf,
-        /// Where the batch begins.
+        /// Byte position of the batch.
         position: u64,
-        /// What is wrong with it.
+        /// The decoding error.
         error: BatchError,
     },
-    /// A control record is not what its type says.
+    /// A control record could not be decoded.
     #[error("{}, offset {offset}: control record {error}", path.display())]
     Control {
         /// The file.
         path: PathBuf,
         /// Offset of the record.
         offset: Offset,
-        /// What is wrong with it.
+        /// The decoding error.
         error: WireError,
     },
-    /// The batches are sound, but together they are not what the file should be.
+    /// Each batch is valid, but they do not form a valid snapshot or log.
     #[error("{}, byte {position}: {problem}", path.display())]
     Structure {
         /// The file.
         path: PathBuf,
-        /// Where.
+        /// Byte position of the problem.
         position: u64,
-        /// What is wrong.
+        /// Description of the problem.
         problem: &'static str,
     },
 }
 
-/// One record.
+/// A control or data record.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Entry<'a> {
     /// A control record.
@@ -61,44 +61,44 @@ pub enum Entry<'a> {
     Data(&'a [u8]),
 }
 
-/// Where an entry was found.
+/// The location of a record in a segment, snapshot or fetch response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// Where its batch begins in the file, or among the bytes that a leader sent.
+pub struct RecordLocation {
+    /// Byte position of the record's batch in the file or the fetched bytes.
     pub position: u64,
-    /// Its offset.
+    /// Offset of the record.
     pub offset: Offset,
-    /// Epoch of its batch.
+    /// Epoch of the record's batch.
     pub epoch: Epoch,
-    /// Its batch.
+    /// The record's batch.
     pub batch: BatchSummary,
 }
 
-/// What a batch is, apart from its records.
+/// A batch without its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchSummary {
-    /// What its header says.
+    /// The batch header.
     pub header: BatchHeader,
     /// Number of records.
     pub count: i32,
-    /// Bytes, header included.
+    /// Size in bytes, including the header.
     pub length: u64,
-    /// Stored checksum, found right.
+    /// The stored checksum, already verified.
     pub crc: u32,
 }
 
-/// Reads a file batch by batch; memory stays at the longest batch.
+/// A reader over the batches of a file. Buffers one batch at a time.
 #[derive(Debug)]
 pub struct BatchFile {
     path: PathBuf,
     input: BufReader<File>,
-    left: u64,
+    remaining: u64,
     position: u64,
     buffer: Vec<u8>,
 }
 
 impl BatchFile {
-    /// Opens a segment or checkpoint.
+    /// Opens a segment or snapshot.
     ///
     /// # Errors
     ///
@@ -114,104 +114,108 @@ impl BatchFile {
         Ok(BatchFile {
             path: path.to_owned(),
             input,
-            left,
+            remaining: left,
             position: 0,
             buffer: Vec::new(),
         })
     }
 
-    /// The next batch with the position where it begins; `None` at the end of the file.
+    /// Returns the next batch and its byte position, or `None` at the end of the file.
     ///
     /// # Errors
     ///
-    /// [`ReadError`] when the file cannot be read or the batch is unsound; reading can't go on then.
+    /// [`ReadError`] if the read fails or the batch is corrupt. The reader is unusable afterwards.
     pub fn next_batch(&mut self) -> Result<Option<(u64, Batch<'_>)>, ReadError> {
-        if self.left == 0 {
+        if self.remaining == 0 {
             return Ok(None);
         }
         let position = self.position;
-        let damaged = |path: &Path, error| ReadError::Batch {
+        let corrupt = |path: &Path, error| ReadError::Batch {
             path: path.to_owned(),
             position,
             error,
         };
         self.fill(LENGTH_OVERHEAD)
-            .map_err(|error| error.at(&self.path, position))?;
-        let prefix = self.buffer.first_chunk().expect("as long as it was just filled");
-        let length = batch_length(prefix).map_err(|error| damaged(&self.path, error))?;
+            .map_err(|error| error.into_read_error(&self.path, position))?;
+        let prefix = self
+            .buffer
+            .first_chunk()
+            .expect("the buffer was just filled with the length prefix");
+        let length = batch_length(prefix).map_err(|error| corrupt(&self.path, error))?;
         self.fill(length)
-            .map_err(|error| error.at(&self.path, position))?;
+            .map_err(|error| error.into_read_error(&self.path, position))?;
         self.position += length as u64;
-        self.left -= length as u64;
+        self.remaining -= length as u64;
         let decoded = Batch::decode(&self.buffer);
-        let (batch, _) = decoded.map_err(|error| damaged(&self.path, error))?;
+        let (batch, _) = decoded.map_err(|error| corrupt(&self.path, error))?;
         Ok(Some((position, batch)))
     }
 
-    /// Makes the buffer hold the first `length` bytes of the current batch.
+    /// Fills the buffer with the first `length` bytes of the current batch.
     fn fill(&mut self, length: usize) -> Result<(), FillError> {
-        // The first part of the batch, its length, is in the buffer already when the rest is asked for.
-        let have = if length == LENGTH_OVERHEAD {
+        // The length prefix is already buffered when the rest of the batch is read.
+        let buffered = if length == LENGTH_OVERHEAD {
             0
         } else {
             LENGTH_OVERHEAD
         };
-        if length as u64 > self.left {
+        if length as u64 > self.remaining {
             return Err(FillError::Truncated {
                 needed: length as u64,
-                left: self.left,
+                left: self.remaining,
             });
         }
         self.buffer.resize(length, 0);
         self.input
-            .read_exact(&mut self.buffer[have..])
+            .read_exact(&mut self.buffer[buffered..])
             .map_err(FillError::Io)
     }
 
-    /// Gives each record to `each`, in order, until the end of the file.
+    /// Calls `each` for every record up to the end of the file, in order.
     ///
     /// # Errors
     ///
-    /// [`ReadError`] as soon as something is unsound, or whatever `each` fails with.
+    /// [`ReadError`] at the first corrupt batch or record, and any error returned by `each`.
     pub fn for_each<E: From<ReadError>>(
         &mut self,
-        mut each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+        mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
         let path = self.path.clone();
         while let Some((position, batch)) = self.next_batch()? {
-            for_each_of_batch(&path, position, &batch, &mut each)?;
+            for_each_in_batch(&path, position, &batch, &mut each)?;
         }
         Ok(())
     }
 
-    /// As [`BatchFile::for_each`], for a checkpoint: its first record must be the header and its last the footer.
+    /// Like [`BatchFile::for_each`], but requires a snapshot header first and a snapshot footer last.
     ///
     /// # Errors
     ///
-    /// As [`BatchFile::for_each`]; [`ReadError::Structure`] when header or footer are not where they must be.
-    pub fn for_each_of_checkpoint<E: From<ReadError>>(
+    /// As for [`BatchFile::for_each`], and [`ReadError::Structure`] if the header or footer is missing or
+    /// misplaced.
+    pub fn for_each_in_snapshot<E: From<ReadError>>(
         &mut self,
-        mut each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+        mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut order = CheckpointOrder::new(&self.path);
-        self.for_each(|place, entry| {
-            order.check(place, &entry)?;
-            each(place, entry)
+        let mut validator = SnapshotValidator::new(&self.path);
+        self.for_each(|location, entry| {
+            validator.check(location, &entry)?;
+            each(location, entry)
         })?;
-        Ok(order.finish(self.position)?)
+        Ok(validator.finish(self.position)?)
     }
 }
 
-/// Gives each record of a batch to `each`.
+/// Calls `each` for every record of a batch.
 ///
 /// # Errors
 ///
-/// [`ReadError`] that names `source` when a record is unsound, or whatever `each` fails with.
-pub(crate) fn for_each_of_batch<E: From<ReadError>>(
+/// [`ReadError`] naming `source` if a record is corrupt, and any error returned by `each`.
+pub(crate) fn for_each_in_batch<E: From<ReadError>>(
     source: &Path,
     position: u64,
     batch: &Batch<'_>,
-    each: &mut impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+    each: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
 ) -> Result<(), E> {
     let summary = BatchSummary {
         header: batch.header,
@@ -225,7 +229,7 @@ pub(crate) fn for_each_of_batch<E: From<ReadError>>(
             position,
             error,
         })?;
-        let place = Place {
+        let location = RecordLocation {
             position,
             offset: record.offset,
             epoch: batch.header.epoch,
@@ -242,67 +246,67 @@ pub(crate) fn for_each_of_batch<E: From<ReadError>>(
             None => Entry::Data(record.value),
             Some(key) => Entry::Control(control(key)?),
         };
-        each(place, entry)?;
+        each(location, entry)?;
     }
     Ok(())
 }
 
-/// That a checkpoint's records begin with the header, end with the footer, and count from 0.
+/// A check that a snapshot starts with the header, ends with the footer, and has contiguous offsets from 0.
 #[derive(Debug)]
-pub(crate) struct CheckpointOrder {
+pub(crate) struct SnapshotValidator {
     source: PathBuf,
     seen: i64,
     ended: bool,
 }
 
-impl CheckpointOrder {
-    /// Nothing seen yet; errors will name `source`.
-    pub(crate) fn new(source: &Path) -> CheckpointOrder {
-        CheckpointOrder {
+impl SnapshotValidator {
+    /// Creates a validator whose errors name `source`.
+    pub(crate) fn new(source: &Path) -> SnapshotValidator {
+        SnapshotValidator {
             source: source.to_owned(),
             seen: 0,
             ended: false,
         }
     }
 
-    /// Takes the next record.
+    /// Validates the next record.
     ///
     /// # Errors
     ///
-    /// [`ReadError::Structure`] if it may not stand here.
-    pub(crate) fn check(&mut self, place: Place, entry: &Entry<'_>) -> Result<(), ReadError> {
+    /// [`ReadError::Structure`] if the record is out of order.
+    pub(crate) fn check(&mut self, location: RecordLocation, entry: &Entry<'_>) -> Result<(), ReadError> {
         let is_header = matches!(entry, Entry::Control(ControlRecord::SnapshotHeader(_)));
         if self.ended {
-            return Err(self.structure(place.position, "records follow the footer"));
+            return Err(self.structure_error(location.position, "records follow the footer"));
         }
         if is_header != (self.seen == 0) {
-            let problem = "the header is not the first record, and only there";
-            return Err(self.structure(place.position, problem));
+            let problem = "the header must be the first record and appear only once";
+            return Err(self.structure_error(location.position, problem));
         }
-        if place.offset != Offset(self.seen) {
-            return Err(self.structure(place.position, "offsets do not count from 0 without gaps"));
+        if location.offset != Offset(self.seen) {
+            return Err(self.structure_error(location.position, "offsets are not contiguous from 0"));
         }
         self.seen += 1;
         self.ended = matches!(entry, Entry::Control(ControlRecord::SnapshotFooter(_)));
         Ok(())
     }
 
-    /// Says that nothing follows; `position` is the end.
+    /// Validates the end of the snapshot, which is at byte `position`.
     ///
     /// # Errors
     ///
-    /// [`ReadError::Structure`] if the footer was not there.
+    /// [`ReadError::Structure`] if there was no footer.
     pub(crate) fn finish(&self, position: u64) -> Result<(), ReadError> {
         let problem =
-            "the footer is missing: the checkpoint is cut off; take it from another node or make it anew";
+            "the footer is missing, so the snapshot is truncated; copy it from another node or recreate it";
         if self.ended {
             Ok(())
         } else {
-            Err(self.structure(position, problem))
+            Err(self.structure_error(position, problem))
         }
     }
 
-    fn structure(&self, position: u64, problem: &'static str) -> ReadError {
+    fn structure_error(&self, position: u64, problem: &'static str) -> ReadError {
         ReadError::Structure {
             path: self.source.clone(),
             position,
@@ -317,7 +321,7 @@ enum FillError {
 }
 
 impl FillError {
-    fn at(self, path: &Path, position: u64) -> ReadError {
+    fn into_read_error(self, path: &Path, position: u64) -> ReadError {
         let path = path.to_owned();
         match self {
             FillError::Io(source) => ReadError::Io { path, source },

@@ -1,9 +1,10 @@
-//! `.lock`: how a running Kafka keeps a log directory to itself, seen and respected.
+//! The `.lock` file with which Kafka gets exclusive access to a log directory.
 //!
-//! Kafka holds a POSIX record lock over the whole file while it runs and removes the file when it stops. Whoever
-//! changes the directory must hold the same lock, so that Kafka cannot start in the middle.
+//! Kafka holds a POSIX record lock on the whole file while it runs and removes the file on shutdown. Any
+//! process that modifies the directory must hold the same lock, so that Kafka cannot start concurrently.
 //!
-//! Such locks belong to the process, and closing *any* handle of the file releases them: the file is opened here only.
+//! Record locks belong to the process, and closing *any* handle of the file releases them. Only this module
+//! may open the file.
 
 use std::fs::{self, File};
 use std::io;
@@ -12,27 +13,27 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 
-use super::atomic_file::{FileError, give_away};
+use super::atomic_file::{FileError, copy_owner};
 
-/// Kafka's name for it.
+/// File name that Kafka uses.
 const FILE_NAME: &str = ".lock";
 
-/// A log directory that nobody else uses as long as this exists.
+/// An exclusive lock on a log directory, released on drop.
 #[derive(Debug)]
-pub struct Lock {
-    /// The lock file, if it was not there before.
+pub struct DirLock {
+    /// Path of the lock file, or `None` if the file already existed.
     created: Option<PathBuf>,
-    // Closing it is what releases the lock.
+    // Closing the file releases the lock.
     _file: File,
 }
 
-impl Lock {
-    /// Locks a directory; `None` if a running Kafka has it.
+impl DirLock {
+    /// Locks a directory. Returns `None` if another process holds the lock.
     ///
     /// # Errors
     ///
-    /// [`FileError`] if the lock file cannot be made.
-    pub fn take(log_dir: &Path) -> Result<Option<Lock>, FileError> {
+    /// [`FileError`] if the lock file cannot be created.
+    pub fn try_acquire(log_dir: &Path) -> Result<Option<DirLock>, FileError> {
         let path = log_dir.join(FILE_NAME);
         let mut options = File::options();
         options.read(true).write(true);
@@ -41,34 +42,34 @@ impl Lock {
             file => (file, Some(path.clone())),
         };
         let file = file.map_err(FileError::at(&path, "open"))?;
-        // It stays behind if we are killed, and Kafka must be able to open it then.
-        give_away(&path, log_dir)?;
-        let free = try_lock(&file, FlockOperation::NonBlockingLockExclusive)
+        // The file remains if this process is killed, and Kafka must still be able to open it.
+        copy_owner(&path, log_dir)?;
+        let acquired = try_lock(&file, FlockOperation::NonBlockingLockExclusive)
             .map_err(FileError::at(&path, "lock"))?;
-        Ok(free.then_some(Lock { created, _file: file }))
+        Ok(acquired.then_some(DirLock { created, _file: file }))
     }
 
-    /// Whether a running Kafka has the directory, found out without changing anything.
+    /// Returns whether another process holds the lock, without modifying the directory.
     ///
     /// # Errors
     ///
-    /// [`FileError`] if the lock file is there and cannot be read.
+    /// [`FileError`] if the lock file exists but cannot be read.
     pub fn is_held(log_dir: &Path) -> Result<bool, FileError> {
         let path = log_dir.join(FILE_NAME);
         let file = match File::open(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
             file => file.map_err(FileError::at(&path, "open"))?,
         };
-        let free =
+        let acquired =
             try_lock(&file, FlockOperation::NonBlockingLockShared).map_err(FileError::at(&path, "lock"))?;
-        Ok(!free)
+        Ok(!acquired)
     }
 }
 
-impl Drop for Lock {
+impl Drop for DirLock {
     fn drop(&mut self) {
         if let Some(path) = &self.created {
-            // As Kafka does. A file that stays behind is harmless.
+            // Kafka removes the file too. A leftover file is harmless.
             drop(fs::remove_file(path));
         }
     }

@@ -1,56 +1,56 @@
-//! Reads a metadata log directory as its owner would at the next start: the newest checkpoint, then the log from its end.
+//! Reads a metadata log directory as a node does at startup: the latest snapshot, then the records after it.
 //!
 //! ```text
 //! <dir>/meta.properties
-//! <dir>/__cluster_metadata-0/<end offset>-<epoch>.checkpoint     the newest one counts
-//! <dir>/__cluster_metadata-0/<base offset>.log                   from the checkpoint's end offset on
+//! <dir>/__cluster_metadata-0/<end offset>-<epoch>.checkpoint     only the latest is read
+//! <dir>/__cluster_metadata-0/<base offset>.log                   read from the snapshot's end offset
 //! ```
 //!
-//! Nothing is changed. Whether the last records were committed, the directory itself does not tell.
+//! Access is read-only. The directory does not record whether the last records were committed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
-use super::batch_reader::{BatchFile, Entry, Place, ReadError};
+use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
 use super::file_names;
 use super::meta_properties::{MetaProperties, MetaPropertiesError};
 
-/// Why a directory is no metadata log.
+/// An error from opening a metadata log directory.
 #[derive(Debug, thiserror::Error)]
 pub enum LogDirError {
-    /// The system failed to list or read it.
+    /// The directory could not be listed or a file could not be read.
     #[error("{}: {source}", path.display())]
     Io {
         /// Directory or file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// There is neither checkpoint nor segment.
-    #[error("{}: holds no metadata log, neither a checkpoint nor a segment", path.display())]
+    /// The directory contains neither a snapshot nor a segment.
+    #[error("{}: no metadata log found (no snapshot and no segment)", path.display())]
     Empty {
         /// The directory.
         path: PathBuf,
     },
-    /// `meta.properties` can't be read.
+    /// `meta.properties` is invalid.
     #[error("{}: {source}", path.display())]
     Identity {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The parse error.
         source: MetaPropertiesError,
     },
 }
 
-/// A metadata log directory, listed.
+/// The files of a metadata log directory.
 #[derive(Clone, Debug)]
 pub struct LogDir {
-    checkpoint: Option<(OffsetAndEpoch, PathBuf)>,
-    /// By base offset.
+    snapshot: Option<(OffsetAndEpoch, PathBuf)>,
+    /// Sorted by base offset.
     segments: Vec<(Offset, PathBuf)>,
-    /// Identity of the directory, if it has one.
+    /// Contents of `meta.properties`, or `None` if the file does not exist.
     pub identity: Option<MetaProperties>,
 }
 
@@ -67,9 +67,9 @@ impl LogDir {
         } else {
             (path.parent(), path.to_owned())
         };
-        let identity = root.map(identity).transpose()?.flatten();
+        let identity = root.map(read_meta_properties).transpose()?.flatten();
         let mut log = LogDir {
-            checkpoint: None,
+            snapshot: None,
             segments: Vec::new(),
             identity,
         };
@@ -81,7 +81,7 @@ impl LogDir {
             log.add(entry.map_err(io)?.path());
         }
         log.segments.sort();
-        if log.checkpoint.is_none() && log.segments.is_empty() {
+        if log.snapshot.is_none() && log.segments.is_empty() {
             return Err(LogDirError::Empty {
                 path: path.to_owned(),
             });
@@ -95,64 +95,67 @@ impl LogDir {
         };
         if let Some(base) = file_names::parse_segment(name) {
             self.segments.push((base, path));
-        } else if let Some(id) = file_names::parse_checkpoint(name)
-            && self.checkpoint.as_ref().is_none_or(|(newest, _)| *newest < id)
+        } else if let Some(id) = file_names::parse_snapshot(name)
+            && self.snapshot.as_ref().is_none_or(|(latest, _)| *latest < id)
         {
-            self.checkpoint = Some((id, path));
+            self.snapshot = Some((id, path));
         }
     }
 
-    /// Files that [`LogDir::for_each`] reads, in order.
+    /// Returns the files that [`LogDir::for_each`] reads, in order.
     pub fn files(&self) -> impl Iterator<Item = &Path> {
-        let end = self.checkpoint.as_ref().map_or(Offset(0), |(id, _)| id.offset);
-        let checkpoint = self.checkpoint.iter().map(|(_, path)| path);
-        checkpoint
+        let end = self.snapshot.as_ref().map_or(Offset(0), |(id, _)| id.offset);
+        let snapshot = self.snapshot.iter().map(|(_, path)| path);
+        snapshot
             .chain(self.segments_from(end).iter().map(|(_, path)| path))
             .map(PathBuf::as_path)
     }
 
-    /// Gives every record in force to `each`, in order, and returns where the log ends.
+    /// Calls `each` for every record of the latest snapshot and of the log after it, in order. Returns the
+    /// log end offset and the last epoch.
     ///
     /// # Errors
     ///
-    /// [`ReadError`] when a file is damaged or cut off, or a part of the log is missing; or whatever `each` fails with.
+    /// [`ReadError`] if a file is corrupt or truncated or the log has a gap, and any error returned by
+    /// `each`.
     pub fn for_each<E: From<ReadError>>(
         &self,
-        mut each: impl FnMut(Place, Entry<'_>) -> Result<(), E>,
+        mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<OffsetAndEpoch, E> {
         let mut end = OffsetAndEpoch {
             epoch: Epoch(0),
             offset: Offset(0),
         };
-        if let Some((id, path)) = &self.checkpoint {
-            BatchFile::open(path)?.for_each_of_checkpoint(&mut each)?;
+        if let Some((id, path)) = &self.snapshot {
+            BatchFile::open(path)?.for_each_in_snapshot(&mut each)?;
             end = *id;
         }
         for (_, path) in self.segments_from(end.offset) {
-            BatchFile::open(path)?.for_each::<E>(|place, entry| {
-                if place.offset < end.offset {
+            BatchFile::open(path)?.for_each::<E>(|location, entry| {
+                if location.offset < end.offset {
                     return Ok(());
                 }
-                if place.offset > end.offset {
-                    let problem = "records before this one are missing: a segment was removed or cut off";
+                if location.offset > end.offset {
+                    let problem =
+                        "records are missing before this position: a segment was removed or truncated";
                     return Err(ReadError::Structure {
                         path: path.clone(),
-                        position: place.position,
+                        position: location.position,
                         problem,
                     }
                     .into());
                 }
                 end = OffsetAndEpoch {
-                    epoch: place.epoch,
+                    epoch: location.epoch,
                     offset: Offset(end.offset.0 + 1),
                 };
-                each(place, entry)
+                each(location, entry)
             })?;
         }
         Ok(end)
     }
 
-    /// Segments that hold anything from this offset on: all but those followed by one that begins at or before it.
+    /// Returns the segments that may contain records at or after `offset`.
     fn segments_from(&self, offset: Offset) -> &[(Offset, PathBuf)] {
         let first = self
             .segments
@@ -162,7 +165,7 @@ impl LogDir {
     }
 }
 
-fn identity(root: &Path) -> Result<Option<MetaProperties>, LogDirError> {
+fn read_meta_properties(root: &Path) -> Result<Option<MetaProperties>, LogDirError> {
     let path = root.join(file_names::META_PROPERTIES);
     match fs::read(&path) {
         Ok(content) => {
@@ -182,9 +185,9 @@ mod tests {
     use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 
     use super::*;
-    use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+    use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
-    /// A log directory with these files.
+    /// Creates a log directory that contains `files`.
     fn directory(files: &[(String, Vec<u8>)]) -> tempfile::TempDir {
         let root = tempfile::tempdir().unwrap();
         let partition = root.path().join(file_names::METADATA_PARTITION);
@@ -195,7 +198,7 @@ mod tests {
         root
     }
 
-    /// A segment of one batch with a record for each offset, whose value is the offset's text.
+    /// Builds a segment of one batch in which each record's value is its offset as text.
     fn segment(offsets: std::ops::Range<i64>, epoch: i32) -> (String, Vec<u8>) {
         let base_offset = Offset(offsets.start);
         let mut batch = BatchBuilder::default();
@@ -210,18 +213,18 @@ mod tests {
         (file_names::segment(base_offset), batch.finish(header))
     }
 
-    fn checkpoint(end: i64, epoch: i32, value: &str) -> (String, Vec<u8>) {
-        let header = CheckpointHeader {
+    fn snapshot(end: i64, epoch: i32, value: &str) -> (String, Vec<u8>) {
+        let header = SnapshotMetadata {
             epoch: Epoch(epoch),
             timestamp: Timestamp(0),
             last_contained_log_timestamp: Timestamp(0),
             voters: None,
         };
-        let mut writer = CheckpointWriter::new(Vec::new(), header).unwrap();
+        let mut writer = SnapshotWriter::new(Vec::new(), header).unwrap();
         writer.push(value.as_bytes()).unwrap();
         let (_, bytes) = writer.finish().unwrap();
         (
-            file_names::checkpoint(OffsetAndEpoch {
+            file_names::snapshot(OffsetAndEpoch {
                 offset: Offset(end),
                 epoch: Epoch(epoch),
             }),
@@ -250,33 +253,33 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_checkpoint_stands_for_what_comes_before_its_end() {
+    fn latest_snapshot_replaces_records_before_its_end_offset() {
         let files = [
-            checkpoint(2, 1, "old"),
-            checkpoint(4, 2, "new"),
+            snapshot(2, 1, "old"),
+            snapshot(4, 2, "new"),
             segment(0..3, 1),
             segment(3..6, 2),
             segment(6..7, 3),
         ];
-        let (values, at) = read(&files).unwrap();
-        assert_eq!((values.join(" "), at), ("new 4 5 6".to_owned(), end(7, 3)));
+        let (values, log_end) = read(&files).unwrap();
+        assert_eq!((values.join(" "), log_end), ("new 4 5 6".to_owned(), end(7, 3)));
     }
 
     #[test]
-    fn a_log_without_checkpoint_is_read_from_its_start_and_a_checkpoint_alone_is_a_log() {
+    fn reads_log_with_only_segments_or_only_a_snapshot() {
         assert_eq!(read(&[segment(0..2, 1)]).unwrap().1, end(2, 1));
         assert_eq!(
-            read(&[checkpoint(9, 4, "all")]).unwrap(),
+            read(&[snapshot(9, 4, "all")]).unwrap(),
             (vec!["all".to_owned()], end(9, 4))
         );
     }
 
     #[test]
-    fn a_gap_is_an_error_that_names_the_segment_behind_it() {
+    fn gap_error_names_the_following_segment() {
         for files in [
             vec![segment(0..2, 1), segment(3..4, 1)],
             vec![segment(3..4, 1)],
-            vec![checkpoint(2, 1, "old"), segment(3..4, 1)],
+            vec![snapshot(2, 1, "old"), segment(3..4, 1)],
         ] {
             let error = read(&files).unwrap_err().to_string();
             assert!(
@@ -287,14 +290,14 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_is_cut_off_is_an_error() {
+    fn truncated_segment_is_an_error() {
         let (name, mut bytes) = segment(0..2, 1);
         bytes.pop();
         assert!(matches!(read(&[(name, bytes)]), Err(ReadError::Batch { .. })));
     }
 
     #[test]
-    fn a_directory_without_log_is_refused() {
+    fn directory_without_log_is_rejected() {
         let root = directory(&[("quorum-state".to_owned(), b"{}".to_vec())]);
         assert!(matches!(
             LogDir::open(root.path()),

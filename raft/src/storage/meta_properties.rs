@@ -1,4 +1,4 @@
-//! `meta.properties`: whose a log directory is.
+//! `meta.properties`: the node and cluster that a log directory belongs to.
 //!
 //! | | version 0 (ZooKeeper mode) | version 1 (KRaft mode) |
 //! |---|---|---|
@@ -27,19 +27,19 @@ pub struct MetaProperties {
     pub directory_id: Option<Uuid>,
 }
 
-/// Far more than any such file has; what a longer one holds is never looked at.
+/// Maximum file size, far above that of any valid file. Larger files are not parsed.
 const CONTENT_BYTES_MAX: usize = 8 * 1024;
 
-/// Why a text is no `meta.properties`.
+/// An error from parsing `meta.properties`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MetaPropertiesError {
-    /// Not the format of Java's properties.
+    /// The content is not a Java properties file.
     #[error(transparent)]
     Syntax(#[from] PropertiesError),
-    /// No such file is that long.
-    #[error("{0} bytes are too many for this file")]
+    /// The file exceeds the size limit.
+    #[error("file is too large ({0} bytes)")]
     TooLong(usize),
-    /// A value is not what its key asks for.
+    /// A key has an invalid value.
     #[error("{key}={value:?} is not valid")]
     Value {
         /// The key.
@@ -50,11 +50,11 @@ pub enum MetaPropertiesError {
 }
 
 impl MetaProperties {
-    /// Reads the file's content.
+    /// Parses the content of the file.
     ///
     /// # Errors
     ///
-    /// [`MetaPropertiesError`] when it is not a properties file, or a value is not valid.
+    /// [`MetaPropertiesError`] if it is not a properties file or a value is invalid.
     pub fn decode(content: &[u8]) -> Result<MetaProperties, MetaPropertiesError> {
         if content.len() > CONTENT_BYTES_MAX {
             return Err(MetaPropertiesError::TooLong(content.len()));
@@ -70,11 +70,11 @@ impl MetaProperties {
         })
     }
 
-    /// The file's content. No comment, no date: the same identity gives the same bytes.
+    /// Serializes the properties. Omits Java's date comment, so the output is deterministic.
     pub fn encode(&self) -> String {
         let mut text = String::new();
         let mut line = |key: &str, value: &dyn std::fmt::Display| {
-            writeln!(text, "{key}={}", escape(&value.to_string())).expect("writing to a string");
+            writeln!(text, "{key}={}", escape(&value.to_string())).expect("writing to a String cannot fail");
         };
         line("version", &self.version);
         if let Some(cluster_id) = &self.cluster_id {
@@ -111,32 +111,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_zookeeper_mode_file_is_version_0_with_a_broker_id() {
-        let read =
+    fn zk_mode_file_is_version_0_with_broker_id() {
+        let decoded =
             MetaProperties::decode(b"#\n#Mon Jan 01\ncluster.id=abc\nversion=0\nbroker.id=4\n").unwrap();
         assert_eq!(
-            (read.version, read.node_id, read.directory_id),
+            (decoded.version, decoded.node_id, decoded.directory_id),
             (0, Some(NodeId(4)), None)
         );
     }
 
     #[test]
-    fn a_file_of_very_old_brokers_has_nothing_but_the_broker_id() {
-        let read = MetaProperties::decode(b"broker.id=4\n").unwrap();
+    fn file_with_only_broker_id_is_accepted() {
+        let decoded = MetaProperties::decode(b"broker.id=4\n").unwrap();
         assert_eq!(
-            (read.version, read.node_id, read.cluster_id),
+            (decoded.version, decoded.node_id, decoded.cluster_id),
             (0, Some(NodeId(4)), None)
         );
     }
 
     #[test]
-    fn a_node_id_that_is_no_number_is_an_error() {
+    fn non_numeric_node_id_is_rejected() {
         let error = MetaProperties::decode(b"version=1\nnode.id=x\n").unwrap_err();
         assert_eq!(error.to_string(), "node.id=\"x\" is not valid");
     }
 
     #[test]
-    fn a_file_that_is_far_too_long_is_an_error() {
+    fn oversized_file_is_rejected() {
         let long = vec![b'#'; 8 * 1024 + 1];
         assert_eq!(
             MetaProperties::decode(&long),
@@ -146,7 +146,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_was_written_is_read_back(
+        fn encode_decode_round_trips(
             version in 0..2, node in 0..i32::MAX, cluster_id in "[ -~é日\\t]{1,30}", directory: u128
         ) {
             prop_assume!(cluster_id.trim() == cluster_id);
@@ -160,8 +160,8 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_properties_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-            let _read = MetaProperties::decode(&bytes);
+        fn decode_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+            let _decoded = MetaProperties::decode(&bytes);
         }
     }
 }

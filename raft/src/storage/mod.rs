@@ -10,4 +10,4 @@ pub mod private;
 pub mod quorum_state;
 pub mod snapshot_writer;
 
-pub use dir_lock::Lock;
+pub use dir_lock::DirLock;

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use rustix::fs::OFlags;
 
-use super::atomic_file::{FileError, give_away};
+use super::atomic_file::{FileError, copy_owner};
 
 const FILE_MODE: u32 = 0o600;
 const DIRECTORY_MODE: u32 = 0o700;
@@ -23,7 +23,8 @@ pub fn create_file(path: &Path) -> Result<File, FileError> {
     open_file(path, OpenOptions::new().write(true).create_new(true))
 }
 
-/// Opens a file with `options` that may create it, and sets its mode to 0600. Does not follow a symbolic link.
+/// Opens a file with `options` that may create it, and sets its mode to 0600. Does not follow a symbolic
+/// link.
 pub(crate) fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, FileError> {
     let options = options
         .mode(FILE_MODE)
@@ -35,7 +36,8 @@ pub(crate) fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, 
 
 /// Creates a directory with mode 0700. Fails if the path exists.
 ///
-/// Missing parents get the default mode and the owner of their own parent, so that the owner of the nearest existing
+/// Missing parents get the default mode and the owner of their own parent, so that the owner of the nearest
+/// existing
 /// directory can reach the new one.
 ///
 /// # Errors
@@ -68,7 +70,7 @@ fn create_parents(path: &Path) -> Result<(), FileError> {
 ///
 /// [`FileError`].
 pub fn give_to_parent_owner(path: &Path) -> Result<(), FileError> {
-    give_away(path, super::atomic_file::parent(path))
+    copy_owner(path, super::atomic_file::parent(path))
 }
 
 /// Sets the mode, which differs if the umask removed bits or the file existed before.

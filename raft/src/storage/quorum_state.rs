@@ -1,8 +1,8 @@
-//! `quorum-state`: what a node knows of the election, one line of JSON.
+//! `quorum-state`: a node's persisted election state, as one line of JSON.
 //!
-//! Version 0 belongs to static voters and lists them; version 1 belongs to voters that the log lists (KIP-853).
-//! All keys of a version must be there; Kafka 3.8 and newer do not start otherwise. A JVM reads the first line only,
-//! so a second one that repeats it can tell a state that was damaged from one that was written.
+//! Version 0 is used by static quorums and lists the voters. Version 1 is used when the voters are stored in
+//! the log (KIP-853). Kafka 3.8 and later fail to start if a key of the version is missing. Apache Kafka
+//! reads only the first line, so the line is written twice to detect corruption.
 //!
 //! Source: `QuorumStateData.json`, Kafka 3.9.
 
@@ -12,73 +12,73 @@ use serde_json::{Value, json};
 /// Content of a `quorum-state` file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumState {
-    /// Epoch the node is in.
+    /// The node's current epoch.
     pub leader_epoch: Epoch,
     /// Leader of that epoch, if known.
     pub leader: Option<NodeId>,
-    /// Candidate that it voted for in that epoch.
+    /// Candidate that the node voted for in that epoch.
     pub voted: Option<NodeId>,
-    /// Which version the file is of, with what only that version has.
-    pub form: Form,
+    /// File version and the fields specific to it.
+    pub form: QuorumStateFormat,
 }
 
 /// The two versions of the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Form {
+pub enum QuorumStateFormat {
     /// Version 0.
     StaticVoters(
-        /// Ids of the configured voters; may be empty for "not recorded".
+        /// Ids of the configured voters; empty if they were not recorded.
         Vec<NodeId>,
     ),
     /// Version 1.
     DynamicVoters {
-        /// Directory of the candidate voted for, zero for none.
+        /// Directory id of the candidate voted for; zero if there is none.
         voted_directory: Uuid,
     },
 }
 
-/// Far more than any such file has; what a longer one holds is never looked at.
+/// Maximum file size, far above that of any valid file. Larger files are not parsed.
 const CONTENT_BYTES_MAX: usize = 16 * 1024;
 
-/// Why a text is no `quorum-state`.
+/// An error from parsing `quorum-state`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QuorumStateError {
-    /// No such file is that long.
-    #[error("{0} bytes are too many for this file")]
+    /// The file exceeds the size limit.
+    #[error("file is too large ({0} bytes)")]
     TooLong(usize),
-    /// The second line does not repeat the first.
-    #[error("its two lines differ: the file is damaged")]
+    /// The second line differs from the first.
+    #[error("file is corrupt: its two lines differ")]
     LinesDiffer,
-    /// Not JSON.
-    #[error("not one line of JSON: {0}")]
+    /// The first line is not valid JSON.
+    #[error("invalid JSON: {0}")]
     Syntax(String),
     /// A key is missing or its value is not valid.
-    #[error("{0} is missing or not valid")]
+    #[error("{0} is missing or invalid")]
     Key(&'static str),
-    /// A version that is not known.
-    #[error("data_version {0} is unknown (known: 0, 1)")]
+    /// The `data_version` is not supported.
+    #[error("unsupported data_version {0} (supported: 0, 1)")]
     Version(i64),
 }
 
 impl QuorumState {
-    /// Reads the file's content.
+    /// Parses the content of the file.
     ///
     /// # Errors
     ///
-    /// [`QuorumStateError`] when it is not such a file.
+    /// [`QuorumStateError`] if the content is malformed.
     pub fn decode(content: &str) -> Result<QuorumState, QuorumStateError> {
         if content.len() > CONTENT_BYTES_MAX {
             return Err(QuorumStateError::TooLong(content.len()));
         }
-        let (line, again) = content.split_once('\n').unwrap_or((content, ""));
-        if !again.is_empty() && again.trim_end() != line.trim_end() {
+        let (line, second_line) = content.split_once('\n').unwrap_or((content, ""));
+        if !second_line.is_empty() && second_line.trim_end() != line.trim_end() {
             return Err(QuorumStateError::LinesDiffer);
         }
         let value: Value =
             serde_json::from_str(line).map_err(|error| QuorumStateError::Syntax(error.to_string()))?;
         let form = match value["data_version"].as_i64() {
-            Some(0) => Form::StaticVoters(voters(&value["currentVoters"])?),
-            Some(1) => Form::DynamicVoters {
+            Some(0) => QuorumStateFormat::StaticVoters(voters(&value["currentVoters"])?),
+            Some(1) => QuorumStateFormat::DynamicVoters {
                 voted_directory: value["votedDirectoryId"]
                     .as_str()
                     .and_then(|text| text.parse().ok())
@@ -95,26 +95,26 @@ impl QuorumState {
         })
     }
 
-    /// The file's content with a second line that repeats the first: what is damaged of it [`QuorumState::decode`]
-    /// notices, so that no vote is forgotten or taken for another.
+    /// Serializes the state as two identical lines, so that [`QuorumState::decode`] detects corruption that
+    /// would lose or change a vote.
     pub fn encode_twice(&self) -> String {
         format!("{}\n", self.encode()).repeat(2)
     }
 
-    /// The file's content, without an end of line, as a JVM writes it.
+    /// Serializes the state as Apache Kafka does: one line with no trailing newline.
     pub fn encode(&self) -> String {
         let leader = self.leader.unwrap_or(NodeId(-1));
         let voted = self.voted.unwrap_or(NodeId(-1));
         let epoch = self.leader_epoch;
         match &self.form {
-            Form::StaticVoters(voters) => {
+            QuorumStateFormat::StaticVoters(voters) => {
                 let voters: Vec<Value> = voters.iter().map(|voter| json!({ "voterId": voter })).collect();
                 let voters = Value::from(voters);
                 format!(
                     r#"{{"clusterId":"","leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"appliedOffset":0,"currentVoters":{voters},"data_version":0}}"#
                 )
             }
-            Form::DynamicVoters { voted_directory } => format!(
+            QuorumStateFormat::DynamicVoters { voted_directory } => format!(
                 r#"{{"leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"votedDirectoryId":"{voted_directory}","data_version":1}}"#
             ),
         }
@@ -151,15 +151,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_versions_are_the_jvms_text() {
+    fn both_versions_match_apache_kafka() {
         for (text, form) in [
             (
                 r#"{"clusterId":"","leaderId":-1,"leaderEpoch":1,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":3000}],"data_version":0}"#,
-                Form::StaticVoters(vec![NodeId(3000)]),
+                QuorumStateFormat::StaticVoters(vec![NodeId(3000)]),
             ),
             (
                 r#"{"leaderId":-1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#,
-                Form::DynamicVoters {
+                QuorumStateFormat::DynamicVoters {
                     voted_directory: Uuid::ZERO,
                 },
             ),
@@ -176,12 +176,12 @@ mod tests {
     }
 
     #[test]
-    fn a_second_line_must_repeat_the_first() {
+    fn second_line_must_match_first() {
         let state = QuorumState {
             leader_epoch: Epoch(7),
             leader: Some(NodeId(2)),
             voted: None,
-            form: Form::StaticVoters(vec![NodeId(1), NodeId(2)]),
+            form: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2)]),
         };
         let twice = state.encode_twice();
         assert_eq!(QuorumState::decode(&twice), Ok(state));
@@ -190,22 +190,22 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_key_is_named() {
+    fn error_names_missing_key() {
         let text =
             r#"{"leaderId":-1,"leaderEpoch":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#;
         assert_eq!(QuorumState::decode(text), Err(QuorumStateError::Key("votedId")));
     }
 
     #[test]
-    fn a_file_that_is_far_too_long_is_an_error() {
+    fn oversized_file_is_rejected() {
         let long = " ".repeat(16 * 1024 + 1);
         assert_eq!(QuorumState::decode(&long), Err(QuorumStateError::TooLong(16_385)));
     }
 
     proptest! {
         #[test]
-        fn any_text_is_a_state_or_an_error(text in "\\PC{0,100}") {
-            let _read = QuorumState::decode(&text);
+        fn decode_never_panics(text in "\\PC{0,100}") {
+            let _decoded = QuorumState::decode(&text);
         }
     }
 }

@@ -1,16 +1,16 @@
-//! Checkpoints: snapshots of the metadata log, and `bootstrap.checkpoint`, which has the same form.
+//! Writes metadata snapshots and `bootstrap.checkpoint`, which has the same format.
 //!
 //! ```text
-//! control batch   SnapshotHeader [KRaftVersion Voters]     offsets count from 0 through the whole file
+//! control batch   SnapshotHeader [KRaftVersion Voters]     offsets start at 0 and are contiguous
 //! data batch      records
 //! …
 //! control batch   SnapshotFooter
 //! ```
 //!
-//! A checkpoint named `<end offset>-<epoch>` stands for every record below the end offset. Each batch bears the
-//! epoch. Kafka itself does not insist on the footer; our reader does.
+//! A snapshot named `<end offset>-<epoch>` covers every record below the end offset. Each batch carries the
+//! epoch. Apache Kafka does not require the footer, but this crate's reader does.
 //!
-//! Source: KIP-630, KIP-853. Compared with what JVM writers emit in the tests.
+//! Source: KIP-630, KIP-853. The tests compare the output with Apache Kafka's.
 
 use std::io::{self, Write};
 
@@ -20,28 +20,28 @@ use kraft_bridge_protocol::control::{
 };
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
 
-/// Records in one batch, as a JVM's snapshot writer has them.
+/// Maximum number of records per batch, as in Apache Kafka's snapshot writer.
 const BATCH_RECORDS_MAX: usize = 1024;
-/// A batch is closed once it is this long; one record more can't reach Kafka's limit of 8 MiB, because no record
-/// is as long as half of it.
-const BATCH_BYTES_ENOUGH: usize = 1024 * 1024;
+/// Size at which a batch is closed. The last record cannot push it over Kafka's 8 MiB limit, because a record
+/// is limited to half of that.
+const BATCH_BYTES_TARGET: usize = 1024 * 1024;
 
-/// What a checkpoint says besides its records.
+/// The contents of a snapshot other than its data records.
 #[derive(Clone, Debug)]
-pub struct CheckpointHeader {
-    /// Epoch of the last record it stands for; 0 in a bootstrap checkpoint.
+pub struct SnapshotMetadata {
+    /// Epoch of the last record covered; 0 in a bootstrap snapshot.
     pub epoch: Epoch,
-    /// When it was written, as each batch tells.
+    /// Creation time, written into every batch header.
     pub timestamp: Timestamp,
-    /// Timestamp of the last record it stands for; 0 in a bootstrap checkpoint.
+    /// Timestamp of the last record covered; 0 in a bootstrap snapshot.
     pub last_contained_log_timestamp: Timestamp,
-    /// The voter set, if it is kept in the log (`kraft.version` 1).
+    /// The voter set with `kraft.version` 1; `None` for a static quorum.
     pub voters: Option<Vec<Voter>>,
 }
 
-/// Writes a checkpoint record by record; memory stays at one batch.
+/// A streaming snapshot writer that buffers at most one batch.
 #[derive(Debug)]
-pub struct CheckpointWriter<W: Write> {
+pub struct SnapshotWriter<W: Write> {
     out: W,
     epoch: Epoch,
     timestamp: Timestamp,
@@ -50,21 +50,21 @@ pub struct CheckpointWriter<W: Write> {
     records: u64,
 }
 
-impl<W: Write> CheckpointWriter<W> {
-    /// Begins a checkpoint.
+impl<W: Write> SnapshotWriter<W> {
+    /// Creates a writer and writes the snapshot header.
     ///
     /// # Errors
     ///
-    /// When `out` cannot be written. The other methods fail alike.
-    pub fn new(out: W, header: CheckpointHeader) -> io::Result<CheckpointWriter<W>> {
-        let CheckpointHeader {
+    /// Fails if writing to `out` fails.
+    pub fn new(out: W, header: SnapshotMetadata) -> io::Result<SnapshotWriter<W>> {
+        let SnapshotMetadata {
             epoch,
             timestamp,
             last_contained_log_timestamp,
             voters,
         } = header;
         let batch = BatchBuilder::default();
-        let mut writer = CheckpointWriter {
+        let mut writer = SnapshotWriter {
             out,
             epoch,
             timestamp,
@@ -86,7 +86,7 @@ impl<W: Write> CheckpointWriter<W> {
                 ..Default::default()
             }));
         }
-        writer.control_batch(&first)?;
+        writer.write_control_batch(&first)?;
         Ok(writer)
     }
 
@@ -94,38 +94,35 @@ impl<W: Write> CheckpointWriter<W> {
     ///
     /// # Errors
     ///
-    /// When the checkpoint cannot be written, or the record is too long for any batch.
+    /// Fails if the write fails or the record is too large for a batch.
     pub fn push(&mut self, value: &[u8]) -> io::Result<()> {
         if value.len() > kraft_bridge_protocol::batch::BATCH_BYTES_MAX / 2 {
-            let problem = format!(
-                "a record of {} bytes does not fit into a batch of the log",
-                value.len()
-            );
+            let problem = format!("a record of {} bytes is too large for a batch", value.len());
             return Err(io::Error::new(io::ErrorKind::InvalidInput, problem));
         }
         self.batch.push(None, value);
         self.records += 1;
-        if self.batch.count() == BATCH_RECORDS_MAX || self.batch.length() >= BATCH_BYTES_ENOUGH {
+        if self.batch.count() == BATCH_RECORDS_MAX || self.batch.length() >= BATCH_BYTES_TARGET {
             self.flush_batch(false)?;
         }
         Ok(())
     }
 
-    /// Ends the checkpoint; returns the number of data records and where it was written to.
+    /// Writes the footer and returns the number of data records and the underlying writer.
     ///
     /// # Errors
     ///
-    /// When the checkpoint cannot be written.
+    /// Fails if the write fails.
     pub fn finish(mut self) -> io::Result<(u64, W)> {
         if self.batch.count() > 0 {
             self.flush_batch(false)?;
         }
-        self.control_batch(&[ControlRecord::SnapshotFooter(SnapshotFooter::default())])?;
+        self.write_control_batch(&[ControlRecord::SnapshotFooter(SnapshotFooter::default())])?;
         self.out.flush()?;
         Ok((self.records, self.out))
     }
 
-    fn control_batch(&mut self, records: &[ControlRecord]) -> io::Result<()> {
+    fn write_control_batch(&mut self, records: &[ControlRecord]) -> io::Result<()> {
         for record in records {
             let (key, value) = record.encode();
             self.batch.push(Some(&key), &value);

@@ -1,4 +1,4 @@
-//! A real directory that counts its steps, and stops for good before, in the middle of or after a chosen one.
+//! A real directory that counts its operations and blocks before, during or after a chosen one.
 
 use std::fmt;
 use std::io::{self, Write};
@@ -8,37 +8,37 @@ use std::sync::{Arc, Mutex};
 use kraft_bridge_raft::log::{Directory, Disk, DiskFile};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
-/// Where in a step the process ends.
+/// The point within a step at which the process is killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Moment {
     Before,
-    /// Half of a write is done.
+    /// After half of a write.
     Half,
     After,
 }
 
 impl Moment {
-    /// Those that a step of this kind has.
-    pub(crate) fn of(kind: Kind) -> &'static [Moment] {
+    /// Returns the moments that apply to a step of this kind.
+    pub(crate) fn for_kind(kind: StepKind) -> &'static [Moment] {
         match kind {
-            Kind::Write => &[Moment::Before, Moment::Half, Moment::After],
+            StepKind::Write => &[Moment::Before, Moment::Half, Moment::After],
             _ => &[Moment::Before, Moment::After],
         }
     }
 }
 
-/// A step and where in it the process ends.
+/// The step and moment at which the process is killed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Death {
+pub(crate) struct KillPoint {
     pub(crate) step: usize,
     pub(crate) moment: Moment,
 }
 
-/// What a step does.
+/// The kind of a disk operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum StepKind {
     Write,
-    Cut,
+    Truncate,
     SyncFile,
     Create,
     Rename,
@@ -46,30 +46,30 @@ pub(crate) enum Kind {
     SyncDirectory,
 }
 
-/// Steps so far, and the one to die at.
+/// The steps so far, and the kill point.
 #[derive(Debug)]
 struct Steps {
-    taken: Mutex<Vec<Kind>>,
-    death: Option<Death>,
+    executed: Mutex<Vec<StepKind>>,
+    kill_point: Option<KillPoint>,
 }
 
 impl Steps {
-    /// Takes a step; `half` does half of it.
-    fn take<T>(
+    /// Runs a step, or blocks at the kill point. `half` performs half of the step.
+    fn run<T>(
         &self,
-        kind: Kind,
+        kind: StepKind,
         half: impl FnOnce() -> Result<(), FileError>,
         step: impl FnOnce() -> Result<T, FileError>,
     ) -> Result<T, FileError> {
         let number = {
-            let mut taken = self.taken.lock().unwrap();
-            taken.push(kind);
-            taken.len() - 1
+            let mut executed = self.executed.lock().unwrap();
+            executed.push(kind);
+            executed.len() - 1
         };
         let moment = self
-            .death
-            .filter(|death| death.step == number)
-            .map(|death| death.moment);
+            .kill_point
+            .filter(|kill_point| kill_point.step == number)
+            .map(|kill_point| kill_point.moment);
         match moment {
             None => step(),
             Some(Moment::Before) => wait_for_sigkill(),
@@ -84,27 +84,31 @@ impl Steps {
         }
     }
 
-    /// A step that has no half.
-    fn take_whole<T>(&self, kind: Kind, step: impl FnOnce() -> Result<T, FileError>) -> Result<T, FileError> {
-        self.take(kind, || Ok(()), step)
+    /// Runs a step that cannot be partially done.
+    fn run_atomic<T>(
+        &self,
+        kind: StepKind,
+        step: impl FnOnce() -> Result<T, FileError>,
+    ) -> Result<T, FileError> {
+        self.run(kind, || Ok(()), step)
     }
 }
 
-/// Tells the parent that the moment has come; it sends SIGKILL.
+/// Signals the parent and blocks until it sends SIGKILL.
 fn wait_for_sigkill() -> ! {
-    tell("now");
+    notify_parent("now");
     loop {
         std::thread::park();
     }
 }
 
-/// Writes a line for the parent.
-pub(crate) fn tell(line: impl fmt::Display) {
+/// Writes a line to the parent.
+pub(crate) fn notify_parent(line: impl fmt::Display) {
     let mut out = io::stderr().lock();
-    writeln!(out, "{}{line}", super::PREFIX).expect("the parent reads");
+    writeln!(out, "{}{line}", super::PREFIX).expect("the parent reads stderr");
 }
 
-/// The directory.
+/// A [`Directory`] that counts its operations.
 #[derive(Debug)]
 pub(crate) struct CountedDisk {
     directory: Directory,
@@ -112,17 +116,17 @@ pub(crate) struct CountedDisk {
 }
 
 impl CountedDisk {
-    pub(crate) fn open(path: &Path, death: Option<Death>) -> CountedDisk {
-        let taken = Mutex::new(Vec::new());
+    pub(crate) fn open(path: &Path, kill_point: Option<KillPoint>) -> CountedDisk {
+        let executed = Mutex::new(Vec::new());
         CountedDisk {
             directory: Directory::open(path).unwrap(),
-            steps: Arc::new(Steps { taken, death }),
+            steps: Arc::new(Steps { executed, kill_point }),
         }
     }
 
-    /// The steps so far.
-    pub(crate) fn steps(&self) -> Vec<Kind> {
-        self.steps.taken.lock().unwrap().clone()
+    /// Returns the steps so far.
+    pub(crate) fn steps(&self) -> Vec<StepKind> {
+        self.steps.executed.lock().unwrap().clone()
     }
 
     fn counted(&self, file: Arc<dyn DiskFile>) -> Arc<dyn DiskFile> {
@@ -143,7 +147,7 @@ impl Disk for CountedDisk {
     fn create(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
         let file = self
             .steps
-            .take_whole(Kind::Create, || self.directory.create(name))?;
+            .run_atomic(StepKind::Create, || self.directory.create(name))?;
         Ok(self.counted(file))
     }
 
@@ -153,17 +157,17 @@ impl Disk for CountedDisk {
 
     fn rename(&self, from: &str, to: &str) -> Result<(), FileError> {
         self.steps
-            .take_whole(Kind::Rename, || self.directory.rename(from, to))
+            .run_atomic(StepKind::Rename, || self.directory.rename(from, to))
     }
 
     fn remove(&self, name: &str) -> Result<(), FileError> {
         self.steps
-            .take_whole(Kind::Remove, || self.directory.remove(name))
+            .run_atomic(StepKind::Remove, || self.directory.remove(name))
     }
 
     fn sync(&self) -> Result<(), FileError> {
         self.steps
-            .take_whole(Kind::SyncDirectory, || self.directory.sync())
+            .run_atomic(StepKind::SyncDirectory, || self.directory.sync())
     }
 }
 
@@ -185,7 +189,7 @@ impl DiskFile for CountedFile {
     fn write_at(&self, position: u64, bytes: &[u8]) -> Result<(), FileError> {
         let half = || self.file.write_at(position, &bytes[..bytes.len() / 2]);
         self.steps
-            .take(Kind::Write, half, || self.file.write_at(position, bytes))
+            .run(StepKind::Write, half, || self.file.write_at(position, bytes))
     }
 
     fn allocate(&self, position: u64, bytes: u64) {
@@ -193,10 +197,11 @@ impl DiskFile for CountedFile {
     }
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
-        self.steps.take_whole(Kind::Cut, || self.file.truncate(length))
+        self.steps
+            .run_atomic(StepKind::Truncate, || self.file.truncate(length))
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        self.steps.take_whole(Kind::SyncFile, || self.file.sync())
+        self.steps.run_atomic(StepKind::SyncFile, || self.file.sync())
     }
 }

@@ -1,4 +1,4 @@
-//! What a node does to its log, one act after the other; each gives the same bytes whenever it is done.
+//! A deterministic sequence of log operations: each action always writes the same bytes.
 
 use std::fs;
 use std::io::Write;
@@ -9,10 +9,10 @@ use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
 use kraft_bridge_raft::log::{Disk, Log, LogConfig};
 use kraft_bridge_raft::storage::file_names;
-use kraft_bridge_raft::storage::quorum_state::{Form, QuorumState};
-use kraft_bridge_raft::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+use kraft_bridge_raft::storage::quorum_state::{QuorumState, QuorumStateFormat};
+use kraft_bridge_raft::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
-/// Segments of three batches.
+/// A configuration with three batches per segment.
 const CONFIG: LogConfig = LogConfig {
     segment_bytes: 320,
     segment_ms: 1_000_000,
@@ -20,32 +20,32 @@ const CONFIG: LogConfig = LogConfig {
     retention_ms: 1_000_000,
 };
 
-/// One act.
+/// One action of the workload.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Act {
-    /// Reaches an epoch and votes for a candidate.
+pub(crate) enum Action {
+    /// Persists a vote: epoch and candidate.
     Vote(i32, i32),
-    /// Appends as many batches of one record, each with one write.
+    /// Appends single-record batches with one write each: epoch and count.
     Lead(i32, usize),
-    /// Appends as many batches at once, as a leader sends them.
+    /// Appends fetched batches in one call: epoch and count.
     Follow(i32, usize),
     Flush,
     Truncate(i64),
     Commit(i64),
-    /// Makes a checkpoint of its own, long enough for several writes.
-    Checkpoint(i64, i32),
+    /// Writes a local snapshot that is large enough to need several writes.
+    Snapshot(i64, i32),
     Clean,
-    /// Takes over a checkpoint that a leader sent.
-    Replace(i64, i32),
-    /// Is killed in the middle of an append and of a checkpoint, and starts again.
+    /// Installs a snapshot fetched from a leader.
+    InstallSnapshot(i64, i32),
+    /// Simulates a crash during an append and a snapshot, and reopens the log.
     Restart,
     Close,
 }
 
-use Act::{Checkpoint, Clean, Close, Commit, Flush, Follow, Lead, Replace, Restart, Truncate, Vote};
+use Action::{Clean, Close, Commit, Flush, Follow, InstallSnapshot, Lead, Restart, Snapshot, Truncate, Vote};
 
-/// Everything that changes a log, and most of it across segments.
-pub(crate) const ACTS: [Act; 25] = [
+/// Every kind of log change, mostly across segment boundaries.
+pub(crate) const ACTIONS: [Action; 25] = [
     Vote(1, 1),
     Lead(1, 4),
     Flush,
@@ -58,38 +58,38 @@ pub(crate) const ACTS: [Act; 25] = [
     Flush,
     Restart,
     Commit(10),
-    Checkpoint(5, 1),
-    Checkpoint(10, 3),
+    Snapshot(5, 1),
+    Snapshot(10, 3),
     Follow(3, 2),
     Clean,
     Flush,
     Vote(4, 3),
-    Replace(30, 4),
+    InstallSnapshot(30, 4),
     Follow(4, 5),
     Flush,
     Commit(35),
-    Checkpoint(34, 4),
+    Snapshot(34, 4),
     Lead(4, 1),
     Close,
 ];
 
-/// A log that is being lived with.
-pub(crate) struct Life {
+/// A log on which actions run.
+pub(crate) struct Workload {
     disk: Arc<dyn Disk>,
     log: Option<Log>,
 }
 
-impl Life {
-    pub(crate) fn begin(disk: Arc<dyn Disk>) -> Life {
+impl Workload {
+    pub(crate) fn new(disk: Arc<dyn Disk>) -> Workload {
         let log = Some(open(&disk));
-        Life { disk, log }
+        Workload { disk, log }
     }
 
-    pub(crate) fn act(&mut self, act: Act) {
+    pub(crate) fn apply(&mut self, action: Action) {
         let Some(log) = &mut self.log else {
-            panic!("nothing follows the end");
+            panic!("no action may follow Close");
         };
-        match act {
+        match action {
             Vote(epoch, candidate) => log.write_quorum_state(voted(epoch, candidate)).unwrap(),
             Lead(epoch, count) => {
                 for _ in 0..count {
@@ -99,26 +99,26 @@ impl Life {
                 }
             }
             Follow(epoch, count) => {
-                let sent = sent(log.end().offset, epoch, count);
-                log.append_fetched(&sent).unwrap();
+                let fetched = fetched_batches(log.end().offset, epoch, count);
+                log.append_fetched(&fetched).unwrap();
             }
             Flush => drop(log.flush().unwrap()),
             Truncate(end) => drop(log.truncate(Offset(end)).unwrap()),
             Commit(end) => log.advance_high_watermark(Offset(end)),
-            Checkpoint(offset, epoch) => {
-                let mut file = log.create_checkpoint(at(offset, epoch)).unwrap();
-                write_checkpoint(&mut file, epoch);
-                log.freeze_checkpoint(&file).unwrap();
+            Snapshot(offset, epoch) => {
+                let mut file = log.create_snapshot(at(offset, epoch)).unwrap();
+                write_snapshot(&mut file, epoch);
+                log.freeze_snapshot(&file).unwrap();
             }
             Clean => assert!(log.clean(Timestamp(1_000_001)).unwrap()),
-            Replace(offset, epoch) => {
-                let mut file = log.receive_checkpoint(at(offset, epoch)).unwrap();
-                write_checkpoint(&mut file, epoch);
-                log.freeze_checkpoint(&file).unwrap();
-                log.truncate_to_checkpoint(at(offset, epoch)).unwrap();
+            InstallSnapshot(offset, epoch) => {
+                let mut file = log.receive_snapshot(at(offset, epoch)).unwrap();
+                write_snapshot(&mut file, epoch);
+                log.freeze_snapshot(&file).unwrap();
+                log.truncate_to_snapshot(at(offset, epoch)).unwrap();
             }
             Restart => {
-                tear(self.disk.path(), log.end().offset);
+                simulate_crash(self.disk.path(), log.end().offset);
                 self.log = Some(open(&self.disk));
             }
             Close => self.log.take().unwrap().close().unwrap(),
@@ -142,19 +142,19 @@ pub(crate) fn voted(epoch: i32, candidate: i32) -> QuorumState {
         leader_epoch: Epoch(epoch),
         leader: None,
         voted: Some(NodeId(candidate)),
-        form: Form::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
+        form: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
     }
 }
 
-/// The batch that stands at this offset, of about 100 bytes.
+/// Builds the batch for this offset, of about 100 bytes.
 fn batch(offset: Offset) -> BatchBuilder {
     let mut batch = BatchBuilder::default();
     batch.push(None, format!("{:032}", offset.0).as_bytes());
     batch
 }
 
-/// Batches from this offset on, as a leader of the epoch sends them.
-fn sent(from: Offset, epoch: i32, count: usize) -> Vec<u8> {
+/// Builds `count` batches from this offset, as a leader of `epoch` would send them.
+fn fetched_batches(from: Offset, epoch: i32, count: usize) -> Vec<u8> {
     let offsets = (from.0..).take(count);
     let batches = offsets.map(|offset| {
         batch(Offset(offset)).finish(kraft_bridge_protocol::batch::BatchHeader {
@@ -167,23 +167,23 @@ fn sent(from: Offset, epoch: i32, count: usize) -> Vec<u8> {
     batches.flatten().collect()
 }
 
-/// A header, two batches of records and a footer.
-fn write_checkpoint(out: impl Write, epoch: i32) {
-    let header = CheckpointHeader {
+/// Writes a snapshot with a header, two data batches and a footer.
+fn write_snapshot(out: impl Write, epoch: i32) {
+    let header = SnapshotMetadata {
         epoch: Epoch(epoch),
         timestamp: Timestamp(0),
         last_contained_log_timestamp: Timestamp(0),
         voters: None,
     };
-    let mut writer = CheckpointWriter::new(out, header).unwrap();
+    let mut writer = SnapshotWriter::new(out, header).unwrap();
     for number in 0..1100 {
         writer.push(format!("state {number}").as_bytes()).unwrap();
     }
     writer.finish().unwrap();
 }
 
-/// Leaves what a killed process leaves: a part of a batch behind the log's end, and an unfinished checkpoint.
-fn tear(directory: &Path, end: Offset) {
+/// Simulates a killed process: leaves a partial batch at the log end and a partial snapshot.
+fn simulate_crash(directory: &Path, end: Offset) {
     let mut segments: Vec<String> = fs::read_dir(directory)
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
@@ -192,11 +192,7 @@ fn tear(directory: &Path, end: Offset) {
     segments.sort();
     let last = directory.join(segments.last().unwrap());
     let mut bytes = fs::read(&last).unwrap();
-    bytes.extend(&sent(end, 3, 1)[..70]);
+    bytes.extend(&fetched_batches(end, 3, 1)[..70]);
     fs::write(&last, bytes).unwrap();
-    fs::write(
-        directory.join(file_names::unfinished_checkpoint(at(9, 3), 1)),
-        "part",
-    )
-    .unwrap();
+    fs::write(directory.join(file_names::partial_snapshot(at(9, 3), 1)), "part").unwrap();
 }

@@ -1,21 +1,21 @@
-//! DescribeCluster: which controllers there are, by their registrations, and which of them leads.
+//! DescribeCluster: lists the registered controllers and the active one.
 //!
-//! Tools that are given controllers find the others by it (`--bootstrap-controller`).
+//! Tools use it to discover the other controllers (`--bootstrap-controller`).
 //!
-//! Source: KIP-919; answers of Kafka 3.9.2 and 4.3.1.
+//! Source: KIP-919; responses of Kafka 3.9.2 and 4.3.1.
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{AclOperation, RegisterControllerRecord, ResourceType};
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_network::listener::Caller;
+use kraft_bridge_network::listener::RequestContext;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     DescribeClusterRequest, DescribeClusterResponse, DescribedNode, ENDPOINT_TYPE_BROKER,
     ENDPOINT_TYPE_CONTROLLER, ErrorCode,
 };
 
-/// Operations that there are on a cluster.
+/// The ACL operations that apply to the cluster resource.
 const OPERATIONS: [AclOperation; 9] = [
     AclOperation::Create,
     AclOperation::Alter,
@@ -28,21 +28,21 @@ const OPERATIONS: [AclOperation; 9] = [
     AclOperation::DescribeTokens,
 ];
 
-/// What is known of the cluster.
-pub(super) struct Cluster<'a> {
+/// The state that a DescribeCluster response is built from.
+pub(super) struct ClusterInfo<'a> {
     pub(super) id: &'a str,
     pub(super) image: &'a MetadataImage,
-    /// Who leads the quorum.
+    /// The quorum leader, if known.
     pub(super) leader: Option<NodeId>,
 }
 
-impl Cluster<'_> {
-    /// The answer, with each controller's endpoint on the listener that was asked.
+impl ClusterInfo<'_> {
+    /// Builds the response, with each controller's endpoint for the listener that received the request.
     pub(super) fn describe(
         &self,
         request: &DescribeClusterRequest,
         version: i16,
-        caller: &Caller,
+        context: &RequestContext,
     ) -> DescribeClusterResponse {
         if let Err((error_code, message)) = self.check(request, version) {
             return DescribeClusterResponse {
@@ -53,7 +53,7 @@ impl Cluster<'_> {
         }
         let controllers = self.image.controllers.values();
         let nodes: Vec<DescribedNode> = controllers
-            .filter_map(|controller| node(controller, &caller.listener))
+            .filter_map(|controller| node(controller, &context.listener))
             .collect();
         let is_listed = |id: &NodeId| nodes.iter().any(|node| node.broker_id == *id);
         DescribeClusterResponse {
@@ -62,7 +62,7 @@ impl Cluster<'_> {
             controller_id: self.leader.filter(is_listed),
             brokers: nodes,
             cluster_authorized_operations: match request.include_cluster_authorized_operations {
-                true => allowed(caller),
+                true => authorized_operations(context),
                 false => i32::MIN,
             },
             ..Default::default()
@@ -70,11 +70,11 @@ impl Cluster<'_> {
     }
 
     fn check(&self, request: &DescribeClusterRequest, version: i16) -> Result<(), (ErrorCode, String)> {
-        let Some(level) = self.image.features.metadata_version() else {
-            let message = "this controller has not heard yet what the quorum has committed";
+        let Some(metadata_version) = self.image.features.metadata_version() else {
+            let message = "this controller has not loaded the cluster metadata yet";
             return Err((ErrorCode::LeaderNotAvailable, message.to_owned()));
         };
-        if level < MetadataVersion::CONTROLLER_REGISTRATIONS {
+        if metadata_version < MetadataVersion::CONTROLLER_REGISTRATIONS {
             let message =
                 "Direct-to-controller communication is not supported with the current MetadataVersion.";
             return Err((ErrorCode::UnsupportedVersion, message.to_owned()));
@@ -82,10 +82,19 @@ impl Cluster<'_> {
         match request.endpoint_type {
             ENDPOINT_TYPE_CONTROLLER => Ok(()),
             ENDPOINT_TYPE_BROKER => Err((
-                if version < 1 { ErrorCode::InvalidRequest } else { ErrorCode::MismatchedEndpointType },
-                "The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER".to_owned(),
+                if version < 1 {
+                    ErrorCode::InvalidRequest
+                } else {
+                    ErrorCode::MismatchedEndpointType
+                },
+                "The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type \
+                 BROKER"
+                    .to_owned(),
             )),
-            other => Err((ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}"))),
+            other => Err((
+                ErrorCode::UnsupportedEndpointType,
+                format!("Unsupported endpoint type {other}"),
+            )),
         }
     }
 }
@@ -101,12 +110,14 @@ fn node(controller: &RegisterControllerRecord, listener: &str) -> Option<Describ
     })
 }
 
-/// What the caller may do with the cluster, a bit for each operation.
-fn allowed(caller: &Caller) -> i32 {
-    let may = |operation: &AclOperation| caller.could(*operation, ResourceType::Cluster, CLUSTER_NAME);
+/// Returns the client's authorized cluster operations as a bit field.
+fn authorized_operations(context: &RequestContext) -> i32 {
+    let is_authorized = |operation: &AclOperation| {
+        context.authorize_silently(*operation, ResourceType::Cluster, CLUSTER_NAME)
+    };
     OPERATIONS
         .into_iter()
-        .filter(may)
+        .filter(is_authorized)
         .fold(0, |bits, operation| bits | 1 << operation.code())
 }
 
@@ -114,17 +125,20 @@ fn allowed(caller: &Caller) -> i32 {
 mod tests {
     use kraft_bridge_metadata::image::METADATA_VERSION;
     use kraft_bridge_metadata::records::ListenerRecord;
-    use kraft_bridge_network::listener::Rights;
+    use kraft_bridge_network::listener::Authorization;
 
     use super::*;
 
-    fn caller() -> Caller {
-        Caller::at_controller("User:ANONYMOUS", Rights::Unlimited)
+    fn context() -> RequestContext {
+        RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll)
     }
 
-    fn image(level: i16) -> MetadataImage {
+    fn image(metadata_version: i16) -> MetadataImage {
         let mut image = MetadataImage::default();
-        image.features.levels.insert(METADATA_VERSION.to_owned(), level);
+        image
+            .features
+            .levels
+            .insert(METADATA_VERSION.to_owned(), metadata_version);
         for id in [1, 2] {
             let end_point = |name: &str, port| ListenerRecord {
                 name: name.to_owned(),
@@ -142,10 +156,15 @@ mod tests {
         image
     }
 
-    fn describe(level: i16, endpoint_type: i8, version: i16, leader: i32) -> DescribeClusterResponse {
-        let cluster = Cluster {
+    fn describe(
+        metadata_version: i16,
+        endpoint_type: i8,
+        version: i16,
+        leader: i32,
+    ) -> DescribeClusterResponse {
+        let cluster = ClusterInfo {
             id: "c",
-            image: &image(level),
+            image: &image(metadata_version),
             leader: Some(NodeId(leader)),
         };
         let request = DescribeClusterRequest {
@@ -153,11 +172,11 @@ mod tests {
             include_cluster_authorized_operations: true,
             ..Default::default()
         };
-        cluster.describe(&request, version, &caller())
+        cluster.describe(&request, version, &context())
     }
 
     #[test]
-    fn controllers_are_listed_where_the_caller_reaches_them() {
+    fn controllers_are_listed_for_the_request_listener() {
         let response = describe(21, ENDPOINT_TYPE_CONTROLLER, 1, 2);
         let nodes = response.brokers.iter();
         let nodes: Vec<_> = nodes
@@ -169,35 +188,35 @@ mod tests {
             (response.error_code, &*response.cluster_id),
             (ErrorCode::None, "c")
         );
-        // Create, alter, describe, and six more: 5, 7 to 14 but for none.
+        // Create (bit 5) and the eight operations with codes 7 to 14.
         assert_eq!(response.cluster_authorized_operations, 0b0111_1111_1010_0000);
     }
 
     #[test]
-    fn a_leader_that_is_not_registered_is_not_named() {
+    fn unregistered_leader_is_omitted() {
         assert_eq!(describe(21, ENDPOINT_TYPE_CONTROLLER, 1, 3).controller_id, None);
     }
 
     #[test]
-    fn before_anything_is_replayed_the_caller_is_to_ask_again() {
-        let cluster = Cluster {
+    fn empty_image_yields_retriable_error() {
+        let cluster = ClusterInfo {
             id: "c",
             image: &MetadataImage::default(),
             leader: None,
         };
-        let response = cluster.describe(&DescribeClusterRequest::default(), 1, &caller());
+        let response = cluster.describe(&DescribeClusterRequest::default(), 1, &context());
         assert_eq!(response.error_code, ErrorCode::LeaderNotAvailable);
     }
 
     #[test]
-    fn who_asks_for_brokers_or_before_controllers_register_is_told_so() {
-        for (level, endpoint_type, version, expected) in [
+    fn wrong_endpoint_type_or_old_metadata_version_fails() {
+        for (metadata_version, endpoint_type, version, expected) in [
             (14, ENDPOINT_TYPE_CONTROLLER, 1, ErrorCode::UnsupportedVersion),
             (15, ENDPOINT_TYPE_BROKER, 0, ErrorCode::InvalidRequest),
             (15, ENDPOINT_TYPE_BROKER, 1, ErrorCode::MismatchedEndpointType),
             (15, 3, 1, ErrorCode::UnsupportedEndpointType),
         ] {
-            let response = describe(level, endpoint_type, version, 1);
+            let response = describe(metadata_version, endpoint_type, version, 1);
             assert_eq!(response.error_code, expected);
             assert!(response.brokers.is_empty() && response.error_message.is_some());
         }

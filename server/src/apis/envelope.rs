@@ -1,17 +1,17 @@
-//! Envelopes: a client's request that a broker hands on, in the client's name.
+//! Envelope requests, in which a broker forwards a request on behalf of a client.
 //!
 //! Source: KIP-590.
 
 use std::net::{IpAddr, SocketAddr};
 
-use kraft_bridge_network::listener::Caller;
+use kraft_bridge_network::listener::RequestContext;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, Api, EnvelopeRequest, EnvelopeResponse, ErrorCode, ForwardedPrincipal,
     RequestHeader,
 };
 use kraft_bridge_protocol::wire::{Blob, Reader};
 
-/// APIs that brokers hand on, as far as they are served here.
+/// The forwardable APIs that this controller serves.
 const FORWARDED: [&str; 20] = [
     "CreateTopics",
     "DeleteTopics",
@@ -35,75 +35,78 @@ const FORWARDED: [&str; 20] = [
     "RemoveRaftVoter",
 ];
 
-/// What was in an envelope.
-pub(super) struct Opened {
-    /// The client, with the address that its broker saw.
-    pub(super) caller: Caller,
-    /// Header of its request.
+/// The contents of an envelope.
+pub(super) struct ForwardedRequest {
+    /// The original client, with the address that the broker saw.
+    pub(super) context: RequestContext,
+    /// The header of the inner request.
     pub(super) header: RequestHeader,
-    /// Its request.
+    /// The inner request.
     pub(super) request: AnyRequest,
 }
 
-/// Opens an envelope that a broker may send.
+/// Decodes an envelope from an authorized broker.
 ///
 /// # Errors
 ///
-/// The error that the envelope is answered with.
-pub(super) fn open(broker: &Caller, envelope: &EnvelopeRequest) -> Result<Opened, ErrorCode> {
+/// Returns the error code for the envelope response.
+pub(super) fn decode(
+    broker: &RequestContext,
+    envelope: &EnvelopeRequest,
+) -> Result<ForwardedRequest, ErrorCode> {
     let (principal, is_authenticated) = principal(envelope)?;
-    let mut reader = Reader::of_frame(&envelope.request_data.0);
+    let mut reader = Reader::for_frame(&envelope.request_data.0);
     let header = RequestHeader::decode(&mut reader).map_err(|_| ErrorCode::InvalidRequest)?;
-    let api = Api::of(header.api_key).ok_or(ErrorCode::InvalidRequest)?;
+    let api = Api::from_key(header.api_key).ok_or(ErrorCode::InvalidRequest)?;
     if !FORWARDED.contains(&api.name) {
         return Err(ErrorCode::InvalidRequest);
     }
-    let is_known = api
+    let is_supported = api
         .versions()
         .is_some_and(|versions| (versions.min_version..=versions.max_version).contains(&header.api_version));
-    if !is_known {
+    if !is_supported {
         return Err(ErrorCode::UnsupportedVersion);
     }
     let request = AnyRequest::decode(&header, &mut reader).map_err(|_| ErrorCode::InvalidRequest)?;
-    let mut caller = broker.clone();
-    caller.address = address(&envelope.client_host_address.0).ok_or(ErrorCode::InvalidRequest)?;
-    caller.principal = principal;
-    caller.is_authenticated = is_authenticated;
-    caller.is_forwarded = true;
-    caller.client_id.clone_from(&header.client_id);
-    Ok(Opened {
-        caller,
+    let mut context = broker.clone();
+    context.address = address(&envelope.client_host_address.0).ok_or(ErrorCode::InvalidRequest)?;
+    context.principal = principal;
+    context.is_authenticated = is_authenticated;
+    context.is_forwarded = true;
+    context.client_id.clone_from(&header.client_id);
+    Ok(ForwardedRequest {
+        context,
         header,
         request,
     })
 }
 
-/// The answer to an envelope: the inner one as its client reads it.
-pub(super) fn seal(header: &RequestHeader, answer: &AnyResponse) -> EnvelopeResponse {
-    match answer.frame(header.api_version, header.correlation_id) {
+/// Wraps a response in an envelope response, encoded as the original client expects it.
+pub(super) fn wrap_response(header: &RequestHeader, response: &AnyResponse) -> EnvelopeResponse {
+    match response.frame(header.api_version, header.correlation_id) {
         Ok(frame) => EnvelopeResponse {
             response_data: Some(Blob(frame[LENGTH_BYTES..].to_vec())),
             ..Default::default()
         },
         Err(error) => {
-            tracing::error!(%error, ?header, "an answer cannot be written");
-            failed(ErrorCode::UnknownServerError)
+            tracing::error!(%error, ?header, "Failed to encode the response to a forwarded request");
+            error_response(ErrorCode::UnknownServerError)
         }
     }
 }
 
-/// The answer to an envelope whose request was not handled.
-pub(super) fn failed(error_code: ErrorCode) -> EnvelopeResponse {
+/// Builds the response to an envelope whose request was not handled.
+pub(super) fn error_response(error_code: ErrorCode) -> EnvelopeResponse {
     EnvelopeResponse {
         error_code,
         ..Default::default()
     }
 }
 
-/// A frame's length, which an envelope does without.
+/// Size of a frame's length prefix, which envelopes omit.
 const LENGTH_BYTES: usize = 4;
 
-/// The client's principal, and whether it has shown who it is by other means than a token.
+/// Returns the client's principal, and whether it authenticated without a delegation token.
 fn principal(envelope: &EnvelopeRequest) -> Result<(String, bool), ErrorCode> {
     let data = envelope
         .request_principal
@@ -113,7 +116,8 @@ fn principal(envelope: &EnvelopeRequest) -> Result<(String, bool), ErrorCode> {
     let principal = principal.map_err(|error| {
         tracing::warn!(
             %error,
-            "a broker names a client in a form of its own (principal.builder.class): nothing is done that it asks for"
+            "Rejected a forwarded request with an unknown principal format; check the broker's \
+             principal.builder.class"
         );
         ErrorCode::PrincipalDeserializationFailure
     })?;
@@ -121,7 +125,7 @@ fn principal(envelope: &EnvelopeRequest) -> Result<(String, bool), ErrorCode> {
     Ok((name, !principal.token_authenticated))
 }
 
-/// Without a port, which an envelope does not tell.
+/// Parses the client address. The port is 0, since envelopes do not contain it.
 fn address(bytes: &[u8]) -> Option<SocketAddr> {
     let ip: IpAddr = match bytes.len() {
         4 => <[u8; 4]>::try_from(bytes).ok()?.into(),
@@ -135,7 +139,7 @@ fn address(bytes: &[u8]) -> Option<SocketAddr> {
 mod tests {
     use std::ops::RangeInclusive;
 
-    use kraft_bridge_network::listener::Rights;
+    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::messages::Message;
     use kraft_bridge_protocol::rpc::{
         APIS, AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, VoteRequest,
@@ -143,18 +147,18 @@ mod tests {
 
     use super::*;
 
-    fn broker() -> Caller {
-        Caller::at_controller("User:broker", Rights::Unlimited)
+    fn broker() -> RequestContext {
+        RequestContext::for_test("User:broker", Authorization::AllowAll)
     }
 
-    /// What a broker sends for `User:alice`.
+    /// Builds the envelope that a broker sends for `User:alice`.
     fn envelope(request: &AnyRequest) -> EnvelopeRequest {
         let principal = ForwardedPrincipal {
             principal_type: "User".to_owned(),
             name: "alice".to_owned(),
             ..Default::default()
         };
-        // Behind its version.
+        // The data starts with its version.
         let mut data = vec![0, 0];
         principal.encode(0, &mut data).unwrap();
         let frame = request.frame(0, 7, Some("tool")).unwrap();
@@ -167,21 +171,21 @@ mod tests {
     }
 
     #[test]
-    fn tools_change_the_quorum_by_way_of_brokers() {
+    fn quorum_admin_requests_can_be_forwarded() {
         for request in [
             AnyRequest::AddRaftVoter(AddRaftVoterRequest::default()),
             AnyRequest::RemoveRaftVoter(RemoveRaftVoterRequest::default()),
             AnyRequest::UnregisterBroker(UnregisterBrokerRequest::default()),
         ] {
-            let opened =
-                open(&broker(), &envelope(&request)).map(|opened| (opened.caller.principal, opened.request));
-            assert_eq!(opened, Ok(("User:alice".to_owned(), request)));
+            let forwarded = decode(&broker(), &envelope(&request))
+                .map(|forwarded| (forwarded.context.principal, forwarded.request));
+            assert_eq!(forwarded, Ok(("User:alice".to_owned(), request)));
         }
     }
 
-    /// A broker offers its clients only what its controller reads, too.
+    /// A broker advertises only the versions that its controller also supports.
     #[test]
-    fn clients_of_any_age_are_heard_that_brokers_know() {
+    fn forwarded_apis_support_oldest_kafka_3_9_version() {
         let first =
             |versions: &Option<RangeInclusive<i16>>| versions.as_ref().map(|versions| *versions.start());
         for api in APIS.iter().filter(|api| FORWARDED.contains(&api.name)) {
@@ -190,9 +194,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_between_nodes_alone_is_handed_on_for_nobody() {
+    fn inter_node_requests_cannot_be_forwarded() {
         let request = AnyRequest::Vote(VoteRequest::default());
-        let opened = open(&broker(), &envelope(&request)).map(|opened| opened.request);
-        assert_eq!(opened, Err(ErrorCode::InvalidRequest));
+        let forwarded = decode(&broker(), &envelope(&request)).map(|forwarded| forwarded.request);
+        assert_eq!(forwarded, Err(ErrorCode::InvalidRequest));
     }
 }

@@ -1,17 +1,19 @@
-//! Which brokers are given records of the log while the cluster is ZooKeeper's alone.
+//! Restricts which brokers may fetch the metadata log while ZooKeeper is the source of truth.
 //!
-//! The log holds no topics then, or old ones. A broker that is started in KRaft mode too early would replay it before it hears that it
-//! may not register, take all that it hosts for strays and set it aside; one of 3.6 deletes it. So a broker gets records only over
-//! connections since which it was accepted: in ZooKeeper mode, that is, for no other is. Until then it hears who leads, and waits.
+//! In that phase the log has no topics, or stale ones. A broker that is started in KRaft mode too early would
+//! replay it before learning that its registration is rejected, and would set all its replicas aside as
+//! strays (Kafka 3.6 deletes them). A broker therefore gets records only on connections that were opened
+//! before a successful registration or heartbeat, which only ZooKeeper-mode brokers achieve. Until then,
+//! fetch responses contain only the current leader.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use kraft_bridge_controller::is_zookeepers;
-use kraft_bridge_network::listener::Caller;
-use kraft_bridge_network::log_limiter::Complaints;
+use kraft_bridge_controller::is_zk_authoritative;
+use kraft_bridge_network::listener::RequestContext;
+use kraft_bridge_network::log_limiter::LogRateLimiter;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, FetchPartitionResponse, FetchRequest, FetchResponse,
 };
@@ -19,24 +21,25 @@ use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{NodeId, Offset};
 use tokio::time::sleep;
 
-use super::Answering;
+use super::ControllerApis;
 
-/// A broker fetches over one or two connections at a time: with more than these it has left all but the last.
+/// Maximum connections tracked per broker. A broker uses one or two, so beyond this the older ones are stale.
 const CONNECTIONS_MAX: usize = 8;
 
-/// Longest time that a broker waits for nothing.
+/// Maximum delay of a withheld fetch response.
 const FETCH_WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// Who is accepted, and who is not.
+/// Tracks which broker connections may fetch.
 #[derive(Debug, Default)]
-pub(crate) struct Admission {
-    /// The connections over which brokers fetch, and whether each broker was accepted since.
-    fetching: Mutex<BTreeMap<NodeId, BTreeMap<SocketAddr, bool>>>,
-    refused: Mutex<Complaints<NodeId>>,
+pub(crate) struct FetchGate {
+    /// Each broker's fetch connections, and whether the broker was accepted after their first fetch.
+    connections: Mutex<BTreeMap<NodeId, BTreeMap<SocketAddr, bool>>>,
+    rejection_log: Mutex<LogRateLimiter<NodeId>>,
 }
 
-impl Admission {
-    /// Whether the broker was accepted since it has begun to fetch over this connection, which begins now if it is not known.
+impl FetchGate {
+    /// Returns whether the broker was accepted after its first fetch on this connection. Starts tracking a
+    /// new connection.
     pub(super) fn admits(&self, broker: NodeId, connection: SocketAddr) -> bool {
         let mut brokers = self.lock();
         let connections = brokers.entry(broker).or_default();
@@ -46,21 +49,22 @@ impl Admission {
         *connections.entry(connection).or_default()
     }
 
-    /// Takes note of what the controller answers a broker. One in ZooKeeper mode goes on when it is refused, and serves nobody.
-    pub(super) fn heed(&self, broker: NodeId, answer: &AnyResponse) {
-        match answer {
-            AnyResponse::BrokerRegistration(answer) if answer.error_code != ErrorCode::None => {
-                self.tell_refusal(broker, answer.error_code);
+    /// Records the controller's response to a broker. Logs rejections, since a rejected ZooKeeper-mode broker
+    /// keeps running without serving clients.
+    pub(super) fn observe(&self, broker: NodeId, response: &AnyResponse) {
+        match response {
+            AnyResponse::BrokerRegistration(response) if response.error_code != ErrorCode::None => {
+                self.log_rejection(broker, response.error_code);
             }
-            answer if is_accepted(answer) => self.accept(broker),
+            response if is_accepted(response) => self.accept(broker),
             _ => {}
         }
     }
 
-    fn tell_refusal(&self, broker: NodeId, error: ErrorCode) {
-        let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(passed_over) = refused.take_turn(broker) {
-            tracing::warn!(%broker, %error, passed_over, "the broker is not taken in: {}", remedy(error));
+    fn log_rejection(&self, broker: NodeId, error: ErrorCode) {
+        let mut rejection_log = self.rejection_log.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(suppressed) = rejection_log.check(broker) {
+            tracing::warn!(%broker, %error, suppressed, "Rejected broker registration: {}", rejection_hint(error));
         }
     }
 
@@ -73,53 +77,53 @@ impl Admission {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, BTreeMap<SocketAddr, bool>>> {
-        self.fetching.lock().unwrap_or_else(PoisonError::into_inner)
+        self.connections.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Answering {
-    /// Has the node answer a fetch, without a word of the log if that is not for whoever asks.
-    pub(super) async fn fetch(&self, caller: &Caller, request: FetchRequest) -> Option<AnyResponse> {
-        let is_withheld = self.withholds(caller, &request).await;
-        let patience = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-        let answer = self.ask_node(caller, AnyRequest::Fetch(request));
+impl ControllerApis {
+    /// Forwards a fetch to the Raft node, and strips the records if the broker may not have them.
+    pub(super) async fn fetch(&self, context: &RequestContext, request: FetchRequest) -> Option<AnyResponse> {
+        let is_withheld = self.withholds(context, &request).await;
+        let max_wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+        let response = self.send_to_raft(context, AnyRequest::Fetch(request));
         if !is_withheld {
-            return answer.await;
+            return response.await;
         }
-        // Kafka's own asks again at once.
-        let (answer, ()) = tokio::join!(answer, sleep(patience.min(FETCH_WAIT_MAX)));
-        Some(match answer? {
-            AnyResponse::Fetch(answer) => AnyResponse::Fetch(withhold(answer)),
-            answer => answer,
+        // Delay the response, since Apache Kafka brokers fetch again immediately.
+        let (response, ()) = tokio::join!(response, sleep(max_wait.min(FETCH_WAIT_MAX)));
+        Some(match response? {
+            AnyResponse::Fetch(response) => AnyResponse::Fetch(withhold(response)),
+            response => response,
         })
     }
 
-    /// Whether the log is not for this broker yet, or no more.
-    async fn withholds(&self, caller: &Caller, request: &FetchRequest) -> bool {
+    /// Returns whether the log must be withheld from this broker.
+    async fn withholds(&self, context: &RequestContext, request: &FetchRequest) -> bool {
         let Some(replica) = request.replica() else {
             return false;
         };
-        let may_be_misled = {
-            let published = self.published();
-            let image = published.replay.image();
-            let is_known = published.has_caught_up && image.features.metadata_version().is_some();
-            let is_zookeepers = match is_known {
-                true => is_zookeepers(image),
+        let is_at_risk = {
+            let loaded = self.loaded();
+            let image = loaded.replay.image();
+            let is_known = loaded.has_caught_up && image.features.metadata_version().is_some();
+            let zk_authoritative = match is_known {
+                true => is_zk_authoritative(image),
                 false => self.migration.progress.is_some(),
             };
             let is_registered = image.brokers.contains_key(&replica);
-            is_zookeepers && (is_registered || self.migration.may_have_replicas(replica))
+            zk_authoritative && (is_registered || self.migration.may_have_replicas(replica))
         };
-        if !may_be_misled || self.admission.admits(replica, caller.address) {
+        if !is_at_risk || self.fetch_gate.admits(replica, context.address) {
             return false;
         }
-        let quorum = self.events.quorum().await.unwrap_or_default();
+        let quorum = self.raft.quorum().await.unwrap_or_default();
         !quorum.voters.contains(&replica)
     }
 }
 
-/// The broker that asks to be accepted, or says that it lives.
-pub(super) fn broker_of(request: &AnyRequest) -> Option<NodeId> {
+/// Returns the broker that sent a registration or heartbeat request.
+pub(super) fn broker_id(request: &AnyRequest) -> Option<NodeId> {
     match request {
         AnyRequest::BrokerRegistration(request) => Some(request.broker_id),
         AnyRequest::BrokerHeartbeat(request) => Some(request.broker_id),
@@ -127,47 +131,48 @@ pub(super) fn broker_of(request: &AnyRequest) -> Option<NodeId> {
     }
 }
 
-fn remedy(error: ErrorCode) -> &'static str {
+fn rejection_hint(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::UnsupportedVersion => {
-            "it does not support the feature levels that the cluster is at; in ZooKeeper mode its inter.broker.protocol.version must \
-             be the release of the log's metadata.version"
+            "the broker does not support the cluster's feature levels; in ZooKeeper mode, set its \
+             inter.broker.protocol.version to the release of the log's metadata.version"
         }
         ErrorCode::InvalidRegistration => {
-            "its listeners or log directories are not those of a broker of this cluster; in ZooKeeper mode it must have the \
-             inter.broker.listener.name that the controllers' files name"
+            "the broker's listeners or log directories are invalid for this cluster; in ZooKeeper mode, it \
+             must have the listener that inter.broker.listener.name specifies on the controllers"
         }
         ErrorCode::BrokerIdNotRegistered => {
-            "while ZooKeeper has the cluster a broker must not run in KRaft mode yet, nor in migration mode any more once the cluster has \
-             gone back; and one in migration mode needs controllers that are in it as well"
+            "the broker's mode does not match the migration state: KRaft mode is not allowed while \
+             ZooKeeper is the source of truth, and migration mode requires controllers with migration \
+             enabled and is not allowed after a rollback"
         }
         ErrorCode::DuplicateBrokerRegistration => {
-            "another one has its id, or its last run has not been given up yet"
+            "another broker has the same ID, or the session of its previous incarnation has not expired"
         }
-        ErrorCode::InconsistentClusterId => "it is of another cluster",
-        _ => "it asks again",
+        ErrorCode::InconsistentClusterId => "the broker belongs to a different cluster",
+        _ => "the broker will retry",
     }
 }
 
-/// Whether it was.
-fn is_accepted(answer: &AnyResponse) -> bool {
-    let error_code = match answer {
-        AnyResponse::BrokerRegistration(answer) => answer.error_code,
-        AnyResponse::BrokerHeartbeat(answer) => answer.error_code,
+/// Returns whether the response accepts a registration or heartbeat.
+fn is_accepted(response: &AnyResponse) -> bool {
+    let error_code = match response {
+        AnyResponse::BrokerRegistration(response) => response.error_code,
+        AnyResponse::BrokerHeartbeat(response) => response.error_code,
         _ => return false,
     };
     error_code == ErrorCode::None
 }
 
-/// The same answer without a word of what the log holds.
-fn withhold(mut answer: FetchResponse) -> FetchResponse {
-    for partition in answer
+/// Removes all records and offsets from a fetch response.
+fn withhold(mut response: FetchResponse) -> FetchResponse {
+    for partition in response
         .responses
         .iter_mut()
         .flat_map(|topic| &mut topic.partitions)
     {
         let error_code = match partition.error_code {
-            // The one error that brokers take quietly.
+            // The only error that brokers do not log.
             ErrorCode::None => ErrorCode::BrokerNotAvailable,
             error_code => error_code,
         };
@@ -180,106 +185,103 @@ fn withhold(mut answer: FetchResponse) -> FetchResponse {
             ..Default::default()
         };
     }
-    answer
+    response
 }
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_controller::Quorum;
-    use kraft_bridge_network::listener::{Handler, Rights};
+    use kraft_bridge_controller::QuorumMembers;
+    use kraft_bridge_network::listener::{Authorization, RequestHandler};
     use kraft_bridge_protocol::rpc::{FetchTopicResponse, QuorumTopic};
     use tokio::sync::{mpsc, watch};
 
     use super::*;
-    use crate::migration::Progress;
-    use crate::raft::driver::Event;
-    use crate::testing::{LEADER, replay, started, status};
+    use crate::migration::MigrationTaskProgress;
+    use crate::raft::driver::RaftEvent;
+    use crate::testing::{LEADER, replay, status, test_apis};
 
     #[test]
-    fn a_broker_has_to_be_accepted_after_it_has_begun_to_fetch() {
-        let admission = Admission::default();
+    fn broker_must_be_accepted_after_its_first_fetch() {
+        let gate = FetchGate::default();
         let [broker, other] = [NodeId(1), NodeId(2)];
         let connection = |port| SocketAddr::from(([10, 0, 0, 1], port));
-        admission.accept(broker);
-        assert!(!admission.admits(broker, connection(1)));
-        admission.accept(other);
-        assert!(!admission.admits(broker, connection(1)));
-        admission.accept(broker);
-        assert!(admission.admits(broker, connection(1)));
-        assert!(
-            !admission.admits(broker, connection(2)),
-            "another run of it, maybe"
-        );
+        gate.accept(broker);
+        assert!(!gate.admits(broker, connection(1)));
+        gate.accept(other);
+        assert!(!gate.admits(broker, connection(1)));
+        gate.accept(broker);
+        assert!(gate.admits(broker, connection(1)));
+        assert!(!gate.admits(broker, connection(2)), "may be a new incarnation");
     }
 
     #[test]
-    fn only_the_last_connections_of_a_broker_are_known() {
-        let admission = Admission::default();
+    fn tracked_connections_are_bounded() {
+        let gate = FetchGate::default();
         for port in 0..100 {
-            admission.admits(NodeId(1), ([10, 0, 0, 1], port).into());
+            gate.admits(NodeId(1), ([10, 0, 0, 1], port).into());
         }
-        assert!(admission.lock()[&NodeId(1)].len() <= CONNECTIONS_MAX);
+        assert!(gate.lock()[&NodeId(1)].len() <= CONNECTIONS_MAX);
     }
 
-    /// What a replica is answered that fetches from a log with records.
-    async fn fetched(
-        node: &Answering,
-        happened: &mut mpsc::Receiver<Event>,
+    /// Returns the response to a replica's fetch from a non-empty log.
+    async fn fetch_as(
+        apis: &ControllerApis,
+        events: &mut mpsc::Receiver<RaftEvent>,
         replica: i32,
     ) -> FetchPartitionResponse {
-        let caller = Caller::at_controller("User:ANONYMOUS", Rights::Unlimited);
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
         let request = FetchRequest {
             replica_id: Some(NodeId(replica)),
             ..Default::default()
         };
         let quorum = async {
             loop {
-                match happened.recv().await {
-                    Some(Event::ListNodes(reply)) => drop(reply.send(Quorum {
+                match events.recv().await {
+                    Some(RaftEvent::ListNodes(reply)) => drop(reply.send(QuorumMembers {
                         voters: vec![LEADER],
                         ..Default::default()
                     })),
-                    Some(Event::Request(_, _, reply)) => {
+                    Some(RaftEvent::Request(_, _, reply)) => {
                         let partition = FetchPartitionResponse {
                             high_watermark: Offset(5),
                             ..Default::default()
                         };
-                        let answer = FetchResponse {
+                        let response = FetchResponse {
                             responses: FetchTopicResponse::metadata_log(partition),
                             ..Default::default()
                         };
-                        drop(reply.send(AnyResponse::Fetch(answer)));
+                        drop(reply.send(AnyResponse::Fetch(response)));
                     }
-                    _ => panic!("nothing else is asked for"),
+                    _ => panic!("unexpected event"),
                 }
             }
         };
-        let answer = tokio::select! {
-            answer = node.handle(&caller, 13, AnyRequest::Fetch(request)) => answer,
+        let response = tokio::select! {
+            response = apis.handle(&context, 13, AnyRequest::Fetch(request)) => response,
             () = quorum => unreachable!(),
         };
-        let AnyResponse::Fetch(mut answer) = answer else {
-            panic!("{answer:?}")
+        let AnyResponse::Fetch(mut response) = response else {
+            panic!("{response:?}")
         };
-        answer.responses.remove(0).partitions.remove(0)
+        response.responses.remove(0).partitions.remove(0)
     }
 
-    /// In KRaft mode it would take all that it hosts for strays.
+    /// A broker in KRaft mode would treat all its replicas as strays.
     #[tokio::test]
-    async fn a_broker_gets_nothing_of_a_log_that_may_not_hold_its_topics() {
-        let (mut node, _asked, mut happened) = started(watch::channel(status(Some(LEADER))).1);
-        node.migration.progress = Some(watch::channel(Progress::default()).1);
-        let withheld = fetched(&node, &mut happened, 7).await;
+    async fn log_is_withheld_while_it_may_be_missing_topics() {
+        let (mut apis, _requests, mut events) = test_apis(watch::channel(status(Some(LEADER))).1);
+        apis.migration.progress = Some(watch::channel(MigrationTaskProgress::default()).1);
+        let withheld = fetch_as(&apis, &mut events, 7).await;
         assert_eq!(
             (withheld.error_code, withheld.high_watermark),
             (ErrorCode::BrokerNotAvailable, Offset(-1))
         );
         assert_eq!(
-            fetched(&node, &mut happened, LEADER.0).await.high_watermark,
+            fetch_as(&apis, &mut events, LEADER.0).await.high_watermark,
             Offset(5)
         );
 
-        replay(&node.image);
-        assert_eq!(fetched(&node, &mut happened, 7).await.high_watermark, Offset(5));
+        replay(&apis.image);
+        assert_eq!(fetch_as(&apis, &mut events, 7).await.high_watermark, Offset(5));
     }
 }

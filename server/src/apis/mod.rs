@@ -1,4 +1,4 @@
-//! What the node answers to those that call its listeners.
+//! Dispatches the requests that arrive on the controller's listeners.
 
 mod describe_cluster;
 mod envelope;
@@ -9,33 +9,36 @@ mod wait;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLockReadGuard};
 
-use envelope::Opened;
-pub(crate) use fetch_gate::Admission;
+use envelope::ForwardedRequest;
+pub(crate) use fetch_gate::FetchGate;
 use kraft_bridge_controller::{
-    Controller, KnownConfigs, TokenSecret, check_length, describe_acls, list_reassignments, unchanged_by,
+    ConfigDescriber, Controller, TokenSecret, check_length, describe_acls, fast_heartbeat_response,
+    list_reassignments,
 };
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::{MetadataImage, ScramCredential};
 use kraft_bridge_metadata::records::ScramMechanism;
-use kraft_bridge_network::listener::{Caller, Features, Handler, LoginToken, refuse};
+use kraft_bridge_network::listener::{
+    FeatureInfo, RequestContext, RequestHandler, TokenCredential, deny_unauthorized,
+};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     APIS, AnyRequest, AnyResponse, ApiVersion, DescribeAclsRequest, DescribeAclsResponse,
     DescribeClusterRequest, DescribeClusterResponse, EnvelopeRequest, EnvelopeResponse, ErrorCode,
-    FinalizedFeature, with_words,
+    FinalizedFeature, error_response_with_message,
 };
 use tokio::sync::{Mutex, oneshot, watch};
-use wait::once_whole;
+use wait::retry_until_ready;
 
-use crate::controller::event_loop::{Decisions, Reply};
+use crate::controller::event_loop::{ControllerHandle, ControllerReply};
 use crate::controller::registration::{KRAFT_VERSION, supported_features};
-use crate::loader::{Image, Published};
-use crate::migration::Orders;
-use crate::raft::Status;
-use crate::raft::driver::{Event, Events};
+use crate::loader::{LoadedImage, SharedImage};
+use crate::migration::MigrationApi;
+use crate::raft::RaftStatus;
+use crate::raft::driver::{RaftEvent, RaftHandle};
 
-/// APIs that are answered, besides those that the listener itself answers and [`Controller::APIS`]: what
-/// `Raft::serves`, and what the image tells.
+/// APIs served by the Raft node or from the image, in addition to the listener's own and
+/// [`Controller::APIS`].
 const SERVED: [&str; 15] = [
     "DescribeCluster",
     "ListPartitionReassignments",
@@ -54,59 +57,59 @@ const SERVED: [&str; 15] = [
     "OnlineMigration",
 ];
 
-/// Hands requests to the node, or answers from what it has replayed.
-pub(super) struct Answering {
-    pub(super) own: NodeId,
+/// Routes each request to the Raft node or the controller, or serves it from the image.
+pub(super) struct ControllerApis {
+    pub(super) node_id: NodeId,
     pub(super) cluster_id: String,
-    /// All that the node's configuration file says.
-    pub(super) file: BTreeMap<String, String>,
-    /// What delegation tokens' secrets follow from.
+    /// All keys and values of the node's configuration file.
+    pub(super) static_config: BTreeMap<String, String>,
+    /// The key from which delegation token HMACs are derived.
     pub(super) token_secret: Option<TokenSecret>,
-    pub(super) events: Events,
-    pub(super) decisions: Decisions,
-    pub(super) image: Image,
-    pub(super) status: watch::Receiver<Status>,
-    pub(super) migration: Orders,
-    /// Held by the request for other features that is under way.
+    pub(super) raft: RaftHandle,
+    pub(super) controller: ControllerHandle,
+    pub(super) image: SharedImage,
+    pub(super) status: watch::Receiver<RaftStatus>,
+    pub(super) migration: MigrationApi,
+    /// Serializes UpdateFeatures requests.
     pub(super) updating_features: Mutex<()>,
-    pub(super) admission: Admission,
+    pub(super) fetch_gate: FetchGate,
 }
 
-impl Answering {
-    pub(super) fn published(&self) -> RwLockReadGuard<'_, Published> {
+impl ControllerApis {
+    pub(super) fn loaded(&self) -> RwLockReadGuard<'_, LoadedImage> {
         self.image.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A copy of what is committed: telling of it may take a while, and whoever replays the log does not wait for that.
-    fn committed(&self) -> MetadataImage {
-        self.published().replay.image().clone()
+    /// Returns a copy of the committed image, so that a slow response does not block the loader.
+    fn committed_image(&self) -> MetadataImage {
+        self.loaded().replay.image().clone()
     }
 
     fn describe_cluster(
         &self,
-        caller: &Caller,
+        context: &RequestContext,
         version: i16,
         request: &DescribeClusterRequest,
     ) -> DescribeClusterResponse {
-        let published = self.published();
-        let cluster = describe_cluster::Cluster {
+        let loaded = self.loaded();
+        let cluster = describe_cluster::ClusterInfo {
             id: &self.cluster_id,
-            image: published.replay.image(),
+            image: loaded.replay.image(),
             leader: self.status.borrow().leader.leader,
         };
-        cluster.describe(request, version, caller)
+        cluster.describe(request, version, context)
     }
 
-    /// Waits until what is committed by now is replayed: whoever was told that a change is done may ask next for its outcome.
+    /// Waits until everything committed so far is replayed, so that clients read their own writes.
     async fn catch_up(&self) {
         let status = *self.status.borrow();
-        let is_there = |published: &Published| published.has_caught_up && published.is_current(&status);
-        once_whole(|| is_there(&self.published()).then_some(()).ok_or(())).await;
+        let is_caught_up = |loaded: &LoadedImage| loaded.has_caught_up && loaded.is_current(&status);
+        retry_until_ready(|| is_caught_up(&self.loaded()).then_some(()).ok_or(())).await;
     }
 
     fn describe_acls(&self, request: &DescribeAclsRequest) -> DescribeAclsResponse {
         if self.authorizer().is_some() {
-            return describe_acls(&self.committed(), request);
+            return describe_acls(&self.committed_image(), request);
         }
         DescribeAclsResponse {
             error_code: ErrorCode::SecurityDisabled,
@@ -115,59 +118,70 @@ impl Answering {
         }
     }
 
-    /// The answer to a broker that only says that it lives: others may have decisions made that take their time. The
-    /// controller is told all the same, in its turn.
-    fn at_once(&self, request: &AnyRequest) -> Option<AnyResponse> {
+    /// Returns the response to a heartbeat that changes nothing, without waiting behind slow requests. The
+    /// heartbeat is still queued for the controller.
+    fn fast_heartbeat_response(&self, request: &AnyRequest) -> Option<AnyResponse> {
         let AnyRequest::BrokerHeartbeat(heartbeat) = request else {
             return None;
         };
         let status = *self.status.borrow();
-        status.leads(self.own)?;
-        let published = self.published();
-        if !published.is_current(&status) {
+        status.leader_epoch(self.node_id)?;
+        let loaded = self.loaded();
+        if !loaded.is_current(&status) {
             return None;
         }
-        unchanged_by(published.replay.image(), heartbeat).map(AnyResponse::BrokerHeartbeat)
+        fast_heartbeat_response(loaded.replay.image(), heartbeat).map(AnyResponse::BrokerHeartbeat)
     }
 
-    /// Answers a request that comes by itself or was in an envelope; nothing if the node stops before.
-    async fn answer(&self, caller: &Caller, version: i16, mut request: AnyRequest) -> Option<Reply> {
-        if let Err(too_long) = check_length(caller, &mut request) {
-            let refusal = with_words(&request, ErrorCode::PolicyViolation, Some(&too_long.to_string()));
-            return Some(Reply::Decided(refusal));
+    /// Handles a direct or forwarded request. Returns `None` if the node stops first.
+    async fn dispatch(
+        &self,
+        context: &RequestContext,
+        version: i16,
+        mut request: AnyRequest,
+    ) -> Option<ControllerReply> {
+        if let Err(error) = check_length(context, &mut request) {
+            let rejection =
+                error_response_with_message(&request, ErrorCode::PolicyViolation, Some(&error.to_string()));
+            return Some(ControllerReply::Committed(rejection));
         }
-        let answer = match request {
+        let response = match request {
             AnyRequest::UpdateFeatures(request) => {
-                return self.update_features(caller, version, request).await;
+                return self.update_features(context, version, request).await;
             }
             request @ (AnyRequest::CreateAcls(_) | AnyRequest::DeleteAcls(_))
-                if self.published().authorizer.is_none() =>
+                if self.loaded().authorizer.is_none() =>
             {
-                with_words(
+                error_response_with_message(
                     &request,
                     ErrorCode::SecurityDisabled,
                     Some("No Authorizer is configured."),
                 )
             }
             request if Controller::APIS.contains(&request.api().name) => {
-                let (at_once, broker) = (self.at_once(&request), fetch_gate::broker_of(&request));
-                let told = self.decisions.tell(Box::new(caller.clone()), version, request);
-                let decided = told.await?;
-                let reply = match at_once {
-                    Some(answer) => Reply::Decided(answer),
-                    None => decided.await.ok()?,
+                let (fast_response, broker) = (
+                    self.fast_heartbeat_response(&request),
+                    fetch_gate::broker_id(&request),
+                );
+                let queued = self
+                    .controller
+                    .enqueue(Box::new(context.clone()), version, request);
+                let pending = queued.await?;
+                let reply = match fast_response {
+                    Some(response) => ControllerReply::Committed(response),
+                    None => pending.await.ok()?,
                 };
-                if let (Some(broker), Reply::Decided(answer)) = (broker, &reply) {
-                    self.admission.heed(broker, answer);
+                if let (Some(broker), ControllerReply::Committed(response)) = (broker, &reply) {
+                    self.fetch_gate.observe(broker, response);
                 }
                 return Some(reply);
             }
             AnyRequest::DescribeCluster(request) => {
-                let described = once_whole(|| {
-                    let described = self.describe_cluster(caller, version, &request);
-                    let names_leader =
+                let described = retry_until_ready(|| {
+                    let described = self.describe_cluster(context, version, &request);
+                    let has_leader =
                         described.error_code != ErrorCode::None || described.controller_id.is_some();
-                    if names_leader && self.has_caught_up() {
+                    if has_leader && self.has_caught_up() {
                         Ok(described)
                     } else {
                         Err(described)
@@ -177,135 +191,150 @@ impl Answering {
             }
             AnyRequest::ListPartitionReassignments(request) => {
                 self.catch_up().await;
-                let listed = list_reassignments(&self.committed(), &request);
+                let listed = list_reassignments(&self.committed_image(), &request);
                 AnyResponse::ListPartitionReassignments(listed)
             }
             AnyRequest::DescribeConfigs(request) => {
                 self.catch_up().await;
-                let configs = KnownConfigs {
-                    own: self.own,
-                    image: &self.committed(),
-                    file: &self.file,
+                let configs = ConfigDescriber {
+                    node_id: self.node_id,
+                    image: &self.committed_image(),
+                    file: &self.static_config,
                 };
-                AnyResponse::DescribeConfigs(configs.describe(caller, &request))
+                AnyResponse::DescribeConfigs(configs.describe(context, &request))
             }
             AnyRequest::OnlineMigration(request) => {
-                AnyResponse::OnlineMigration(self.migration.answer(&request).await)
+                AnyResponse::OnlineMigration(self.migration.handle(&request).await)
             }
             AnyRequest::DescribeAcls(request) => {
                 self.catch_up().await;
                 AnyResponse::DescribeAcls(self.describe_acls(&request))
             }
-            AnyRequest::Fetch(request) => self.fetch(caller, request).await?,
-            request => self.ask_node(caller, request).await?,
+            AnyRequest::Fetch(request) => self.fetch(context, request).await?,
+            request => self.send_to_raft(context, request).await?,
         };
-        Some(Reply::Decided(answer))
+        Some(ControllerReply::Committed(response))
     }
 
-    /// Has the node answer; nothing if it stops before.
-    pub(super) async fn ask_node(&self, caller: &Caller, request: AnyRequest) -> Option<AnyResponse> {
-        let (reply, answer) = oneshot::channel();
-        let asked = Event::Request(caller.listener.clone(), request, reply);
-        self.events.0.send(asked).await.ok()?;
-        answer.await.ok()
+    /// Sends a request to the Raft node. Returns `None` if the node stops first.
+    pub(super) async fn send_to_raft(
+        &self,
+        context: &RequestContext,
+        request: AnyRequest,
+    ) -> Option<AnyResponse> {
+        let (reply, receiver) = oneshot::channel();
+        let event = RaftEvent::Request(context.listener.clone(), request, reply);
+        self.raft.0.send(event).await.ok()?;
+        receiver.await.ok()
     }
 
-    /// Answers what is in an envelope, in the name of the client that the broker sends it for. That this node is not
-    /// the active controller, or does not know yet what the client may do, the envelope says itself, so that the broker
-    /// looks for the one that is, and asks again.
-    async fn open(&self, broker: &Caller, envelope: &EnvelopeRequest) -> Option<EnvelopeResponse> {
-        if self.status.borrow().leads(self.own).is_none() || !self.has_caught_up() {
-            return Some(envelope::failed(ErrorCode::NotController));
+    /// Handles a request that a broker forwarded on behalf of a client. If this node is not the active
+    /// controller or has not loaded the ACLs, the envelope itself fails with `NOT_CONTROLLER`, so that the
+    /// broker finds the leader and retries.
+    async fn handle_envelope(
+        &self,
+        broker: &RequestContext,
+        envelope: &EnvelopeRequest,
+    ) -> Option<EnvelopeResponse> {
+        if self.status.borrow().leader_epoch(self.node_id).is_none() || !self.has_caught_up() {
+            return Some(envelope::error_response(ErrorCode::NotController));
         }
-        let Opened {
-            caller,
+        let ForwardedRequest {
+            context,
             header,
             request,
-        } = match envelope::open(broker, envelope) {
+        } = match envelope::decode(broker, envelope) {
             Ok(opened) => opened,
-            Err(error) => return Some(envelope::failed(error)),
+            Err(error) => return Some(envelope::error_response(error)),
         };
-        if let Some(refusal) = refuse(&caller, &request) {
-            return Some(envelope::seal(&header, &refusal));
+        if let Some(rejection) = deny_unauthorized(&context, &request) {
+            return Some(envelope::wrap_response(&header, &rejection));
         }
-        Some(match self.answer(&caller, header.api_version, request).await? {
-            Reply::Decided(answer) => envelope::seal(&header, &answer),
-            Reply::NotController(_) => envelope::failed(ErrorCode::NotController),
-        })
+        Some(
+            match self.dispatch(&context, header.api_version, request).await? {
+                ControllerReply::Committed(response) => envelope::wrap_response(&header, &response),
+                ControllerReply::NotController(_) => envelope::error_response(ErrorCode::NotController),
+            },
+        )
     }
 }
 
-impl Handler for Answering {
+impl RequestHandler for ControllerApis {
     fn apis(&self) -> Vec<ApiVersion> {
         let is_served = |name| SERVED.contains(&name) || Controller::APIS.contains(&name);
         let served = APIS.iter().filter(|api| is_served(api.name));
         served.filter_map(|api| api.versions()).collect()
     }
 
-    fn features(&self) -> Features {
-        let published = self.published();
-        let levels = &published.replay.image().features.levels;
-        let of_quorum = self.status.borrow().kraft_version;
-        // What is at level 0 is not finalized.
-        let of_quorum = (of_quorum > 0).then_some((KRAFT_VERSION, of_quorum));
+    fn features(&self) -> FeatureInfo {
+        let loaded = self.loaded();
+        let levels = &loaded.replay.image().features.levels;
+        let kraft_version = self.status.borrow().kraft_version;
+        // A feature at level 0 is not finalized.
+        let kraft_version = (kraft_version > 0).then_some((KRAFT_VERSION, kraft_version));
         let levels = levels.iter().map(|(name, level)| (name.as_str(), *level));
-        let finalized = levels.chain(of_quorum).map(|(name, level)| FinalizedFeature {
+        let finalized = levels.chain(kraft_version).map(|(name, level)| FinalizedFeature {
             name: name.to_owned(),
             min_version_level: level,
             max_version_level: level,
             ..Default::default()
         });
-        Features {
+        FeatureInfo {
             supported: supported_features(),
             finalized: finalized.collect(),
-            finalized_epoch: published.end.map_or(-1, |end| end.offset.0 - 1),
+            finalized_epoch: loaded.end.map_or(-1, |end| end.offset.0 - 1),
         }
     }
 
     fn authorizer(&self) -> Option<Arc<Authorizer>> {
-        self.published().authorizer.clone()
+        self.loaded().authorizer.clone()
     }
 
     fn has_caught_up(&self) -> bool {
-        self.published().has_caught_up
+        self.loaded().has_caught_up
     }
 
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
-        let published = self.published();
-        let credentials = &published.replay.image().scram.0;
+        let loaded = self.loaded();
+        let credentials = &loaded.replay.image().scram.0;
         credentials.get(&(user.to_owned(), mechanism)).cloned()
     }
 
-    fn login_token(&self, token_id: &str) -> Option<LoginToken> {
-        let secret = self.token_secret.as_ref()?.of_token(token_id);
-        let published = self.published();
-        let token = published.replay.image().tokens.get(token_id)?;
-        Some(LoginToken {
+    fn token_credential(&self, token_id: &str) -> Option<TokenCredential> {
+        let secret = self.token_secret.as_ref()?.hmac(token_id);
+        let loaded = self.loaded();
+        let token = loaded.replay.image().tokens.get(token_id)?;
+        Some(TokenCredential {
             owner: token.owner.clone(),
             secret,
             expires: token.expiration_timestamp,
         })
     }
 
-    async fn handle(&self, caller: &Caller, version: i16, request: AnyRequest) -> AnyResponse {
-        let Caller {
+    async fn handle(&self, context: &RequestContext, version: i16, request: AnyRequest) -> AnyResponse {
+        let RequestContext {
             listener,
             address,
             principal,
             client_id,
             ..
-        } = caller;
+        } = context;
         tracing::trace!(listener, %address, principal, ?client_id, version, api = request.api().name, "asked");
-        let answer = match request {
-            AnyRequest::Envelope(envelope) => self.open(caller, &envelope).await.map(AnyResponse::Envelope),
-            request => match self.answer(caller, version, request).await {
-                Some(Reply::Decided(answer) | Reply::NotController(answer)) => Some(answer),
+        let response = match request {
+            AnyRequest::Envelope(envelope) => self
+                .handle_envelope(context, &envelope)
+                .await
+                .map(AnyResponse::Envelope),
+            request => match self.dispatch(context, version, request).await {
+                Some(ControllerReply::Committed(response) | ControllerReply::NotController(response)) => {
+                    Some(response)
+                }
                 None => None,
             },
         };
-        match answer {
-            Some(answer) => answer,
-            // A node that has stopped answers nothing: its listeners are closed, and this is dropped with them.
+        match response {
+            Some(response) => response,
+            // The node has stopped. This future is dropped when the listeners close.
             None => std::future::pending().await,
         }
     }
@@ -316,7 +345,7 @@ mod tests {
     use std::time::Duration;
 
     use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
-    use kraft_bridge_network::listener::Rights;
+    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::Offset;
     use kraft_bridge_protocol::rpc::{
         CreatableTopic, CreateTopicsRequest, DescribableResource, DescribeConfigsRequest,
@@ -325,12 +354,12 @@ mod tests {
     use tokio::time::{sleep, timeout};
 
     use super::*;
-    use crate::testing::{LEADER, replay, started, status};
+    use crate::testing::{LEADER, replay, status, test_apis};
 
     #[tokio::test]
-    async fn a_request_that_names_too_much_does_not_keep_the_controller_from_others() {
-        let (node, ..) = started(watch::channel(status(Some(LEADER))).1);
-        let caller = Caller::at_controller("User:ANONYMOUS", Rights::Unlimited);
+    async fn oversized_request_is_rejected_before_the_controller() {
+        let (apis, ..) = test_apis(watch::channel(status(Some(LEADER))).1);
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
         let topic = |number: usize| CreatableTopic {
             name: number.to_string(),
             ..Default::default()
@@ -339,13 +368,13 @@ mod tests {
             topics: (0..100_001).map(topic).collect(),
             ..Default::default()
         });
-        // There is no controller here, which would be waited for in vain.
-        let answer = timeout(Duration::from_secs(60), node.handle(&caller, 7, request));
-        let AnyResponse::CreateTopics(refused) = answer.await.unwrap() else {
-            panic!("not answered")
+        // No controller is running, so a queued request would hang.
+        let response = timeout(Duration::from_secs(60), apis.handle(&context, 7, request));
+        let AnyResponse::CreateTopics(rejected) = response.await.unwrap() else {
+            panic!("unexpected response type")
         };
-        assert_eq!(refused.topics.len(), 100_000);
-        let last = refused.topics.last().unwrap();
+        assert_eq!(rejected.topics.len(), 100_000);
+        let last = rejected.topics.last().unwrap();
         assert_eq!(last.error_code, ErrorCode::PolicyViolation);
         assert!(
             last.error_message
@@ -356,14 +385,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_has_changed_something_is_told_of_it_as_soon_as_that_is_committed() {
-        let status = Status {
+    async fn describe_configs_waits_for_committed_changes() {
+        let status = RaftStatus {
             high_watermark: Offset(3),
             ..status(Some(LEADER))
         };
-        let (node, ..) = started(watch::channel(status).1);
-        replay(&node.image);
-        let caller = Caller::at_controller("User:ANONYMOUS", Rights::Unlimited);
+        let (apis, ..) = test_apis(watch::channel(status).1);
+        replay(&apis.image);
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
         let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
             resources: vec![DescribableResource {
                 resource_type: ConfigResource::Broker.code(),
@@ -379,35 +408,35 @@ mod tests {
                 value: Some("1".to_owned()),
                 ..Default::default()
             };
-            let mut published = node.image.write().unwrap();
-            published.replay.push(Offset(2), change.into()).unwrap();
-            published.end.as_mut().unwrap().offset = Offset(3);
+            let mut loaded = apis.image.write().unwrap();
+            loaded.replay.push(Offset(2), change.into()).unwrap();
+            loaded.end.as_mut().unwrap().offset = Offset(3);
         };
-        let (answer, ()) = tokio::join!(node.handle(&caller, 4, request), replaying);
-        let AnyResponse::DescribeConfigs(described) = answer else {
-            panic!("{answer:?}")
+        let (response, ()) = tokio::join!(apis.handle(&context, 4, request), replaying);
+        let AnyResponse::DescribeConfigs(described) = response else {
+            panic!("{response:?}")
         };
         assert_eq!(described.results[0].configs[0].name, "log.retention.ms");
     }
 
     #[tokio::test]
-    async fn who_asks_for_the_controllers_before_the_leader_is_known_waits_for_it() {
-        let (told, heard) = watch::channel(status(None));
-        let (node, ..) = started(heard);
-        let caller = Caller::at_controller("User:ANONYMOUS", Rights::Unlimited);
+    async fn describe_cluster_waits_for_a_leader() {
+        let (status_tx, status_rx) = watch::channel(status(None));
+        let (apis, ..) = test_apis(status_rx);
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
         let request = AnyRequest::DescribeCluster(DescribeClusterRequest {
             endpoint_type: ENDPOINT_TYPE_CONTROLLER,
             ..Default::default()
         });
-        let learning = async {
+        let catch_up = async {
             sleep(Duration::from_millis(20)).await;
-            replay(&node.image);
+            replay(&apis.image);
             sleep(Duration::from_millis(20)).await;
-            told.send_replace(status(Some(LEADER)));
+            status_tx.send_replace(status(Some(LEADER)));
         };
-        let (answer, ()) = tokio::join!(node.handle(&caller, 1, request), learning);
-        let AnyResponse::DescribeCluster(described) = answer else {
-            panic!("{answer:?}")
+        let (response, ()) = tokio::join!(apis.handle(&context, 1, request), catch_up);
+        let AnyResponse::DescribeCluster(described) = response else {
+            panic!("{response:?}")
         };
         assert_eq!(
             (described.error_code, described.controller_id),

@@ -1,172 +1,180 @@
-//! UpdateFeatures: levels of the metadata are the controller's to decide upon, `kraft.version` is the quorum's.
+//! UpdateFeatures: the controller handles metadata features, and the Raft layer handles `kraft.version`.
 //!
 //! ```text
-//!  whether the quorum would ─▶ the controller does ─▶ committed ─▶ kraft.version raised
+//!  Raft validates ─▶ the controller updates its features ─▶ committed ─▶ Raft upgrades kraft.version
 //! ```
 //!
-//! In this order, because `kraft.version` 1 needs a `metadata.version` that keeps older brokers out. Whatever is wrong with the
-//! request is found before anything is written.
+//! The order matters because `kraft.version` 1 requires a `metadata.version` that excludes older brokers. The
+//! whole request is validated before anything is written.
 //!
-//! Source: KIP-584, KIP-853; Kafka 4.1, which raises both by one request.
+//! Source: KIP-584, KIP-853; Kafka 4.1, which upgrades both in one request.
 
 use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage, supported_levels};
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_network::listener::Caller;
+use kraft_bridge_network::listener::RequestContext;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse,
     UpdatedFeature,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
-use kraft_bridge_raft::quorum::NotUpgraded;
+use kraft_bridge_raft::quorum::UpgradeError;
 use tokio::sync::oneshot;
 
-use super::Answering;
-use super::wait::once_whole;
-use crate::controller::event_loop::Reply;
+use super::ControllerApis;
+use super::wait::retry_until_ready;
+use crate::controller::event_loop::ControllerReply;
 use crate::controller::registration::KRAFT_VERSION;
-use crate::raft::Status;
-use crate::raft::driver::Event;
+use crate::raft::RaftStatus;
+use crate::raft::driver::RaftEvent;
 
-impl Answering {
-    /// Answers a request for other levels; nothing if the node stops before.
+impl ControllerApis {
+    /// Handles UpdateFeatures. Returns `None` if the node stops first.
     pub(super) async fn update_features(
         &self,
-        caller: &Caller,
+        context: &RequestContext,
         version: i16,
         request: UpdateFeaturesRequest,
-    ) -> Option<Reply> {
-        // What one request rests on, another must not change meanwhile.
-        let _turn = self.updating_features.lock().await;
+    ) -> Option<ControllerReply> {
+        // One request at a time, so that another cannot invalidate the checks below.
+        let _guard = self.updating_features.lock().await;
         let status = *self.status.borrow();
-        let Some(epoch) = self.leads_and_knows_all(&status).await else {
+        let Some(epoch) = self.current_leader_epoch(&status).await else {
             return Some(not_controller());
         };
-        let forbids = |image| lets_older_brokers_in(image, status.kraft_version, &request.feature_updates);
-        if forbids(self.published().replay.image()) {
-            let (least, level) = (MetadataVersion::DYNAMIC_VOTERS, MetadataVersion::DYNAMIC_VOTERS.0);
-            return Some(refused(format!(
-                "{KRAFT_VERSION} 1 needs {METADATA_VERSION} {least}, which is {level}, or more: brokers of earlier releases \
-                 cannot read the voters in the log, and would delete what they host"
+        let is_unsafe = |image| admits_older_brokers(image, status.kraft_version, &request.feature_updates);
+        if is_unsafe(self.loaded().replay.image()) {
+            let (minimum, level) = (MetadataVersion::DYNAMIC_VOTERS, MetadataVersion::DYNAMIC_VOTERS.0);
+            return Some(rejected(format!(
+                "{KRAFT_VERSION} 1 requires {METADATA_VERSION} {minimum} (level {level}) or later; older \
+                 brokers cannot read the voter set in the log and would delete their replicas"
             )));
         }
         let updates = request.feature_updates.iter().cloned();
-        let (of_quorum, of_metadata): (Vec<FeatureUpdate>, Vec<FeatureUpdate>) =
+        let (raft_updates, metadata_updates): (Vec<FeatureUpdate>, Vec<FeatureUpdate>) =
             updates.partition(|update| update.feature == KRAFT_VERSION);
-        let Some(update) = of_quorum.last() else {
-            return self.decide(caller, version, request).await;
+        let Some(update) = raft_updates.last() else {
+            return self.update_metadata_features(context, version, request).await;
         };
         let level = update.max_version_level;
-        if let Some(broker) = broker_without(self.published().replay.image(), level) {
-            return Some(refused(format!(
-                "broker {broker} does not support {KRAFT_VERSION} {level}: upgrade it, or unregister it if it is gone for good"
+        if let Some(broker) = incompatible_broker(self.loaded().replay.image(), level) {
+            return Some(rejected(format!(
+                "broker {broker} does not support {KRAFT_VERSION} {level}; upgrade it, or unregister it if \
+                 it is permanently gone"
             )));
         }
-        if let Err(problem) = self.upgrade(epoch, level, true).await? {
-            return Some(not_raised(&problem));
+        if let Err(error) = self.upgrade_kraft_version(epoch, level, true).await? {
+            return Some(upgrade_failed(&error));
         }
         let validate_only = request.validate_only;
         let metadata = UpdateFeaturesRequest {
-            feature_updates: of_metadata,
+            feature_updates: metadata_updates,
             ..request
         };
-        let decided = self.decide(caller, version, metadata).await?;
-        if validate_only || !is_done(&decided) {
-            return Some(with_result(decided));
+        let reply = self.update_metadata_features(context, version, metadata).await?;
+        if validate_only || !is_success(&reply) {
+            return Some(with_kraft_version_result(reply));
         }
-        Some(match self.upgrade(epoch, level, false).await? {
-            Ok(()) => with_result(decided),
-            Err(problem) => not_raised(&problem),
+        Some(match self.upgrade_kraft_version(epoch, level, false).await? {
+            Ok(()) => with_kraft_version_result(reply),
+            Err(error) => upgrade_failed(&error),
         })
     }
 
-    /// The epoch that this node leads, once the image holds what was committed at that moment.
-    async fn leads_and_knows_all(&self, status: &Status) -> Option<Epoch> {
-        let epoch = status.leads(self.own)?;
-        let known = || match self.published().is_current(status) {
+    /// Returns the epoch if this node is the leader, after waiting for the image to catch up with `status`.
+    async fn current_leader_epoch(&self, status: &RaftStatus) -> Option<Epoch> {
+        let epoch = status.leader_epoch(self.node_id)?;
+        let check = || match self.loaded().is_current(status) {
             true => Ok(Some(epoch)),
             false => Err(None),
         };
-        once_whole(known).await
+        retry_until_ready(check).await
     }
 
-    async fn decide(&self, caller: &Caller, version: i16, request: UpdateFeaturesRequest) -> Option<Reply> {
+    async fn update_metadata_features(
+        &self,
+        context: &RequestContext,
+        version: i16,
+        request: UpdateFeaturesRequest,
+    ) -> Option<ControllerReply> {
         let request = AnyRequest::UpdateFeatures(request);
-        self.decisions
-            .ask(Box::new(caller.clone()), version, request)
+        self.controller
+            .call(Box::new(context.clone()), version, request)
             .await
     }
 
-    /// Raises `kraft.version`, and waits until that is committed or this node leads no more.
-    async fn upgrade(
+    /// Upgrades `kraft.version` and waits until that is committed or this node loses leadership.
+    async fn upgrade_kraft_version(
         &self,
         epoch: Epoch,
         version: i16,
         validate_only: bool,
-    ) -> Option<Result<(), NotUpgraded>> {
+    ) -> Option<Result<(), UpgradeError>> {
         let (reply, outcome) = oneshot::channel();
-        let event = Event::UpgradeKRaftVersion {
+        let event = RaftEvent::UpgradeKRaftVersion {
             epoch,
             version,
             validate_only,
             reply,
         };
-        self.events.0.send(event).await.ok()?;
+        self.raft.0.send(event).await.ok()?;
         let end: Offset = match outcome.await.ok()? {
             Ok((_, end)) => end,
-            Err(problem) => return Some(Err(problem)),
+            Err(error) => return Some(Err(error)),
         };
         let mut status = self.status.clone();
-        let is_over = |leads: Option<Epoch>| leads != Some(epoch);
+        let is_deposed = |leader_epoch: Option<Epoch>| leader_epoch != Some(epoch);
         let reached = status
-            .wait_for(|status| status.high_watermark >= end || is_over(status.leads(self.own)))
+            .wait_for(|status| status.high_watermark >= end || is_deposed(status.leader_epoch(self.node_id)))
             .await
             .ok()?;
         match reached.high_watermark >= end {
             true => Some(Ok(())),
-            false => Some(Err(NotUpgraded::NotLeader)),
+            false => Some(Err(UpgradeError::NotLeader)),
         }
     }
 }
 
-/// Whoever leads now may do it: what is done already stands in nobody's way.
-fn not_controller() -> Reply {
-    Reply::NotController(AnyResponse::UpdateFeatures(UpdateFeaturesResponse {
+/// Builds a `NOT_CONTROLLER` reply. The client can safely retry on the new leader, even after a partial
+/// update.
+fn not_controller() -> ControllerReply {
+    ControllerReply::NotController(AnyResponse::UpdateFeatures(UpdateFeaturesResponse {
         error_code: ErrorCode::NotController,
         ..Default::default()
     }))
 }
 
-fn not_raised(problem: &NotUpgraded) -> Reply {
-    match problem {
-        NotUpgraded::NotLeader => not_controller(),
-        problem => refused(problem.to_string()),
+fn upgrade_failed(error: &UpgradeError) -> ControllerReply {
+    match error {
+        UpgradeError::NotLeader => not_controller(),
+        error => rejected(error.to_string()),
     }
 }
 
-fn refused(why: String) -> Reply {
-    Reply::Decided(AnyResponse::UpdateFeatures(UpdateFeaturesResponse {
+fn rejected(message: String) -> ControllerReply {
+    ControllerReply::Committed(AnyResponse::UpdateFeatures(UpdateFeaturesResponse {
         error_code: ErrorCode::InvalidUpdateVersion,
-        error_message: Some(why),
+        error_message: Some(message),
         ..Default::default()
     }))
 }
 
-/// A broker that would not understand the quorum's records of this level. With one of 3.5 to 3.7 that would cost messages: it takes
-/// a checkpoint that lists voters for an empty one, and all that it hosts for strays.
-fn broker_without(image: &MetadataImage, level: i16) -> Option<NodeId> {
+/// Returns a broker that does not support this `kraft.version`. Upgrading would lose data: a 3.5 to 3.7
+/// broker reads a snapshot with a voter set as empty and treats all its replicas as strays.
+fn incompatible_broker(image: &MetadataImage, level: i16) -> Option<NodeId> {
     let mut brokers = image.brokers.iter();
-    let without =
+    let incompatible =
         brokers.find(|(_, broker)| !supported_levels(&broker.features, KRAFT_VERSION).contains(&level));
-    without.map(|(id, _)| *id)
+    incompatible.map(|(id, _)| *id)
 }
 
-/// Whether brokers could run from now on that cannot read the voters in the log, because `metadata.version` is one that they know.
-fn lets_older_brokers_in(image: &MetadataImage, kraft_version: i16, updates: &[FeatureUpdate]) -> bool {
-    let wanted = |feature| {
+/// Returns whether the updates would leave a `metadata.version` that admits brokers that cannot read the
+/// voter set in the log.
+fn admits_older_brokers(image: &MetadataImage, kraft_version: i16, updates: &[FeatureUpdate]) -> bool {
+    let requested = |feature| {
         let update = updates.iter().rfind(|update| update.feature == feature);
         update.map(|update| update.max_version_level)
     };
-    let (metadata, quorum) = (wanted(METADATA_VERSION), wanted(KRAFT_VERSION));
+    let (metadata, quorum) = (requested(METADATA_VERSION), requested(KRAFT_VERSION));
     let level = metadata
         .map(MetadataVersion)
         .or(image.features.metadata_version());
@@ -175,21 +183,21 @@ fn lets_older_brokers_in(image: &MetadataImage, kraft_version: i16, updates: &[F
         && level < Some(MetadataVersion::DYNAMIC_VOTERS)
 }
 
-fn is_done(reply: &Reply) -> bool {
-    matches!(reply, Reply::Decided(AnyResponse::UpdateFeatures(answer)) if answer.error_code == ErrorCode::None)
+fn is_success(reply: &ControllerReply) -> bool {
+    matches!(reply, ControllerReply::Committed(AnyResponse::UpdateFeatures(response)) if response.error_code == ErrorCode::None)
 }
 
-/// The same, with a word on `kraft.version` where each feature has one.
-fn with_result(reply: Reply) -> Reply {
+/// Adds the per-feature result for `kraft.version` to a successful response.
+fn with_kraft_version_result(reply: ControllerReply) -> ControllerReply {
     match reply {
-        Reply::Decided(AnyResponse::UpdateFeatures(mut response)) => {
+        ControllerReply::Committed(AnyResponse::UpdateFeatures(mut response)) => {
             if response.error_code == ErrorCode::None {
                 response.results.push(UpdatedFeature {
                     feature: KRAFT_VERSION.to_owned(),
                     ..Default::default()
                 });
             }
-            Reply::Decided(AnyResponse::UpdateFeatures(response))
+            ControllerReply::Committed(AnyResponse::UpdateFeatures(response))
         }
         other => other,
     }
@@ -198,90 +206,92 @@ fn with_result(reply: Reply) -> Reply {
 #[cfg(test)]
 mod tests {
     use kraft_bridge_metadata::records::{FeatureLevelRecord, FeatureRangeRecord, RegisterBrokerRecord};
-    use kraft_bridge_network::listener::Rights;
+    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::OffsetAndEpoch;
     use kraft_bridge_raft::quorum::LeaderAndEpoch;
     use tokio::sync::{mpsc, watch};
 
     use super::*;
-    use crate::controller::event_loop::Receiver;
-    use crate::loader::Image;
-    use crate::testing::started;
+    use crate::controller::event_loop::ControllerEventReceiver;
+    use crate::loader::SharedImage;
+    use crate::testing::test_apis;
 
-    const LEADS: Status = Status {
+    const LEADER_STATUS: RaftStatus = RaftStatus {
         leader: LeaderAndEpoch {
             epoch: Epoch(3),
             leader: Some(NodeId(1)),
             epoch_start: Some(Offset(0)),
         },
         high_watermark: Offset(2),
-        is_high_watermark_told: true,
+        is_high_watermark_confirmed: true,
         kraft_version: 0,
-        is_checkpoint_doubted: false,
+        is_snapshot_suspect: false,
     };
 
-    /// Replays the next record of the log, which sets `metadata.version`.
-    fn set_metadata_version(image: &Image, feature_level: i16) -> Offset {
+    /// Replays a record that sets `metadata.version`. Returns the new end offset.
+    fn set_metadata_version(image: &SharedImage, feature_level: i16) -> Offset {
         let level = FeatureLevelRecord {
             name: METADATA_VERSION.to_owned(),
             feature_level,
             ..Default::default()
         };
-        let mut published = image.write().unwrap();
-        let at = published.end.map_or(Offset(1), |end| end.offset);
-        published.replay.push(at, level.into()).unwrap();
-        let offset = Offset(at.0 + 1);
+        let mut loaded = image.write().unwrap();
+        let start = loaded.end.map_or(Offset(1), |end| end.offset);
+        loaded.replay.push(start, level.into()).unwrap();
+        let offset = Offset(start.0 + 1);
         let epoch = Epoch(3);
-        published.end = Some(OffsetAndEpoch { epoch, offset });
+        loaded.end = Some(OffsetAndEpoch { epoch, offset });
         offset
     }
 
-    /// Does all that it is asked, and notes what that was. The quorum does not follow if it is not `able`.
+    /// Plays the controller and the Raft node, and records the applied updates. Raft rejects the upgrade
+    /// unless `can_upgrade` is true.
     async fn play(
-        (mut asked, mut happened): (Receiver, mpsc::Receiver<Event>),
-        status: watch::Sender<Status>,
-        image: Image,
-        able: bool,
-        done: &std::cell::RefCell<Vec<String>>,
+        (mut controller_events, mut raft_events): (ControllerEventReceiver, mpsc::Receiver<RaftEvent>),
+        status: watch::Sender<RaftStatus>,
+        image: SharedImage,
+        can_upgrade: bool,
+        applied: &std::cell::RefCell<Vec<String>>,
     ) {
         loop {
             tokio::select! {
-                Some((request, reply)) = asked.next() => {
+                Some((request, reply)) = controller_events.next() => {
                     let AnyRequest::UpdateFeatures(request) = request else { panic!("{request:?}") };
                     for update in request.feature_updates.iter().filter(|_| !request.validate_only) {
-                        done.borrow_mut().push(format!("{} {}", update.feature, update.max_version_level));
+                        applied.borrow_mut().push(format!("{} {}", update.feature, update.max_version_level));
                         let end = set_metadata_version(&image, update.max_version_level);
                         status.send_modify(|status| status.high_watermark = end);
                     }
-                    let answer = AnyResponse::UpdateFeatures(UpdateFeaturesResponse::default());
-                    reply.send(Reply::Decided(answer)).unwrap();
+                    let response = AnyResponse::UpdateFeatures(UpdateFeaturesResponse::default());
+                    reply.send(ControllerReply::Committed(response)).unwrap();
                 }
-                Some(event) = happened.recv() => {
-                    let Event::UpgradeKRaftVersion { version, validate_only, reply, .. } = event else {
-                        panic!("another event")
+                Some(event) = raft_events.recv() => {
+                    let RaftEvent::UpgradeKRaftVersion { version, validate_only, reply, .. } = event else {
+                        panic!("unexpected event")
                     };
-                    if able && !validate_only {
-                        done.borrow_mut().push(format!("{KRAFT_VERSION} {version}"));
+                    if can_upgrade && !validate_only {
+                        applied.borrow_mut().push(format!("{KRAFT_VERSION} {version}"));
                         status.send_modify(|status| status.kraft_version = version);
                     }
                     let end = status.borrow().high_watermark;
-                    reply.send(if able { Ok((end, end)) } else { Err(NotUpgraded::NotYet) }).unwrap();
+                    reply.send(if can_upgrade { Ok((end, end)) } else { Err(UpgradeError::NotReady) }).unwrap();
                 }
             }
         }
     }
 
-    /// What becomes of these requests, made at once of a cluster at this `metadata.version`: their errors, and what was done.
-    async fn become_of(
+    /// Sends two requests concurrently to a cluster at `metadata_version`. Returns their error codes and the
+    /// applied updates.
+    async fn run_concurrently(
         metadata_version: i16,
-        able: bool,
+        can_upgrade: bool,
         requests: [&[(&str, i16)]; 2],
     ) -> ([ErrorCode; 2], Vec<String>) {
-        let (told, status) = watch::channel(LEADS);
-        let (node, asked, happened) = started(status);
-        set_metadata_version(&node.image, metadata_version);
-        let caller = Caller::at_controller("User:ANONYMOUS", Rights::Unlimited);
-        let ask = async |updates: &[(&str, i16)]| {
+        let (status_tx, status) = watch::channel(LEADER_STATUS);
+        let (apis, controller_events, raft_events) = test_apis(status);
+        set_metadata_version(&apis.image, metadata_version);
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let send = async |updates: &[(&str, i16)]| {
             let updates = updates.iter().map(|(feature, level)| FeatureUpdate {
                 feature: (*feature).to_owned(),
                 max_version_level: *level,
@@ -291,46 +301,54 @@ mod tests {
                 feature_updates: updates.collect(),
                 ..Default::default()
             };
-            match node.update_features(&caller, 1, request).await {
-                Some(Reply::Decided(AnyResponse::UpdateFeatures(answer))) => answer.error_code,
+            match apis.update_features(&context, 1, request).await {
+                Some(ControllerReply::Committed(AnyResponse::UpdateFeatures(response))) => {
+                    response.error_code
+                }
                 other => panic!("{other:?}"),
             }
         };
-        let done = Default::default();
+        let applied = Default::default();
         let [one, other] = requests;
         let errors = tokio::select! {
-            (one, other) = async { tokio::join!(ask(one), ask(other)) } => [one, other],
-            () = play((asked, happened), told, node.image.clone(), able, &done) => unreachable!(),
+            (one, other) = async { tokio::join!(send(one), send(other)) } => [one, other],
+            () = play((controller_events, raft_events), status_tx, apis.image.clone(), can_upgrade, &applied) => unreachable!(),
         };
-        (errors, done.into_inner())
+        (errors, applied.into_inner())
     }
 
-    const DONE: ErrorCode = ErrorCode::None;
-    const REFUSED: ErrorCode = ErrorCode::InvalidUpdateVersion;
+    const OK: ErrorCode = ErrorCode::None;
+    const REJECTED: ErrorCode = ErrorCode::InvalidUpdateVersion;
 
     #[tokio::test]
-    async fn kraft_version_is_raised_once_metadata_version_is_or_neither() {
+    async fn both_features_are_upgraded_in_order_or_neither() {
         let both = [(KRAFT_VERSION, 1), (METADATA_VERSION, 21)];
 
-        let (errors, done) = become_of(17, true, [&both, &[]]).await;
-        assert_eq!(errors, [DONE, DONE]);
-        assert_eq!(done, ["metadata.version 21", "kraft.version 1"]);
+        let (errors, applied) = run_concurrently(17, true, [&both, &[]]).await;
+        assert_eq!(errors, [OK, OK]);
+        assert_eq!(applied, ["metadata.version 21", "kraft.version 1"]);
 
-        let (errors, done) = become_of(17, false, [&both, &[]]).await;
-        assert_eq!(errors, [REFUSED, DONE]);
-        assert!(done.is_empty(), "{done:?}");
+        let (errors, applied) = run_concurrently(17, false, [&both, &[]]).await;
+        assert_eq!(errors, [REJECTED, OK]);
+        assert!(applied.is_empty(), "{applied:?}");
     }
 
     #[tokio::test]
-    async fn of_two_requests_that_exclude_each_other_one_is_refused_though_they_come_at_once() {
+    async fn concurrent_conflicting_requests_are_serialized() {
         let (lower, raise) = ([(METADATA_VERSION, 18)], [(KRAFT_VERSION, 1)]);
 
-        assert_eq!(become_of(21, true, [&lower, &raise]).await.0, [DONE, REFUSED]);
-        assert_eq!(become_of(21, true, [&raise, &lower]).await.0, [DONE, REFUSED]);
+        assert_eq!(
+            run_concurrently(21, true, [&lower, &raise]).await.0,
+            [OK, REJECTED]
+        );
+        assert_eq!(
+            run_concurrently(21, true, [&raise, &lower]).await.0,
+            [OK, REJECTED]
+        );
     }
 
     #[test]
-    fn a_broker_that_could_not_read_the_voters_in_the_log_is_in_the_way() {
+    fn broker_without_kraft_version_support_is_found() {
         let range = FeatureRangeRecord {
             name: KRAFT_VERSION.to_owned(),
             min_supported_version: 0,
@@ -339,7 +357,7 @@ mod tests {
         };
         let mut image = MetadataImage::default();
         for (id, features) in [(1, vec![range]), (2, Vec::new())] {
-            assert_eq!(broker_without(&image, 1), None);
+            assert_eq!(incompatible_broker(&image, 1), None);
             let broker = RegisterBrokerRecord {
                 broker_id: NodeId(id),
                 features,
@@ -347,13 +365,13 @@ mod tests {
             };
             image.replay(broker.into()).unwrap();
         }
-        assert_eq!(broker_without(&image, 1), Some(NodeId(2)));
-        assert_eq!(broker_without(&image, 0), None);
+        assert_eq!(incompatible_broker(&image, 1), Some(NodeId(2)));
+        assert_eq!(incompatible_broker(&image, 0), None);
     }
 
     #[test]
-    fn voters_are_in_the_log_only_while_metadata_version_keeps_out_who_cannot_read_them() {
-        let is_refused = |metadata_version, kraft_version, updates: &[(&str, i16)]| {
+    fn dynamic_voters_require_a_minimum_metadata_version() {
+        let is_rejected = |metadata_version, kraft_version, updates: &[(&str, i16)]| {
             let mut image = MetadataImage::default();
             let level = FeatureLevelRecord {
                 name: METADATA_VERSION.to_owned(),
@@ -366,17 +384,17 @@ mod tests {
                 max_version_level: *level,
                 ..Default::default()
             });
-            lets_older_brokers_in(&image, kraft_version, &updates.collect::<Vec<_>>())
+            admits_older_brokers(&image, kraft_version, &updates.collect::<Vec<_>>())
         };
         let (metadata, quorum) = (METADATA_VERSION, KRAFT_VERSION);
 
-        assert!(is_refused(21, 1, &[(metadata, 17)]));
-        assert!(is_refused(17, 0, &[(quorum, 1)]));
-        assert!(is_refused(21, 0, &[(quorum, 1), (metadata, 17)]));
+        assert!(is_rejected(21, 1, &[(metadata, 17)]));
+        assert!(is_rejected(17, 0, &[(quorum, 1)]));
+        assert!(is_rejected(21, 0, &[(quorum, 1), (metadata, 17)]));
 
-        assert!(!is_refused(21, 0, &[(metadata, 17)]));
-        assert!(!is_refused(25, 1, &[(metadata, 21)]));
-        assert!(!is_refused(17, 0, &[(quorum, 1), (metadata, 21)]));
-        assert!(!is_refused(17, 1, &[("group.version", 1)]));
+        assert!(!is_rejected(21, 0, &[(metadata, 17)]));
+        assert!(!is_rejected(25, 1, &[(metadata, 21)]));
+        assert!(!is_rejected(17, 0, &[(quorum, 1), (metadata, 21)]));
+        assert!(!is_rejected(17, 1, &[("group.version", 1)]));
     }
 }

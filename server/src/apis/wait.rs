@@ -1,31 +1,32 @@
-//! Answers that wait until the node knows what it is asked.
+//! Delays a response until the node has the information to give a complete one.
 //!
-//! Just after its start a node has replayed less than what is committed, and when a leader has died nobody knows the next one
-//! for a moment. That moment is when tools ask, since their connections broke, and Kafka's admin client believes what it is
-//! told: it looks for no other leader once it heard that there is none, and asks no more once a feature seemed too old.
+//! After startup, a node has not replayed everything that is committed, and after a leader failure the next
+//! leader is briefly unknown. Tools send requests at exactly these moments, since their connections broke.
+//! Kafka's admin client does not retry after a response without a leader, or with a feature level that seems
+//! too old.
 
 use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-/// How long an answer waits: longer than an election takes, much shorter than a client waits.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// How often it is looked whether the node knows more.
-const LOOKING: Duration = Duration::from_millis(5);
+/// Maximum delay: longer than an election, much shorter than a client's timeout.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Interval between attempts.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// The answer, as soon as it is whole (`Ok`); after a while what there is of it (`Err`).
-pub(super) async fn once_whole<T>(answer: impl Fn() -> Result<T, T>) -> T {
-    let whole = async {
+/// Calls `attempt` until it returns a complete result (`Ok`). On timeout, returns the partial one (`Err`).
+pub(super) async fn retry_until_ready<T>(attempt: impl Fn() -> Result<T, T>) -> T {
+    let ready = async {
         loop {
-            if let Ok(whole) = answer() {
-                return whole;
+            if let Ok(ready) = attempt() {
+                return ready;
             }
-            sleep(LOOKING).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
-    match timeout(PATIENCE, whole).await {
-        Ok(whole) => whole,
-        Err(_) => answer().unwrap_or_else(|part| part),
+    match timeout(WAIT_TIMEOUT, ready).await {
+        Ok(ready) => ready,
+        Err(_) => attempt().unwrap_or_else(|partial| partial),
     }
 }
 
@@ -36,17 +37,17 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_answer_waits_until_it_is_whole_but_not_for_ever() {
-        let asked = Cell::new(0);
-        let third = once_whole(|| {
-            asked.set(asked.get() + 1);
-            if asked.get() < 3 {
-                Err(asked.get())
+    async fn retries_until_ready_or_timeout() {
+        let attempts = Cell::new(0);
+        let third = retry_until_ready(|| {
+            attempts.set(attempts.get() + 1);
+            if attempts.get() < 3 {
+                Err(attempts.get())
             } else {
-                Ok(asked.get())
+                Ok(attempts.get())
             }
         });
         assert_eq!(third.await, 3);
-        assert_eq!(once_whole(|| Err("part")).await, "part");
+        assert_eq!(retry_until_ready(|| Err("part")).await, "part");
     }
 }

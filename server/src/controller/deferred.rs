@@ -1,127 +1,144 @@
-//! What was decided and is on its way into the log, and the answers that rest on it.
+//! Holds back each response until the records it depends on are committed.
+//!
+//! Kafka's counterpart is `DeferredEventQueue`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
-use kraft_bridge_migration::online::driver::NotMigrated;
+use kraft_bridge_migration::online::driver::MigrationStepError;
 use kraft_bridge_protocol::batch::BatchBuilder;
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, with_error};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
 use kraft_bridge_protocol::{Epoch, Offset};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-use super::event_loop::Reply;
-use crate::raft::driver::{Event, Events, NotCommitted};
+use super::event_loop::ControllerReply;
+use crate::raft::driver::{CommitError, RaftEvent, RaftHandle};
 
-/// Batches and answers that wait until they are committed.
-const OWED_MAX: usize = 4096;
-/// Bytes of records that wait to be committed; fewer than a leader's log takes.
+/// Maximum number of batches and responses that wait for a commit.
+const DEFERRED_MAX: usize = 4096;
+/// Maximum size of the uncommitted batches, below the Raft leader's own limit.
 const UNCOMMITTED_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Who is told, once it is known whether a decision is committed.
-pub(super) enum Answer {
-    /// Nobody: it was due by time.
-    Nobody,
-    /// Whoever made a request.
-    Request(Box<(oneshot::Sender<Reply>, AnyRequest, AnyResponse)>),
-    /// What migrates the cluster.
-    Migration(oneshot::Sender<Result<Offset, NotMigrated>>),
+/// The recipient of a decision's outcome.
+pub(super) enum Responder {
+    /// No recipient: a timer triggered the decision.
+    Timer,
+    /// A client, with its request and the prepared response.
+    Request(Box<(oneshot::Sender<ControllerReply>, AnyRequest, AnyResponse)>),
+    /// The migration task.
+    Migration(oneshot::Sender<Result<Offset, MigrationStepError>>),
 }
 
-impl Answer {
-    /// Tells it, with where the decision ends if it is committed; whoever asked may be gone.
-    pub(super) fn give(self, committed: Option<Offset>) {
+impl Responder {
+    /// Sends the response. `committed` is the decision's end offset, or `None` if it was not committed.
+    pub(super) fn respond(self, committed: Option<Offset>) {
         match self {
-            Answer::Nobody => {}
-            Answer::Request(owed) => {
-                let (reply, request, answer) = *owed;
+            Responder::Timer => {}
+            Responder::Request(deferred) => {
+                let (reply, request, response) = *deferred;
                 drop(reply.send(match committed {
-                    Some(_) => Reply::Decided(answer),
-                    None => Reply::NotController(with_error(&request, ErrorCode::NotController)),
+                    Some(_) => ControllerReply::Committed(response),
+                    None => {
+                        ControllerReply::NotController(error_response(&request, ErrorCode::NotController))
+                    }
                 }));
             }
-            Answer::Migration(reply) => drop(reply.send(committed.ok_or(NotMigrated::NotController))),
+            Responder::Migration(reply) => {
+                drop(reply.send(committed.ok_or(MigrationStepError::NotController)))
+            }
         }
     }
 }
 
-/// What one leader's controller has decided.
-pub(super) struct Owing {
+/// The uncommitted decisions of the active controller in one epoch.
+pub(super) struct DeferredResponses {
     pub(super) epoch: Epoch,
-    events: Events,
+    raft: RaftHandle,
     committed: Arc<AtomicI64>,
-    owed: mpsc::Sender<Owed>,
-    space: Arc<Semaphore>,
+    queue: mpsc::Sender<Deferred>,
+    memory: Arc<Semaphore>,
 }
 
-/// What comes next, in the order of the decisions.
-enum Owed {
-    /// Whether a batch is committed, and the space that it takes until then.
+/// A queue entry, in decision order.
+enum Deferred {
+    /// The commit result of a batch, and the memory permit that it holds until then.
     Batch(
-        oneshot::Receiver<Result<Offset, NotCommitted>>,
+        oneshot::Receiver<Result<Offset, CommitError>>,
         OwnedSemaphorePermit,
     ),
-    /// An answer that rests on all batches before it.
-    Answer(Answer),
+    /// A response that depends on all earlier batches.
+    Response(Responder),
 }
 
-impl Owing {
-    /// Of the leader of this epoch, before which the log ended there. Answers are given on `runtime`.
-    pub(super) fn begin(events: Events, epoch: Epoch, end: Offset, runtime: &Handle) -> Owing {
+impl DeferredResponses {
+    /// Creates the queue for `epoch`, starting at log end offset `end`. Responses are sent from a task on
+    /// `runtime`.
+    pub(super) fn new(raft: RaftHandle, epoch: Epoch, end: Offset, runtime: &Handle) -> DeferredResponses {
         let committed = Arc::new(AtomicI64::new(end.0));
-        let (owed, owing) = mpsc::channel(OWED_MAX);
-        runtime.spawn(settle(owing, Arc::clone(&committed), events.clone(), epoch));
-        Owing {
+        let (queue, receiver) = mpsc::channel(DEFERRED_MAX);
+        runtime.spawn(complete_in_order(
+            receiver,
+            Arc::clone(&committed),
+            raft.clone(),
             epoch,
-            events,
+        ));
+        DeferredResponses {
+            epoch,
+            raft,
             committed,
-            owed,
-            space: Arc::new(Semaphore::new(UNCOMMITTED_BYTES_MAX)),
+            queue,
+            memory: Arc::new(Semaphore::new(UNCOMMITTED_BYTES_MAX)),
         }
     }
 
-    /// Behind the last batch that is known to be committed.
+    /// Returns the end offset of the last batch that is known to be committed.
     pub(super) fn committed(&self) -> Offset {
         Offset(self.committed.load(Ordering::Relaxed))
     }
 
-    /// Appends what was decided, and owes the answer. Waits while too much is not committed.
-    pub(super) async fn append(&self, batches: Vec<BatchBuilder>, answer: Answer) {
+    /// Appends a decision's batches and defers its response. Waits while too much is uncommitted.
+    pub(super) async fn append(&self, batches: Vec<BatchBuilder>, responder: Responder) {
         for batch in batches {
             let bytes = u32::try_from(batch.length().min(UNCOMMITTED_BYTES_MAX)).unwrap_or(u32::MAX);
-            let space = Arc::clone(&self.space).acquire_many_owned(bytes).await;
-            let space = space.expect("the semaphore is never closed");
-            let committed = self.events.append(self.epoch, batch).await;
-            self.owe(Owed::Batch(committed, space)).await;
+            let permit = Arc::clone(&self.memory).acquire_many_owned(bytes).await;
+            let permit = permit.expect("the semaphore is never closed");
+            let committed = self.raft.append(self.epoch, batch).await;
+            self.defer(Deferred::Batch(committed, permit)).await;
         }
-        self.owe(Owed::Answer(answer)).await;
+        self.defer(Deferred::Response(responder)).await;
     }
 
-    async fn owe(&self, owed: Owed) {
-        // Its task ends with the controller, not before.
-        drop(self.owed.send(owed).await);
+    async fn defer(&self, deferred: Deferred) {
+        // The receiving task runs until this queue is dropped.
+        drop(self.queue.send(deferred).await);
     }
 }
 
-/// Gives answers in the order of the decisions, each once what it rests on is committed.
-async fn settle(mut owing: mpsc::Receiver<Owed>, committed: Arc<AtomicI64>, events: Events, epoch: Epoch) {
+/// Sends responses in decision order, each once the preceding batches are committed.
+async fn complete_in_order(
+    mut queue: mpsc::Receiver<Deferred>,
+    committed: Arc<AtomicI64>,
+    raft: RaftHandle,
+    epoch: Epoch,
+) {
     let mut failed = false;
-    while let Some(owed) = owing.recv().await {
-        let (outcome, _space) = match owed {
-            Owed::Batch(outcome, space) => (outcome.await, space),
-            Owed::Answer(answer) => {
+    while let Some(deferred) = queue.recv().await {
+        let (outcome, _permit) = match deferred {
+            Deferred::Batch(outcome, permit) => (outcome.await, permit),
+            Deferred::Response(responder) => {
                 let end = Offset(committed.load(Ordering::Relaxed));
-                answer.give((!failed).then_some(end));
+                responder.respond((!failed).then_some(end));
                 continue;
             }
         };
-        match outcome.unwrap_or(Err(NotCommitted::Stopped)) {
+        match outcome.unwrap_or(Err(CommitError::Stopped)) {
             Ok(end) => committed.store(end.0, Ordering::Relaxed),
             Err(error) if !failed => {
-                // What comes after rests on what is not there.
+                // All later decisions depend on the lost batch.
                 failed = true;
-                tracing::warn!(%error, %epoch, "a decision was not committed");
-                drop(events.0.send(Event::Resign(epoch)).await);
+                tracing::warn!(%error, %epoch, "Failed to commit a batch; resigning");
+                drop(raft.0.send(RaftEvent::Resign(epoch)).await);
             }
             Err(_) => {}
         }
@@ -143,24 +160,24 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_decision_with_more_than_may_wait_is_committed_piece_by_piece() {
-        let (events, mut node) = mpsc::channel(1);
+    async fn decision_larger_than_memory_limit_commits_incrementally() {
+        let (raft, mut node) = mpsc::channel(1);
         tokio::spawn(async move {
             let ends = (1..).map(Offset);
             for end in ends {
-                let Some(Event::Append(_, _, reply)) = node.recv().await else {
+                let Some(RaftEvent::Append(_, _, reply)) = node.recv().await else {
                     return;
                 };
                 reply.send(Ok(end)).unwrap();
             }
         });
-        let owing = Owing::begin(Events(events), Epoch(1), Offset(0), &Handle::current());
+        let queue = DeferredResponses::new(RaftHandle(raft), Epoch(1), Offset(0), &Handle::current());
         let batches = (0..3).map(|_| batch_of(UNCOMMITTED_BYTES_MAX / 2)).collect();
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
 
-        let appending = owing.append(batches, Answer::Migration(reply));
+        let appending = queue.append(batches, Responder::Migration(reply));
         timeout(Duration::from_secs(30), appending).await.unwrap();
 
-        assert_eq!(answer.await.unwrap().unwrap(), Offset(3));
+        assert_eq!(response.await.unwrap().unwrap(), Offset(3));
     }
 }

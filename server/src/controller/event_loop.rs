@@ -1,346 +1,354 @@
-//! What decides for brokers while this node leads: the controller, with its requests, its time and its answers.
+//! The event loop that feeds requests and timer ticks to the active controller.
 //!
 //! ```text
-//!  listener ── Asked ─▶ Controlling ── records ─▶ node ─▶ log
-//!                           │  one after the other         │ committed
-//!                           └── Owed, in order ─▶ answers ◀┘
+//!  listener ── ControllerEvent ─▶ event loop ── records ─▶ Raft node ─▶ log
+//!                                     │ one at a time                   │ committed
+//!                                     └── deferred, in order ─▶ responses ◀┘
 //! ```
 //!
-//! A controller begins with the image of all that was committed before its epoch, and ends with the epoch: what it
-//! decided and did not get into the log never was.
+//! A controller starts from the image of everything committed before its epoch and is dropped when the epoch
+//! ends. Decisions that did not reach the log are discarded with it.
 
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use kraft_bridge_controller::{Begun, Controller, Decision, NotBegun, Settings};
+use kraft_bridge_controller::{Activation, ActivationError, Controller, ControllerSettings, Decision};
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_migration::online::driver::{NotMigrated, Order};
+use kraft_bridge_migration::online::driver::{ControllerCommand, MigrationStepError};
 use kraft_bridge_network::clock::Clock;
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, with_error};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
 use kraft_bridge_protocol::{Epoch, Now, Offset};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep;
 
-use super::deferred::{Answer, Owing};
-use crate::loader::Image;
+use super::deferred::{DeferredResponses, Responder};
+use crate::loader::SharedImage;
 use crate::metrics::QueueTimes;
-use crate::raft::Status;
-use crate::raft::driver::{Event, Events};
+use crate::raft::RaftStatus;
+use crate::raft::driver::{RaftEvent, RaftHandle};
 
-/// Requests that wait for the controller; whoever has more to ask waits.
-const ASKED_MAX: usize = 1024;
-/// How often a new leader looks whether everything before its epoch is replayed.
-const CATCHING_UP: Duration = Duration::from_millis(1);
-/// How long nothing need be done if nothing is due.
-const IDLE: Duration = Duration::from_secs(3600);
+/// Capacity of the event queue. Senders wait when it is full.
+const QUEUE_CAPACITY: usize = 1024;
+/// How often a new leader checks whether all earlier epochs are replayed.
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(1);
+/// Sleep duration when no timer is pending.
+const IDLE_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// What the controller is asked.
-enum Asked {
-    /// By a broker, a tool or another controller.
-    Request(Box<Request>),
-    /// By what migrates the cluster.
-    Migration(Migration, oneshot::Sender<Result<Offset, NotMigrated>>),
+/// An entry in the controller's queue.
+enum ControllerEvent {
+    /// A request from a broker, an admin client or another controller.
+    Request(Box<QueuedRequest>),
+    /// A step from the migration task.
+    Migration(MigrationStep, oneshot::Sender<Result<Offset, MigrationStepError>>),
 }
 
-/// A request for the controller.
-struct Request {
+/// A queued request.
+struct QueuedRequest {
     requester: Box<dyn Requester + Send>,
     version: i16,
     request: AnyRequest,
-    reply: oneshot::Sender<Reply>,
-    /// When, on the controller's clock.
-    came: Duration,
+    reply: oneshot::Sender<ControllerReply>,
+    /// Arrival time on the controller's monotonic clock.
+    arrived: Duration,
 }
 
-/// A step of an online migration that the log takes.
-pub(crate) enum Migration {
-    /// What the driver orders that took this node for the leader of that epoch.
-    Driven(Epoch, Box<Order>),
-    /// The cluster is done with ZooKeeper.
+/// A step of an online migration that writes to the log.
+pub(crate) enum MigrationStep {
+    /// A command from the migration driver, valid only in the given leader epoch.
+    Command(Epoch, Box<ControllerCommand>),
+    /// Finalize the migration.
     Finalize,
-    /// The cluster goes back to ZooKeeper.
-    GoBack,
+    /// Roll back to ZooKeeper.
+    Rollback,
 }
 
-/// What comes of a request.
+/// The outcome of a request to the controller.
 #[derive(Debug)]
-pub(crate) enum Reply {
-    /// What the controller answers; everything that it rests on is committed.
-    Decided(AnyResponse),
-    /// That this node is not the active controller, or has not been so for long enough.
+pub(crate) enum ControllerReply {
+    /// The controller's response. All records that it depends on are committed.
+    Committed(AnyResponse),
+    /// The error response of a node that is not the active controller, or lost leadership before the commit.
     NotController(AnyResponse),
 }
 
-/// Asks the controller of this node.
+/// A handle for submitting events to this node's controller.
 #[derive(Clone)]
-pub(crate) struct Decisions {
-    queue: mpsc::Sender<Asked>,
+pub(crate) struct ControllerHandle {
+    queue: mpsc::Sender<ControllerEvent>,
     clock: Clock,
 }
 
-impl Decisions {
-    /// The controller's answer, once what it decided is committed; `None` if the node stops before.
-    pub(crate) async fn ask(
+impl ControllerHandle {
+    /// Sends a request and waits until its decision is committed. Returns `None` if the node stops first.
+    pub(crate) async fn call(
         &self,
         requester: Box<dyn Requester + Send>,
         version: i16,
         request: AnyRequest,
-    ) -> Option<Reply> {
-        self.tell(requester, version, request).await?.await.ok()
+    ) -> Option<ControllerReply> {
+        self.enqueue(requester, version, request).await?.await.ok()
     }
 
-    /// The same, not waiting for the answer.
-    pub(crate) async fn tell(
+    /// Queues a request and returns the receiver for its response, or `None` if the node has stopped.
+    pub(crate) async fn enqueue(
         &self,
         requester: Box<dyn Requester + Send>,
         version: i16,
         request: AnyRequest,
-    ) -> Option<oneshot::Receiver<Reply>> {
-        let (reply, answer) = oneshot::channel();
-        let asked = Request {
+    ) -> Option<oneshot::Receiver<ControllerReply>> {
+        let (reply, receiver) = oneshot::channel();
+        let queued = QueuedRequest {
             requester,
             version,
             request,
             reply,
-            came: self.clock.elapsed(),
+            arrived: self.clock.elapsed(),
         };
-        self.queue.send(Asked::Request(Box::new(asked))).await.ok()?;
-        Some(answer)
+        self.queue
+            .send(ControllerEvent::Request(Box::new(queued)))
+            .await
+            .ok()?;
+        Some(receiver)
     }
 
-    /// Has a step of the migration committed; returns where its records end.
+    /// Commits a migration step and returns the end offset of its records.
     ///
     /// # Errors
     ///
-    /// [`NotMigrated`].
-    pub(crate) async fn migrate(&self, step: Migration) -> Result<Offset, NotMigrated> {
-        let (reply, answer) = oneshot::channel();
-        // A node that has stopped drops both ends.
-        drop(self.queue.send(Asked::Migration(step, reply)).await);
-        answer.await.unwrap_or(Err(NotMigrated::NotController))
+    /// [`MigrationStepError`] if this node is not the active controller or the step is rejected.
+    pub(crate) async fn migrate(&self, step: MigrationStep) -> Result<Offset, MigrationStepError> {
+        let (reply, receiver) = oneshot::channel();
+        // If the node has stopped, `reply` is dropped and the receive below fails.
+        drop(self.queue.send(ControllerEvent::Migration(step, reply)).await);
+        receiver.await.unwrap_or(Err(MigrationStepError::NotController))
     }
 }
 
-/// A queue for requests, and the controller's clock.
-pub(crate) fn queue(clock: Clock) -> (Decisions, Receiver) {
-    let (queue, receiver) = mpsc::channel(ASKED_MAX);
-    (Decisions { queue, clock }, Receiver(receiver))
+/// Creates the controller's event queue. `clock` timestamps the requests.
+pub(crate) fn queue(clock: Clock) -> (ControllerHandle, ControllerEventReceiver) {
+    let (queue, receiver) = mpsc::channel(QUEUE_CAPACITY);
+    (
+        ControllerHandle { queue, clock },
+        ControllerEventReceiver(receiver),
+    )
 }
 
-/// The other end of [`Decisions`].
-pub(crate) struct Receiver(mpsc::Receiver<Asked>);
+/// The receiving end of [`ControllerHandle`].
+pub(crate) struct ControllerEventReceiver(mpsc::Receiver<ControllerEvent>);
 
 #[cfg(test)]
-impl Receiver {
-    /// The next request, with who waits for its answer.
-    pub(crate) async fn next(&mut self) -> Option<(AnyRequest, oneshot::Sender<Reply>)> {
+impl ControllerEventReceiver {
+    /// Returns the next request and the sender for its response.
+    pub(crate) async fn next(&mut self) -> Option<(AnyRequest, oneshot::Sender<ControllerReply>)> {
         match self.0.recv().await? {
-            Asked::Request(asked) => Some((asked.request, asked.reply)),
-            Asked::Migration(..) => None,
+            ControllerEvent::Request(queued) => Some((queued.request, queued.reply)),
+            ControllerEvent::Migration(..) => None,
         }
     }
 }
 
-/// Decides while this node leads, and says that it does not while it does not.
-pub(crate) struct Controlling {
-    /// Whether it stays when it leads.
-    pub(crate) keeps: bool,
-    pub(crate) settings: Settings,
-    /// What an empty log begins with.
+/// Runs the controller while this node is the leader, and responds with `NOT_CONTROLLER` otherwise.
+pub(crate) struct ControllerEventLoop {
+    /// Whether to stay leader when elected, instead of resigning.
+    pub(crate) keeps_leadership: bool,
+    pub(crate) settings: ControllerSettings,
+    /// The records to write to an empty log.
     pub(crate) bootstrap: Vec<MetadataRecord>,
-    /// The same as its queue's.
+    /// The clock that the queue timestamps requests with.
     pub(crate) clock: Clock,
-    /// How long brokers' heartbeats may wait.
-    pub(crate) heartbeat_patience: Duration,
+    /// Queue time after which a broker heartbeat counts as timed out.
+    pub(crate) heartbeat_timeout: Duration,
     pub(crate) times: QueueTimes,
-    pub(crate) image: Image,
-    pub(crate) events: Events,
-    pub(crate) status: watch::Receiver<Status>,
-    /// The epoch that this node leads.
-    pub(crate) leads: watch::Receiver<Option<Epoch>>,
-    /// Where answers are given while it decides.
+    pub(crate) image: SharedImage,
+    pub(crate) raft: RaftHandle,
+    pub(crate) status: watch::Receiver<RaftStatus>,
+    /// The epoch in which this node is the leader, or `None` if it is not.
+    pub(crate) leader_epoch: watch::Receiver<Option<Epoch>>,
+    /// The runtime that sends deferred responses while this thread processes events.
     pub(crate) runtime: Handle,
 }
 
-/// A controller that is active.
-struct Active {
+/// The state of the active controller for one epoch.
+struct ActiveController {
     controller: Controller,
-    owing: Owing,
+    deferred: DeferredResponses,
 }
 
-impl Controlling {
+impl ControllerEventLoop {
     /// Runs until the node stops.
-    pub(crate) async fn run(mut self, mut asked: Receiver) {
-        let mut active: Option<Active> = None;
+    pub(crate) async fn run(mut self, mut receiver: ControllerEventReceiver) {
+        let mut active: Option<ActiveController> = None;
         loop {
-            let leads = *self.leads.borrow_and_update();
-            if active.as_ref().map(|active| active.owing.epoch) != leads {
+            let leader_epoch = *self.leader_epoch.borrow_and_update();
+            if active.as_ref().map(|active| active.deferred.epoch) != leader_epoch {
                 active = None;
             }
-            let mut patience = IDLE;
-            if let Some(epoch) = leads {
-                if !self.keeps {
-                    tracing::info!(%epoch, "hands over, as it was told to");
-                    drop(self.events.0.send(Event::Resign(epoch)).await);
+            let mut timeout = IDLE_INTERVAL;
+            if let Some(epoch) = leader_epoch {
+                if !self.keeps_leadership {
+                    tracing::info!(%epoch, "Resigning leadership because of --resign-when-elected");
+                    drop(self.raft.0.send(RaftEvent::Resign(epoch)).await);
                 } else if active.is_none() {
-                    active = self.begin(epoch).await;
-                    patience = CATCHING_UP;
+                    active = self.activate(epoch).await;
+                    timeout = CATCH_UP_INTERVAL;
                 }
             }
             if let Some(active) = &active {
-                patience = active.controller.deadline().saturating_sub(self.clock.elapsed());
+                timeout = active.controller.deadline().saturating_sub(self.clock.elapsed());
             }
             tokio::select! {
-                changed = self.leads.changed() => if changed.is_err() { return },
-                request = asked.0.recv() => match request {
-                    Some(Asked::Request(request)) => self.attend(active.as_mut(), *request).await,
-                    Some(Asked::Migration(step, reply)) => self.migrate(active.as_mut(), step, reply).await,
+                changed = self.leader_epoch.changed() => if changed.is_err() { return },
+                request = receiver.0.recv() => match request {
+                    Some(ControllerEvent::Request(request)) => self.process(active.as_mut(), *request).await,
+                    Some(ControllerEvent::Migration(step, reply)) => self.migrate(active.as_mut(), step, reply).await,
                     None => return,
                 },
-                () = sleep(patience) => if let Some(active) = &mut active {
+                () = sleep(timeout) => if let Some(active) = &mut active {
                     self.tick(active, self.clock.elapsed()).await;
                 },
             }
         }
     }
 
-    /// A controller for this epoch, if everything before it is replayed and the log is one to decide upon.
-    async fn begin(&self, epoch: Epoch) -> Option<Active> {
-        let (begun, end) = match self.take_over(epoch)? {
-            Ok(begun) => begun,
+    /// Activates the controller for `epoch`. Returns `None` if earlier epochs are not replayed yet or
+    /// activation fails.
+    async fn activate(&self, epoch: Epoch) -> Option<ActiveController> {
+        let (activation, end) = match self.create_controller(epoch)? {
+            Ok(activation) => activation,
             Err(error) => {
-                tracing::error!(%epoch, %error, "hands over");
-                drop(self.events.0.send(Event::Resign(epoch)).await);
+                tracing::error!(%epoch, %error, "Failed to activate the controller; resigning");
+                drop(self.raft.0.send(RaftEvent::Resign(epoch)).await);
                 return None;
             }
         };
-        if begun.aborts_transaction {
-            tracing::info!(%epoch, "aborts the transaction of an earlier leader");
+        if activation.aborts_transaction {
+            tracing::info!(%epoch, "Aborting the open transaction of a previous leader");
         }
-        if begun.bootstraps {
-            tracing::info!(%epoch, "the log is empty: writes what bootstrap.checkpoint holds");
+        if activation.bootstraps {
+            tracing::info!(%epoch, "The log is empty; writing the records from bootstrap.checkpoint");
         }
-        let owing = Owing::begin(self.events.clone(), epoch, end, &self.runtime);
-        owing.append(begun.batches, Answer::Nobody).await;
-        Some(Active {
-            controller: begun.controller,
-            owing,
+        let deferred = DeferredResponses::new(self.raft.clone(), epoch, end, &self.runtime);
+        deferred.append(activation.batches, Responder::Timer).await;
+        Some(ActiveController {
+            controller: activation.controller,
+            deferred,
         })
     }
 
-    /// The controller, and where it goes on; nothing while something before the epoch is not replayed.
-    fn take_over(&self, epoch: Epoch) -> Option<Result<(Begun, Offset), NotBegun>> {
-        let published = self.image.read().unwrap_or_else(PoisonError::into_inner);
+    /// Creates the controller and returns it with the log end offset, or `None` until earlier epochs are
+    /// replayed.
+    fn create_controller(&self, epoch: Epoch) -> Option<Result<(Activation, Offset), ActivationError>> {
+        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
         let start = self.status.borrow().leader.epoch_start?;
-        let end = published.end.filter(|end| end.offset > start)?.offset;
+        let end = loaded.end.filter(|end| end.offset > start)?.offset;
         let mut seed = [0; 8];
         getrandom::fill(&mut seed).ok()?;
         let seed = u64::from_le_bytes(seed);
         let now = self.clock.elapsed();
-        if published.replay.image().features.has_gone_back() {
+        if loaded.replay.image().features.is_rolled_back() {
             tracing::warn!(
                 %epoch,
-                "this quorum has no cluster: it was given back to ZooKeeper, and nothing more is written there; for another \
-                 attempt format the directories of all controllers anew"
+                "The cluster was rolled back to ZooKeeper, and this quorum no longer writes there; reformat \
+                 the directories of all controllers before another migration"
             );
         } else {
-            tracing::info!(%epoch, offset = %end, "decides for brokers");
+            tracing::info!(%epoch, offset = %end, "Became active controller");
         }
         let settings = self.settings.clone();
-        let begun = Controller::take_over(settings, &published.replay, end, &self.bootstrap, now, seed);
-        Some(begun.map(|begun| (begun, end)))
+        let activation = Controller::activate(settings, &loaded.replay, end, &self.bootstrap, now, seed);
+        Some(activation.map(|activation| (activation, end)))
     }
 
-    /// Does what is due at that time.
-    async fn tick(&self, active: &mut Active, at: Duration) {
+    /// Runs the timers that are due at time `at`.
+    async fn tick(&self, active: &mut ActiveController, at: Duration) {
         let now = Now {
             elapsed: at,
             ..self.clock.now()
         };
         let batches = active.controller.tick(now);
-        active.owing.append(batches, Answer::Nobody).await;
+        active.deferred.append(batches, Responder::Timer).await;
     }
 
-    /// Has a request decided, and takes note of how long that took. What was due when the request came is done first: there may
-    /// always be a next one. Not what is due by now: heartbeats that were in time may still wait behind it.
-    async fn attend(&self, mut active: Option<&mut Active>, asked: Request) {
+    /// Processes a request and records its latency. Timers that were due at its arrival run first, so that a
+    /// busy queue cannot starve them. Later timers wait, since timely heartbeats may still be queued.
+    async fn process(&self, mut active: Option<&mut ActiveController>, queued: QueuedRequest) {
         if let Some(active) = &mut active
-            && active.controller.deadline() < asked.came
+            && active.controller.deadline() < queued.arrived
         {
-            self.tick(active, asked.came).await;
+            self.tick(active, queued.arrived).await;
         }
-        let begun = self.clock.elapsed();
-        let waited = begun.saturating_sub(asked.came);
-        let is_heartbeat = matches!(asked.request, AnyRequest::BrokerHeartbeat(_));
-        self.take(active, asked).await;
-        let took = self.clock.elapsed().saturating_sub(begun);
+        let started = self.clock.elapsed();
+        let waited = started.saturating_sub(queued.arrived);
+        let is_heartbeat = matches!(queued.request, AnyRequest::BrokerHeartbeat(_));
+        self.handle_request(active, queued).await;
+        let elapsed = self.clock.elapsed().saturating_sub(started);
         self.times
-            .add(waited, took, is_heartbeat && waited > self.heartbeat_patience);
+            .record(waited, elapsed, is_heartbeat && waited > self.heartbeat_timeout);
     }
 
-    /// Has a request decided, or refuses it.
-    async fn take(&self, active: Option<&mut Active>, asked: Request) {
-        let Request {
+    /// Passes a request to the controller, or responds with `NOT_CONTROLLER`.
+    async fn handle_request(&self, active: Option<&mut ActiveController>, queued: QueuedRequest) {
+        let QueuedRequest {
             requester,
             version,
             request,
             reply,
             ..
-        } = asked;
+        } = queued;
         let quorum = match request {
-            AnyRequest::UpdateFeatures(_) => self.events.quorum().await,
+            AnyRequest::UpdateFeatures(_) => self.raft.quorum().await,
             _ => None,
         };
         let decided = active.and_then(|active| {
-            let Active {
-                controller, owing, ..
+            let ActiveController {
+                controller, deferred, ..
             } = &mut *active;
-            controller.appended(owing.committed());
+            controller.advance_log_end(deferred.committed());
             if let Some(quorum) = quorum {
-                controller.quorum_is(quorum);
+                controller.set_quorum(quorum);
             }
             let decision = controller.handle(self.clock.now(), &*requester, version, &request)?;
-            Some((&*owing, decision))
+            Some((&*deferred, decision))
         });
         match decided {
-            Some((owing, Decision { batches, answer })) => {
-                let answer = Answer::Request(Box::new((reply, request, answer)));
-                owing.append(batches, answer).await;
+            Some((deferred, Decision { batches, response })) => {
+                let response = Responder::Request(Box::new((reply, request, response)));
+                deferred.append(batches, response).await;
             }
-            // Whoever asked may be gone.
-            None => drop(reply.send(Reply::NotController(with_error(
+            // The client may have disconnected.
+            None => drop(reply.send(ControllerReply::NotController(error_response(
                 &request,
                 ErrorCode::NotController,
             )))),
         }
     }
 
-    /// Has the controller take a step of the migration, or refuses it.
+    /// Applies a migration step, or fails it if this node is not the active controller.
     async fn migrate(
         &self,
-        active: Option<&mut Active>,
-        step: Migration,
-        reply: oneshot::Sender<Result<Offset, NotMigrated>>,
+        active: Option<&mut ActiveController>,
+        step: MigrationStep,
+        reply: oneshot::Sender<Result<Offset, MigrationStepError>>,
     ) {
         let Some(active) = active else {
-            return Answer::Migration(reply).give(None);
+            return Responder::Migration(reply).respond(None);
         };
-        let Active {
-            controller, owing, ..
+        let ActiveController {
+            controller, deferred, ..
         } = active;
-        controller.appended(owing.committed());
+        controller.advance_log_end(deferred.committed());
         let batches = match step {
-            Migration::Driven(epoch, order) if epoch == owing.epoch => order.give(controller),
-            Migration::Driven(..) => Err(NotMigrated::NotController),
-            Migration::Finalize => controller.finalize().map_err(NotMigrated::refused),
-            Migration::GoBack => controller.go_back().map_err(NotMigrated::refused),
+            MigrationStep::Command(epoch, command) if epoch == deferred.epoch => command.apply(controller),
+            MigrationStep::Command(..) => Err(MigrationStepError::NotController),
+            MigrationStep::Finalize => controller.finalize().map_err(MigrationStepError::rejected),
+            MigrationStep::Rollback => controller.begin_rollback().map_err(MigrationStepError::rejected),
         };
         match batches {
-            Ok(batches) => owing.append(batches, Answer::Migration(reply)).await,
-            // Whoever asked may be gone.
-            Err(refusal) => drop(reply.send(Err(refusal))),
+            Ok(batches) => deferred.append(batches, Responder::Migration(reply)).await,
+            // The caller may have stopped waiting.
+            Err(error) => drop(reply.send(Err(error))),
         }
     }
 }
@@ -351,75 +359,89 @@ mod tests {
     use kraft_bridge_protocol::rpc::BrokerHeartbeatRequest;
 
     use super::*;
-    use crate::controller::registration::Everything;
+    use crate::controller::registration::InternalRequester;
     use crate::raft::driver;
     use crate::testing::{replay, status};
 
-    /// A controller that leads and says nothing every 10 ms: who asks it, who gets its records, and who tells it its epoch.
-    fn leading() -> (Decisions, mpsc::Receiver<Event>, watch::Sender<Option<Epoch>>) {
-        let own = NodeId(1);
-        let image = Image::default();
+    /// Starts an active controller that writes a no-op record every 10 ms. Returns its handle, its Raft
+    /// events and the leader epoch sender.
+    fn start_active() -> (
+        ControllerHandle,
+        mpsc::Receiver<RaftEvent>,
+        watch::Sender<Option<Epoch>>,
+    ) {
+        let node_id = NodeId(1);
+        let image = SharedImage::default();
         replay(&image);
-        let mut known = status(Some(own));
-        known.leader.epoch_start = Some(Offset(1));
-        let (clock, epoch) = (Clock::start(), known.leader.epoch);
-        let (decisions, asked) = queue(clock);
-        let (events, happened) = driver::queue();
-        let (leading, leads) = watch::channel(Some(epoch));
-        let controlling = Controlling {
-            keeps: true,
-            settings: Settings {
+        let mut raft_status = status(Some(node_id));
+        raft_status.leader.epoch_start = Some(Offset(1));
+        let (clock, epoch) = (Clock::start(), raft_status.leader.epoch);
+        let (handle, receiver) = queue(clock);
+        let (raft, raft_events) = driver::queue();
+        let (epoch_tx, leader_epoch) = watch::channel(Some(epoch));
+        let event_loop = ControllerEventLoop {
+            keeps_leadership: true,
+            settings: ControllerSettings {
                 idle_interval: Some(Duration::from_millis(10)),
-                ..Settings::new(own, "c")
+                ..ControllerSettings::new(node_id, "c")
             },
             bootstrap: Vec::new(),
             clock,
-            heartbeat_patience: Duration::MAX,
+            heartbeat_timeout: Duration::MAX,
             times: QueueTimes::default(),
             image,
-            events,
-            status: watch::channel(known).1,
-            leads,
+            raft,
+            status: watch::channel(raft_status).1,
+            leader_epoch,
             runtime: Handle::current(),
         };
         std::thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_time()
                 .build();
-            runtime.unwrap().block_on(controlling.run(asked));
+            runtime.unwrap().block_on(event_loop.run(receiver));
         });
-        (decisions, happened, leading)
+        (handle, raft_events, epoch_tx)
     }
 
-    /// It may have waited for ZooKeeper while another node led, took the role there, and gave it back.
+    /// The driver may have been blocked on ZooKeeper while another leader claimed and released controller
+    /// leadership there.
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_a_migration_orders_in_an_earlier_epoch_of_the_same_node_is_not_done() {
-        let (decisions, mut happened, leading) = leading();
+    async fn migration_command_from_earlier_epoch_is_rejected() {
+        let (handle, mut raft_events, epoch_tx) = start_active();
         tokio::spawn(async move {
             let mut ends = (3..).map(Offset);
-            while let Some(event) = happened.recv().await {
-                if let Event::Append(_, _, reply) = event {
+            while let Some(event) = raft_events.recv().await {
+                if let RaftEvent::Append(_, _, reply) = event {
                     reply.send(Ok(ends.next().unwrap())).unwrap();
                 }
             }
         });
-        let epoch = leading.borrow().unwrap();
-        let prove = |epoch| decisions.migrate(Migration::Driven(epoch, Box::new(Order::Prove)));
-        assert!(prove(epoch).await.is_ok());
-        let earlier = prove(Epoch(epoch.0 - 1)).await;
-        assert!(matches!(earlier, Err(NotMigrated::NotController)), "{earlier:?}");
+        let epoch = epoch_tx.borrow().unwrap();
+        let confirm = |epoch| {
+            handle.migrate(MigrationStep::Command(
+                epoch,
+                Box::new(ControllerCommand::ConfirmLeadership),
+            ))
+        };
+        assert!(confirm(epoch).await.is_ok());
+        let earlier = confirm(Epoch(epoch.0 - 1)).await;
+        assert!(
+            matches!(earlier, Err(MigrationStepError::NotController)),
+            "{earlier:?}"
+        );
     }
 
-    /// What is due is a record that says nothing, and the requests come to nothing.
+    /// The timer writes no-op records, and the requests write nothing.
     #[tokio::test(flavor = "multi_thread")]
-    async fn requests_that_never_end_put_off_nothing_that_is_due() {
-        let (decisions, mut happened, _leading) = leading();
+    async fn busy_queue_does_not_starve_timers() {
+        let (handle, mut raft_events, _epoch_tx) = start_active();
         for _ in 0..4 {
-            let decisions = decisions.clone();
+            let handle = handle.clone();
             tokio::spawn(async move {
                 let request = AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest::default());
-                while decisions
-                    .tell(Box::new(Everything), 1, request.clone())
+                while handle
+                    .enqueue(Box::new(InternalRequester), 1, request.clone())
                     .await
                     .is_some()
                 {}
@@ -428,7 +450,7 @@ mod tests {
         let mut written = 0;
         let writing = async {
             while written < 100 {
-                if let Some(Event::Append(_, _, reply)) = happened.recv().await {
+                if let Some(RaftEvent::Append(_, _, reply)) = raft_events.recv().await {
                     written += 1;
                     reply.send(Ok(Offset(2 + written))).unwrap();
                 }

@@ -1,5 +1,5 @@
-//! ControllerRegistration: the node tells the active controller who it is and where it listens, so that tools find it
-//! among the controllers, and no feature is raised that it does not know.
+//! Registers this node and its listeners with the active controller (ControllerRegistration), so that tools
+//! can discover it and features are not upgraded beyond what it supports.
 //!
 //! Source: KIP-919.
 
@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::authorizer::Requester;
-use kraft_bridge_metadata::image::BACK_TO_ZOOKEEPER;
+use kraft_bridge_metadata::image::ROLLBACK_FEATURE;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
-use kraft_bridge_network::client::Peers;
+use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ControllerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
@@ -21,18 +21,18 @@ use kraft_bridge_raft::quorum::KRAFT_VERSIONS;
 use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
-use super::event_loop::{Decisions, Reply};
-use crate::loader::Image;
-use crate::raft::{Event, Events, Status};
+use super::event_loop::{ControllerHandle, ControllerReply};
+use crate::loader::SharedImage;
+use crate::raft::{RaftEvent, RaftHandle, RaftStatus};
 
-/// Between two looks.
-const RETRY: Duration = Duration::from_secs(1);
+/// Interval between registration checks.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a node may do with itself.
-pub(super) struct Everything;
+/// The requester for this node's own requests, which are always authorized.
+pub(super) struct InternalRequester;
 
-impl Requester for Everything {
-    fn may(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
+impl Requester for InternalRequester {
+    fn authorize(&self, _: AclOperation, _: ResourceType, _: &str) -> bool {
         true
     }
 
@@ -44,22 +44,22 @@ impl Requester for Everything {
         None
     }
 
-    fn may_ask_for_tokens(&self) -> bool {
+    fn allows_token_requests(&self) -> bool {
         false
     }
 }
 
-/// Registers this run of the node.
-pub(crate) struct Registration {
+/// The task that registers this incarnation of the node.
+pub(crate) struct RegistrationTask {
     pub(crate) request: ControllerRegistrationRequest,
-    pub(crate) peers: Arc<Peers>,
-    pub(crate) image: Image,
-    pub(crate) events: Events,
-    pub(crate) decisions: Decisions,
-    pub(crate) status: watch::Receiver<Status>,
+    pub(crate) peers: Arc<PeerPool>,
+    pub(crate) image: SharedImage,
+    pub(crate) raft: RaftHandle,
+    pub(crate) controller: ControllerHandle,
+    pub(crate) status: watch::Receiver<RaftStatus>,
 }
 
-impl Registration {
+impl RegistrationTask {
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
         while self.status.changed().await.is_ok() {
@@ -70,63 +70,70 @@ impl Registration {
             if self.is_due() {
                 self.register(leader).await;
             }
-            // With each commit there is a change: none of them needs to be looked at by itself.
-            sleep(RETRY).await;
+            // The status changes with every commit, so throttle the checks.
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Whether the log says nothing of this run, and can.
+    /// Returns whether the metadata version supports registration and this incarnation is not registered.
     fn is_due(&self) -> bool {
-        let published = self.image.read().unwrap_or_else(PoisonError::into_inner);
-        let image = published.replay.image();
-        let known = image.controllers.get(&self.request.controller_id);
+        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        let image = loaded.replay.image();
+        let registered = image.controllers.get(&self.request.controller_id);
         image.features.metadata_version() >= Some(MetadataVersion::CONTROLLER_REGISTRATIONS)
-            && known.is_none_or(|known| known.incarnation_id != self.request.incarnation_id)
+            && registered.is_none_or(|registered| registered.incarnation_id != self.request.incarnation_id)
     }
 
     async fn register(&self, leader: NodeId) {
         let request = AnyRequest::ControllerRegistration(self.request.clone());
         let response = if leader == self.request.controller_id {
-            match self.decisions.ask(Box::new(Everything), 0, request).await {
-                Some(Reply::Decided(answer) | Reply::NotController(answer)) => Some(answer),
+            match self
+                .controller
+                .call(Box::new(InternalRequester), 0, request)
+                .await
+            {
+                Some(ControllerReply::Committed(reply) | ControllerReply::NotController(reply)) => {
+                    Some(reply)
+                }
                 None => None,
             }
         } else {
-            self.ask(leader, request).await
+            self.send_to_leader(leader, request).await
         };
         match response {
             Some(AnyResponse::ControllerRegistration(response)) if response.error_code == ErrorCode::None => {
-                tracing::info!(%leader, "registered with the active controller");
+                tracing::info!(%leader, "Registered with the active controller");
             }
-            response => tracing::debug!(%leader, ?response, "not registered yet"),
+            response => tracing::debug!(%leader, ?response, "Controller registration failed; retrying"),
         }
     }
 
-    async fn ask(&self, leader: NodeId, request: AnyRequest) -> Option<AnyResponse> {
+    async fn send_to_leader(&self, leader: NodeId, request: AnyRequest) -> Option<AnyResponse> {
         let endpoint = self.endpoint(leader).await?;
-        let answered = self.peers.ask(&endpoint, request).await;
-        answered
-            .inspect_err(|error| tracing::debug!(%leader, %error, "not registered yet"))
+        let result = self.peers.send(&endpoint, request).await;
+        result
+            .inspect_err(|error| tracing::debug!(%leader, %error, "Controller registration failed; retrying"))
             .ok()
     }
 
-    /// Where a voter is reached.
+    /// Returns a voter's endpoint.
     async fn endpoint(&self, voter: NodeId) -> Option<Endpoint> {
         let (reply, endpoint) = oneshot::channel();
-        self.events.0.send(Event::FindVoter(voter, reply)).await.ok()?;
+        self.raft.0.send(RaftEvent::FindVoter(voter, reply)).await.ok()?;
         endpoint.await.ok().flatten()
     }
 }
 
-/// What this run of a node says of itself, and whether it takes part in a migration from ZooKeeper.
+/// Builds the registration request for this incarnation. `migration_enabled` is true if online migration is
+/// enabled.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if a listener names no host that another node could connect to.
+/// [`ConfigError`] if a listener has no host that other nodes can connect to.
 pub(crate) fn request(
     config: &KafkaConfig,
     incarnation_id: Uuid,
-    migrates: bool,
+    migration_enabled: bool,
 ) -> Result<ControllerRegistrationRequest, ConfigError> {
     let endpoints = config.controller_endpoints()?.into_iter();
     let listeners = endpoints.map(|endpoint| RegisteredListener {
@@ -136,19 +143,20 @@ pub(crate) fn request(
         port: endpoint.port,
         ..Default::default()
     });
-    // It tells ours from Kafka's controllers, which are ready for a migration of their own.
-    let can_go_back = migrates.then(|| SupportedFeature::new(BACK_TO_ZOOKEEPER, 0, 1));
+    // This feature distinguishes kraft-bridge from Apache Kafka controllers, which also set
+    // `zk_migration_ready`.
+    let rollback_feature = migration_enabled.then(|| SupportedFeature::new(ROLLBACK_FEATURE, 0, 1));
     Ok(ControllerRegistrationRequest {
         controller_id: config.node_id,
         incarnation_id,
-        zk_migration_ready: migrates,
+        zk_migration_ready: migration_enabled,
         listeners: listeners.collect(),
-        features: supported_features().into_iter().chain(can_go_back).collect(),
+        features: supported_features().into_iter().chain(rollback_feature).collect(),
         ..Default::default()
     })
 }
 
-/// Levels that this node reads and writes.
+/// Returns the feature levels that this node supports.
 pub(crate) fn supported_features() -> Vec<SupportedFeature> {
     let supported = Release::NEWEST.supported_features().into_iter();
     supported
@@ -157,7 +165,7 @@ pub(crate) fn supported_features() -> Vec<SupportedFeature> {
         .collect()
 }
 
-/// The quorum's own feature.
+/// Name of the Raft layer's feature.
 pub(crate) const KRAFT_VERSION: &str = "kraft.version";
 
 #[cfg(test)]
@@ -169,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_says_where_each_of_its_listeners_is_reached_and_how() {
+    fn request_lists_advertised_listeners_and_protocols() {
         let text = "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=A,B\n\
                     controller.quorum.voters=3000@c1:9093\nlisteners=A://:9093,B://c1:9094\n\
                     advertised.listeners=A://c1.example:9193,B://c1:9094\n\
@@ -182,7 +190,14 @@ mod tests {
         let mut listeners: Vec<_> = request
             .listeners
             .iter()
-            .map(|at| (&*at.name, &*at.host, at.port, at.security_protocol))
+            .map(|listener| {
+                (
+                    &*listener.name,
+                    &*listener.host,
+                    listener.port,
+                    listener.security_protocol,
+                )
+            })
             .collect();
         listeners.sort_unstable();
         assert_eq!(listeners, [("A", "c1.example", 9193, 3), ("B", "c1", 9094, 0)]);

@@ -1,26 +1,29 @@
-//! A page of HTML that loads nothing: style and script stand inside, and the policy in its head names their hashes.
+//! Self-contained HTML pages: style and script are inline, and the Content Security Policy lists their
+//! hashes.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
 
-/// What all pages share.
-const BASE: &str = include_str!("base.css");
+/// The style sheet shared by all pages.
+const BASE_CSS: &str = include_str!("base.css");
 
-/// A page without its body.
-pub struct Page<'a> {
+/// The parts of a page other than its body.
+pub struct HtmlPage<'a> {
+    /// Title of the document.
     pub title: &'a str,
-    /// Beside what all pages share.
+    /// Page-specific CSS, appended to the shared style sheet.
     pub style: &'a str,
+    /// JavaScript, inlined into the page.
     pub script: &'a str,
-    /// Whether the script may ask the server that the page is from.
-    pub asks_its_server: bool,
+    /// Whether the script may send requests to the page's origin.
+    pub allows_fetch: bool,
 }
 
-impl Page<'_> {
-    /// The whole page around its body; the script comes last.
-    pub fn around(&self, body: &Markup) -> String {
+impl HtmlPage<'_> {
+    /// Renders the page with `body`, followed by the script.
+    pub fn render(&self, body: &Markup) -> String {
         let page = html! {
             (DOCTYPE)
             html lang="en" {
@@ -30,7 +33,7 @@ impl Page<'_> {
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     meta name="color-scheme" content="light dark";
                     title { (self.title) }
-                    style { (PreEscaped(self.whole_style())) }
+                    style { (PreEscaped(self.stylesheet())) }
                 }
                 body {
                     (body)
@@ -41,21 +44,21 @@ impl Page<'_> {
         page.into_string() + "\n"
     }
 
-    fn whole_style(&self) -> String {
-        [BASE, self.style].join("\n")
+    fn stylesheet(&self) -> String {
+        [BASE_CSS, self.style].join("\n")
     }
 
-    /// Nothing is loaded, and nothing runs but this style and this script.
+    /// Returns a Content Security Policy that allows only the inline style and script.
     fn policy(&self) -> String {
         let hash = |text: &str| STANDARD.encode(Sha256::digest(text));
-        let connections = match self.asks_its_server {
+        let connections = match self.allows_fetch {
             true => "; connect-src 'self'",
             false => "",
         };
         format!(
             "default-src 'none'; base-uri 'none'; form-action 'none'; style-src 'sha256-{}'; script-src \
              'sha256-{}'{connections}",
-            hash(&self.whole_style()),
+            hash(&self.stylesheet()),
             hash(self.script)
         )
     }
@@ -66,17 +69,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_policy_allows_nothing_but_the_style_and_the_script_of_the_page() {
-        let page = Page {
+    fn policy_allows_only_inline_style_and_script() {
+        let page = HtmlPage {
             title: "A page",
             style: "p { margin: 0 }",
             script: "\"use strict\";",
-            asks_its_server: false,
+            allows_fetch: false,
         };
         let policy = page.policy();
         assert!(policy.starts_with("default-src 'none'; "));
         assert!(!policy.contains("unsafe") && !policy.contains("http"), "{policy}");
         assert_eq!(policy.matches("sha256-").count(), 2);
-        assert!(page.around(&html! {}).contains("<title>A page</title>"));
+        assert!(page.render(&html! {}).contains("<title>A page</title>"));
     }
 }

@@ -1,4 +1,5 @@
-//! Lets few callers in at once, and none stay that says nothing: what others open here must not cost the node its files.
+//! Limits the number and idle time of HTTP connections, so that they cannot exhaust the node's file
+//! descriptors.
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,41 +14,41 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, Sleep, sleep};
 
-/// How many are let in at once.
+/// Maximum number of concurrent connections.
 const CONNECTIONS_MAX: usize = 64;
-/// How long a connection may lie still.
-const IDLE_MAX: Duration = Duration::from_secs(60);
+/// Idle time after which a connection is closed.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A listener whose callers wait outside while many are in.
-pub(super) struct Door {
+/// A listener that stops accepting while the connection limit is reached.
+pub(super) struct LimitedListener {
     listener: TcpListener,
-    places: Arc<Semaphore>,
-    idle_max: Duration,
+    slots: Arc<Semaphore>,
+    idle_timeout: Duration,
 }
 
-impl Door {
-    pub(super) fn new(listener: TcpListener) -> Door {
-        Door {
+impl LimitedListener {
+    pub(super) fn new(listener: TcpListener) -> LimitedListener {
+        LimitedListener {
             listener,
-            places: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
-            idle_max: IDLE_MAX,
+            slots: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
+            idle_timeout: IDLE_TIMEOUT,
         }
     }
 }
 
-impl Listener for Door {
-    type Io = Connection;
+impl Listener for LimitedListener {
+    type Io = IdleTimeoutStream;
     type Addr = SocketAddr;
 
-    async fn accept(&mut self) -> (Connection, SocketAddr) {
-        let place = Arc::clone(&self.places).acquire_owned().await;
-        let place = place.expect("the semaphore is never closed");
+    async fn accept(&mut self) -> (IdleTimeoutStream, SocketAddr) {
+        let slot = Arc::clone(&self.slots).acquire_owned().await;
+        let slot = slot.expect("the semaphore is never closed");
         let (stream, peer) = Listener::accept(&mut self.listener).await;
-        let connection = Connection {
+        let connection = IdleTimeoutStream {
             stream,
-            idle_max: self.idle_max,
-            end: Box::pin(sleep(self.idle_max)),
-            _place: place,
+            idle_timeout: self.idle_timeout,
+            deadline: Box::pin(sleep(self.idle_timeout)),
+            _slot: slot,
         };
         (connection, peer)
     }
@@ -57,41 +58,41 @@ impl Listener for Door {
     }
 }
 
-/// A connection that breaks when it has lain still for too long.
-pub(super) struct Connection {
+/// A connection that fails after an idle timeout.
+pub(super) struct IdleTimeoutStream {
     stream: TcpStream,
-    idle_max: Duration,
-    end: Pin<Box<Sleep>>,
-    _place: OwnedSemaphorePermit,
+    idle_timeout: Duration,
+    deadline: Pin<Box<Sleep>>,
+    _slot: OwnedSemaphorePermit,
 }
 
-impl Connection {
-    /// What came of reading or writing; an error if nothing did for too long.
-    fn unless_idle<T>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+impl IdleTimeoutStream {
+    /// Passes a poll result through, or returns an error if the idle timeout has expired.
+    fn check_idle<T>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if polled.is_ready() {
-            self.end.as_mut().reset(Instant::now() + self.idle_max);
+            self.deadline.as_mut().reset(Instant::now() + self.idle_timeout);
             return polled;
         }
-        ready!(self.end.as_mut().poll(cx));
+        ready!(self.deadline.as_mut().poll(cx));
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for IdleTimeoutStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
+        buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let polled = Pin::new(&mut self.stream).poll_read(cx, into);
-        self.unless_idle(cx, polled)
+        let polled = Pin::new(&mut self.stream).poll_read(cx, buf);
+        self.check_idle(cx, polled)
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for IdleTimeoutStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.stream).poll_write(cx, bytes);
-        self.unless_idle(cx, polled)
+        self.check_idle(cx, polled)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -112,31 +113,36 @@ mod tests {
 
     use super::*;
 
-    /// Asks, and reads until it is hung up on.
-    async fn ask(address: SocketAddr) -> String {
+    /// Sends a request and reads until the server closes the connection.
+    async fn http_get(address: SocketAddr) -> String {
         let mut stream = TcpStream::connect(address).await.unwrap();
         let request = b"GET / HTTP/1.1\r\nHost: here\r\nConnection: close\r\n\r\n";
         stream.write_all(request).await.unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap();
-        answer
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
+        response
     }
 
     #[tokio::test]
-    async fn whoever_says_nothing_makes_room_for_others() {
+    async fn idle_connection_frees_its_slot() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let door = Door {
-            places: Arc::new(Semaphore::new(1)),
-            idle_max: Duration::from_secs(1),
-            ..Door::new(listener)
+        let limited = LimitedListener {
+            slots: Arc::new(Semaphore::new(1)),
+            idle_timeout: Duration::from_secs(1),
+            ..LimitedListener::new(listener)
         };
-        let serving = tokio::spawn(async { axum::serve(door, Router::new().route("/", get("hello"))).await });
+        let serving =
+            tokio::spawn(async { axum::serve(limited, Router::new().route("/", get("hello"))).await });
 
         let mut silent = TcpStream::connect(address).await.unwrap();
-        assert!(timeout(Duration::from_millis(200), ask(address)).await.is_err());
+        assert!(
+            timeout(Duration::from_millis(200), http_get(address))
+                .await
+                .is_err()
+        );
         assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);
-        assert!(ask(address).await.ends_with("hello"));
+        assert!(http_get(address).await.ends_with("hello"));
         serving.abort();
     }
 }

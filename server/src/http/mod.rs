@@ -1,12 +1,12 @@
-//! What a node tells those who come with HTTP.
+//! The controller's HTTP endpoints.
 //!
 //! ```text
-//!  GET /         a page that shows how the migration stands, for as long as it is open
-//!  GET /status   the same as JSON: Shown
-//!  GET /metrics  Figures, for Prometheus
+//!  GET /         a live page with the migration status
+//!  GET /status   the same status as JSON
+//!  GET /metrics  Prometheus metrics
 //! ```
 //!
-//! Nothing can be changed here, and nobody logs in. Few are let in at once.
+//! The endpoints are read-only and unauthenticated, and the number of concurrent connections is limited.
 
 pub(crate) mod html;
 mod listener;
@@ -20,71 +20,71 @@ use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use listener::Door;
-pub(crate) use status::{Migration, Shown};
+use listener::LimitedListener;
+pub(crate) use status::{MigrationPreview, StatusResponse};
 use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::metrics::Figures;
+use crate::metrics::Metrics;
 
 /// OpenMetrics 1.0, section "Content Type".
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Why nothing is told.
+/// An error starting the HTTP server.
 #[derive(Debug, thiserror::Error)]
-pub enum WebError {
-    /// The address cannot be listened on.
-    #[error("metrics: {address} cannot be listened on: {error}; is another process there?")]
+pub enum HttpServerError {
+    /// The address cannot be bound.
+    #[error("failed to bind the metrics address {address}: {error}; check whether another process uses it")]
     Bind {
-        /// Which.
+        /// The requested address.
         address: SocketAddr,
-        /// Why.
+        /// The underlying I/O error.
         error: io::Error,
     },
 }
 
-/// A listener that answers until it is dropped.
+/// An HTTP server that runs until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Web {
-    serving: JoinHandle<()>,
+pub(crate) struct HttpServer {
+    task: JoinHandle<()>,
 }
 
-impl Web {
-    /// Listens, and answers with whatever is so whenever somebody asks.
+impl HttpServer {
+    /// Binds the address and starts serving. The two functions are called for each request.
     ///
     /// # Errors
     ///
-    /// [`WebError`] if the address cannot be had.
+    /// [`HttpServerError`] if the address cannot be bound.
     pub(crate) async fn serve(
         address: SocketAddr,
-        figures: impl Fn() -> Figures + Clone + Send + Sync + 'static,
-        shown: impl Fn() -> Shown + Clone + Send + Sync + 'static,
-    ) -> Result<Web, WebError> {
+        collect_metrics: impl Fn() -> Metrics + Clone + Send + Sync + 'static,
+        status: impl Fn() -> StatusResponse + Clone + Send + Sync + 'static,
+    ) -> Result<HttpServer, HttpServerError> {
         let listener = TcpListener::bind(address).await;
-        let listener = listener.map_err(|error| WebError::Bind { address, error })?;
+        let listener = listener.map_err(|error| HttpServerError::Bind { address, error })?;
         let router = Router::new()
             .route("/", get(async || Html(page::page())))
-            .route("/status", get(async move || Json(shown())))
-            .route("/metrics", get(move || metrics(figures.clone())));
-        let serving = tokio::spawn(async move {
-            if let Err(error) = axum::serve(Door::new(listener), router).await {
-                tracing::error!(%error, "serves metrics no more");
+            .route("/status", get(async move || Json(status())))
+            .route("/metrics", get(move || metrics(collect_metrics.clone())));
+        let task = tokio::spawn(async move {
+            if let Err(error) = axum::serve(LimitedListener::new(listener), router).await {
+                tracing::error!(%error, "Metrics server failed");
             }
         });
-        tracing::info!(%address, "serves metrics");
-        Ok(Web { serving })
+        tracing::info!(%address, "Serving metrics");
+        Ok(HttpServer { task })
     }
 }
 
-impl Drop for Web {
+impl Drop for HttpServer {
     fn drop(&mut self) {
-        self.serving.abort();
+        self.task.abort();
     }
 }
 
-/// Counting a million partitions takes a while, in which others have to be answered.
-async fn metrics(figures: impl FnOnce() -> Figures + Send + 'static) -> Response {
-    let text = spawn_blocking(move || figures().text()).await;
+/// Serves `/metrics` on a blocking thread, since counting a million partitions would delay other tasks.
+async fn metrics(collect_metrics: impl FnOnce() -> Metrics + Send + 'static) -> Response {
+    let text = spawn_blocking(move || collect_metrics().text()).await;
     match text {
         Ok(Ok(text)) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
         Ok(Err(_)) | Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),

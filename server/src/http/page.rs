@@ -1,33 +1,33 @@
-//! The page that shows how a migration stands.
+//! The migration status page.
 
 use maud::html;
 
-use super::html::Page;
+use super::html::HtmlPage;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
-/// The page, which asks for `status` again and again.
+/// Renders the page, whose script polls `/status`.
 pub(super) fn page() -> String {
-    let page = Page {
+    let page = HtmlPage {
         title: "Migration to KRaft",
         style: STYLE,
         script: SCRIPT,
-        asks_its_server: true,
+        allows_fetch: true,
     };
-    page.around(&html! {
+    page.render(&html! {
         header {
             p.eyebrow id="from" { "kraft-bridge" }
-            h1 id="headline" { "How the migration stands" }
+            h1 id="headline" { "Migration status" }
             p.next id="next" {
-                noscript { "This page needs JavaScript. " code { "kraft-bridge finalize" } " says the same." }
+                noscript { "This page needs JavaScript. " code { "kraft-bridge finalize" } " shows the same information." }
             }
         }
         main hidden {
-            ol id="steps" aria-label="Steps of the migration" {
-                li { "Brokers get ready" }
-                li { "Both stores hold every change" }
-                li { "Every broker runs in KRaft mode" }
+            ol id="steps" aria-label="Migration steps" {
+                li { "Brokers prepare for migration" }
+                li { "Dual write to ZooKeeper and KRaft" }
+                li { "All brokers run in KRaft mode" }
                 li { "Ended" }
             }
             section {
@@ -35,19 +35,19 @@ pub(super) fn page() -> String {
                 ul id="brokers" {}
             }
             section {
-                h2 { "The two stores" }
+                h2 { "ZooKeeper and KRaft" }
                 dl id="stores" {
-                    div { dt { "Log committed up to" } dd id="log" {} }
-                    div { dt { "ZooKeeper holds it up to" } dd id="zookeeper" {} }
-                    div { dt { "Both last found equal" } dd id="clean" {} }
+                    div { dt { "Committed offset" } dd id="log" {} }
+                    div { dt { "ZooKeeper offset" } dd id="zookeeper" {} }
+                    div { dt { "Last parity check" } dd id="clean" {} }
                 }
             }
             div.questions {
-                section id="finalize" { h2 { "Can it be ended now?" } p.answer {} ul {} }
-                section id="rollback" { h2 { "Can the cluster go back now?" } p.answer {} ul {} }
+                section id="finalize" { h2 { "Ready to finalize?" } p.answer {} ul {} }
+                section id="rollback" { h2 { "Rollback possible?" } p.answer {} ul {} }
             }
             section {
-                h2 { "Since this page was opened" }
+                h2 { "Events since this page was opened" }
                 ol id="events" {}
             }
         }

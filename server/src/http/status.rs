@@ -1,40 +1,40 @@
-//! How a node and the migration of its cluster stand, as JSON.
+//! The JSON response of `/status`.
 
-use kraft_bridge_migration::online::status::{Standing, WayBack};
+use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use serde::Serialize;
 
-/// All that a page needs.
+/// The quorum and migration status of a node.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Shown {
+pub(crate) struct StatusResponse {
     pub(crate) node: NodeId,
     pub(crate) leader: Option<NodeId>,
     pub(crate) epoch: Epoch,
     pub(crate) high_watermark: Offset,
-    /// How the migration stands; only the node that leads knows.
+    /// The migration status, or `None` if this node is not the leader.
     #[serde(skip_serializing_if = "Option::is_none", flatten)]
-    pub(crate) migration: Option<Migration>,
+    pub(crate) migration: Option<MigrationPreview>,
 }
 
-/// What the commands of these names answer as long as they are not told to apply anything.
+/// The output of `finalize` and `rollback` without `--apply`.
 #[derive(Serialize)]
-pub(crate) struct Migration {
-    finalize: Standing,
-    rollback: Standing,
-    /// As `status` says it.
+pub(crate) struct MigrationPreview {
+    finalize: MigrationStatus,
+    rollback: MigrationStatus,
+    /// The rollback status, as reported by the `status` command.
     #[serde(flatten)]
-    way_back: WayBack,
+    way_back: RollbackStatus,
 }
 
-impl Migration {
-    /// Nothing if the node does not lead.
-    pub(crate) fn of(response: OnlineMigrationResponse) -> Option<Migration> {
-        (response.error_code == ErrorCode::None).then(|| Migration {
-            way_back: WayBack::of(&response),
-            finalize: Standing::to_end(response.clone()),
-            rollback: Standing::to_go_back(response),
+impl MigrationPreview {
+    /// Returns `None` if this node is not the leader.
+    pub(crate) fn from_response(response: OnlineMigrationResponse) -> Option<MigrationPreview> {
+        (response.error_code == ErrorCode::None).then(|| MigrationPreview {
+            way_back: RollbackStatus::new(&response),
+            finalize: MigrationStatus::for_finalize(response.clone()),
+            rollback: MigrationStatus::for_rollback(response),
         })
     }
 }

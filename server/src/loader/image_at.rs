@@ -1,7 +1,7 @@
-//! What the log said at an earlier moment, replayed once more.
+//! Rebuilds the image at an earlier offset by replaying the log again.
 //!
 //! ```text
-//!  checkpoint before ─▶ batches ─▶ image then ─▶ batches ─▶ image now: is it the one that the node has?
+//!  earlier snapshot ─▶ batches ─▶ target image ─▶ batches ─▶ must equal the current image
 //! ```
 
 use std::path::Path;
@@ -10,47 +10,52 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::OffsetAndEpoch;
 use kraft_bridge_raft::storage::file_names;
 
-use super::{Published, ReplayingError, snapshot_loader};
-use crate::raft::Committed;
-use crate::raft::driver::Events;
+use super::{LoadedImage, LoaderError, snapshot_loader};
+use crate::raft::CommittedChunk;
+use crate::raft::driver::RaftHandle;
 
-/// The image where the log ended there; nothing if too little of the log is kept, if it never ended there, or if what is so `now`, and
-/// where that ends, does not follow from it. Takes as long, and as much memory, as a node takes to start.
+/// Returns the image at `target`. Returns `None` if too little of the log is retained, no batch ends at
+/// `target`, or replaying on to `end` does not yield `current`. Costs as much time and memory as a node
+/// startup.
 ///
 /// # Errors
 ///
-/// [`ReplayingError`] when what is kept cannot be replayed.
-pub(crate) async fn recall(
-    events: &Events,
-    then: OffsetAndEpoch,
-    (now, end): (&MetadataImage, OffsetAndEpoch),
-) -> Result<Option<MetadataImage>, ReplayingError> {
-    let mut past = Published::default();
-    if !go_on(&mut past, events, then).await? {
+/// [`LoaderError`] if the retained log cannot be replayed.
+pub(crate) async fn image_at(
+    raft: &RaftHandle,
+    target: OffsetAndEpoch,
+    (current, end): (&MetadataImage, OffsetAndEpoch),
+) -> Result<Option<MetadataImage>, LoaderError> {
+    let mut past = LoadedImage::default();
+    if !replay_until(&mut past, raft, target).await? {
         return Ok(None);
     }
     let image = past.replay.image().clone();
-    let follows = go_on(&mut past, events, end).await? && past.replay.image() == now;
-    Ok(follows.then_some(image))
+    let is_consistent = replay_until(&mut past, raft, end).await? && past.replay.image() == current;
+    Ok(is_consistent.then_some(image))
 }
 
-/// Replays up to there; returns whether the log once ended just there.
-async fn go_on(past: &mut Published, events: &Events, until: OffsetAndEpoch) -> Result<bool, ReplayingError> {
+/// Replays up to `until`. Returns whether a batch or snapshot ends exactly there.
+async fn replay_until(
+    past: &mut LoadedImage,
+    raft: &RaftHandle,
+    until: OffsetAndEpoch,
+) -> Result<bool, LoaderError> {
     while past.end.is_none_or(|end| end.offset < until.offset) {
         let from = past.end;
-        let piece = match from {
-            Some(from) => events.read(Some(from.offset)).await,
-            None => events.read_back(until.offset).await,
+        let chunk = match from {
+            Some(from) => raft.read(Some(from.offset)).await,
+            None => raft.replay_start(until.offset).await,
         };
-        match piece.transpose()? {
-            Some(Committed::Batches(bytes, _)) => {
-                past.take_in(&bytes, until.offset)?;
+        match chunk.transpose()? {
+            Some(CommittedChunk::Batches(bytes, _)) => {
+                past.replay_batches(&bytes, until.offset)?;
             }
-            Some(Committed::Checkpoint(id, file)) if from.is_none() => {
-                past.replay = snapshot_loader::load(&*file, Path::new(&file_names::checkpoint(id)))?;
+            Some(CommittedChunk::Snapshot(id, file)) if from.is_none() => {
+                past.replay = snapshot_loader::load(&*file, Path::new(&file_names::snapshot(id)))?;
                 past.end = Some(id);
             }
-            // It was removed meanwhile, or the node has stopped.
+            // The records were deleted in the meantime, or the node has stopped.
             _ => return Ok(false),
         }
         if past.end == from {
@@ -67,7 +72,7 @@ mod tests {
     use kraft_bridge_protocol::{Epoch, Offset, Timestamp, Uuid};
 
     use super::*;
-    use crate::raft::driver::{Event, queue};
+    use crate::raft::driver::{RaftEvent, queue};
 
     const ORDERS: Uuid = Uuid([7; 16]);
 
@@ -90,33 +95,33 @@ mod tests {
         })
     }
 
-    /// What a log of these records, each in a batch of its own, said at an offset, to a node that has this image.
-    async fn recalled(
+    /// Returns the topic names at `target` in a log with one batch per record, given the current image.
+    async fn topics_at(
         records: &[MetadataRecord],
-        then: OffsetAndEpoch,
-        now: &MetadataImage,
+        target: OffsetAndEpoch,
+        current: &MetadataImage,
     ) -> Option<Vec<String>> {
-        let (events, mut asked) = queue();
+        let (raft, mut raft_events) = queue();
         let batches: Vec<Vec<u8>> = (0..).zip(records).map(|(at, record)| batch(at, record)).collect();
         let end = at(i64::try_from(batches.len()).unwrap());
         let log = async move {
-            while let Some(event) = asked.recv().await {
+            while let Some(event) = raft_events.recv().await {
                 let (from, reply) = match event {
-                    Event::Read(from, reply) => (from.unwrap(), reply),
-                    Event::ReadBack(_, reply) => (Offset(0), reply),
-                    _ => panic!("it only reads"),
+                    RaftEvent::Read(from, reply) => (from.unwrap(), reply),
+                    RaftEvent::ReplayStart(_, reply) => (Offset(0), reply),
+                    _ => panic!("unexpected event"),
                 };
                 let rest = batches[usize::try_from(from.0).unwrap()..].concat();
-                drop(reply.send(Ok(Committed::Batches(rest, end.offset))));
+                drop(reply.send(Ok(CommittedChunk::Batches(rest, end.offset))));
             }
         };
         tokio::spawn(log);
-        let image = recall(&events, then, (now, end)).await.unwrap()?;
+        let image = image_at(&raft, target, (current, end)).await.unwrap()?;
         Some(image.topics.iter().map(|(name, _)| name.to_owned()).collect())
     }
 
     #[tokio::test]
-    async fn what_the_log_has_held_and_deleted_is_recalled_if_it_says_so_itself() {
+    async fn earlier_image_is_rebuilt_only_from_a_matching_log() {
         let create = TopicRecord {
             name: "orders".to_owned(),
             topic_id: ORDERS,
@@ -127,24 +132,24 @@ mod tests {
             ..Default::default()
         };
         let records = [create.into(), delete.into()];
-        let now = MetadataImage::default();
+        let current = MetadataImage::default();
         let orders = Some(vec!["orders".to_owned()]);
-        assert_eq!(recalled(&records, at(1), &now).await, orders);
-        assert_eq!(recalled(&records, at(2), &now).await, Some(Vec::new()));
+        assert_eq!(topics_at(&records, at(1), &current).await, orders);
+        assert_eq!(topics_at(&records, at(2), &current).await, Some(Vec::new()));
         assert_eq!(
-            recalled(&records, at(3), &now).await,
+            topics_at(&records, at(3), &current).await,
             None,
-            "it never was so long"
+            "beyond the log end"
         );
-        let of_another_epoch = OffsetAndEpoch {
+        let other_epoch = OffsetAndEpoch {
             epoch: Epoch(2),
             ..at(1)
         };
-        assert_eq!(recalled(&records, of_another_epoch, &now).await, None);
+        assert_eq!(topics_at(&records, other_epoch, &current).await, None);
         assert_eq!(
-            recalled(&records[..1], at(1), &now).await,
+            topics_at(&records[..1], at(1), &current).await,
             None,
-            "the node has lost the topic without a record"
+            "the current image does not match the log"
         );
     }
 }

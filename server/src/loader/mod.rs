@@ -1,8 +1,8 @@
-//! The image of what is committed, kept up to date on a thread of its own, and checkpoints of it.
+//! The metadata loader: a thread that replays committed records into the shared image and triggers snapshots.
 //!
 //! ```text
-//!  high watermark ─▶ Event::Read ─▶ batches ─▶ Replay ─▶ Published: features, ACLs, credentials for the listener
-//!                                                └─ enough since the last one ─▶ a thread that writes a checkpoint
+//!  high watermark ─▶ read ─▶ batches ─▶ Replay ─▶ LoadedImage: features, ACLs, credentials for the listener
+//!                                         └─ snapshot due ─▶ snapshot writer thread
 //! ```
 
 mod image_at;
@@ -17,7 +17,7 @@ use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-pub(super) use image_at::recall;
+pub(super) use image_at::image_at;
 use kraft_bridge_config::AuthorizerConfig;
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::authorizer::Authorizer;
@@ -31,195 +31,195 @@ use kraft_bridge_raft::log::{DiskFile, LogError};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::file_names;
-pub(super) use snapshot_generator::CheckpointSettings;
-use snapshot_generator::Checkpoints;
+use snapshot_generator::SnapshotGenerator;
+pub(super) use snapshot_generator::SnapshotSettings;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::raft::{Committed, Events, Status, Told};
+use crate::raft::{CommittedChunk, RaftHandle, RaftStatus, RaftWatch};
 
-/// So long a node that does not lead lets committed records gather before it replays them: nobody waits for its image, and each
-/// time wakes threads that keep others of this machine waiting.
-const GATHERING: Duration = Duration::from_millis(5);
+/// How long a follower lets committed records accumulate before replaying them. No request waits for its
+/// image, and each replay wakes threads that compete with other processes on the host.
+const FOLLOWER_REPLAY_DELAY: Duration = Duration::from_millis(5);
 
-/// Why the log could not be replayed, or a checkpoint not be begun. The node must not go on: what it cannot replay it
-/// could not lead.
+/// A fatal error in replaying the log or starting a snapshot. A node that cannot replay the log could not
+/// lead either.
 #[derive(Debug, thiserror::Error)]
-pub enum ReplayingError {
-    /// A record is none that is known here.
+pub enum LoaderError {
+    /// A record is of an unknown type or malformed.
     #[error(
-        "offset {offset}: no metadata record that is known: {error}; does the cluster run a later metadata.version?"
+        "offset {offset}: failed to decode metadata record: {error}; check whether the cluster uses a newer \
+         metadata.version"
     )]
     Record {
-        /// Of the record.
+        /// Offset of the record.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: WireError,
     },
-    /// A record does not go with those before it.
+    /// A record is inconsistent with the preceding ones.
     #[error("offset {offset}: {error}")]
     Replay {
-        /// Of the record.
+        /// Offset of the record.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: ReplayError,
     },
     /// A committed batch is malformed.
     #[error("offset {offset}: {error}")]
     Batch {
-        /// Of the batch.
+        /// Offset of the batch.
         offset: Offset,
-        /// What is wrong.
+        /// The cause.
         error: BatchError,
     },
-    /// A checkpoint in service cannot be read.
+    /// A required snapshot cannot be read.
     #[error(transparent)]
-    Checkpoint(#[from] ReadError),
-    /// The log gave no answer.
+    Snapshot(#[from] ReadError),
+    /// Reading the log failed.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// The checkpoint's file cannot be read.
+    /// The snapshot file cannot be read.
     #[error(transparent)]
     File(#[from] FileError),
-    /// There is no thread to write a checkpoint.
-    #[error("a checkpoint cannot be begun: {0}")]
+    /// The snapshot writer thread cannot be started.
+    #[error("failed to start writing a snapshot: {0}")]
     Thread(#[from] io::Error),
 }
 
-/// What is committed, as far as it has been replayed.
+/// The committed metadata that has been replayed so far.
 #[derive(Debug, Default)]
-pub(super) struct Published {
-    /// The records so far.
+pub(super) struct LoadedImage {
+    /// The image and any open transaction.
     pub(super) replay: Replay,
-    /// Where they end.
+    /// End offset (exclusive) and epoch of the replayed records.
     pub(super) end: Option<OffsetAndEpoch>,
-    /// Whether that was once all that the quorum had told this run of the node to be committed.
+    /// Whether the image has reached the quorum's high watermark at least once since startup.
     pub(super) has_caught_up: bool,
-    /// Who decides what callers may do.
+    /// The authorizer, or `None` if none is configured.
     pub(super) authorizer: Option<Arc<Authorizer>>,
-    /// What records have touched since whoever writes it into ZooKeeper looked; `None` unless the cluster is migrated
-    /// online.
+    /// The scopes changed since the migration task last took them. `None` without an online migration.
     pub(super) touched: Option<BTreeSet<Scope>>,
 }
 
-impl Published {
-    /// Whether it holds all that is committed, and that is all of the time before the leader's epoch at least.
-    pub(super) fn is_current(&self, status: &Status) -> bool {
+impl LoadedImage {
+    /// Returns whether the image has reached the high watermark and includes all earlier epochs.
+    pub(super) fn is_current(&self, status: &RaftStatus) -> bool {
         self.end.is_some_and(|end| {
             Some(end.offset) > status.leader.epoch_start && end.offset >= status.high_watermark
         })
     }
 
-    /// Takes the ACLs as they are now, if ACLs decide anything. Those of a checkpoint alone may be long gone, and others
-    /// forbid what they allow: none counts before the image has caught up.
-    fn renew_authorizer(&mut self, config: Option<&AuthorizerConfig>) {
+    /// Rebuilds the authorizer, if configured, from the current ACLs. Does nothing until the image has caught
+    /// up: a snapshot's ACLs may since have been deleted or overridden by deny rules.
+    fn refresh_authorizer(&mut self, config: Option<&AuthorizerConfig>) {
         if let Some(config) = config.filter(|_| self.has_caught_up) {
             let acls = self.replay.image().acls.index().clone();
             self.authorizer = Some(Arc::new(config.authorizer(acls)));
         }
     }
 
-    /// Takes whole batches in, as long as they end up to there.
-    fn take_in(&mut self, bytes: &[u8], committed: Offset) -> Result<Taken, ReplayingError> {
-        let mut taken = Taken {
+    /// Replays the whole batches in `bytes` that end at or before `committed`.
+    fn replay_batches(&mut self, bytes: &[u8], committed: Offset) -> Result<ReplaySummary, LoaderError> {
+        let mut summary = ReplaySummary {
             bytes: 0,
             last_timestamp: None,
             touches_acls: !self.has_caught_up,
         };
-        while taken.bytes < bytes.len() {
+        while summary.bytes < bytes.len() {
             let end = self.end.map_or(Offset(0), |end| end.offset);
-            let malformed = |error| ReplayingError::Batch { offset: end, error };
-            let (batch, length) = Batch::decode(&bytes[taken.bytes..]).map_err(malformed)?;
+            let malformed = |error| LoaderError::Batch { offset: end, error };
+            let (batch, length) = Batch::decode(&bytes[summary.bytes..]).map_err(malformed)?;
             if batch.end_offset() > committed {
                 break;
             }
-            taken.touches_acls |= self.replay_batch(&batch, end)?;
-            taken.last_timestamp = Some(batch.header.timestamp);
-            taken.bytes += length;
+            summary.touches_acls |= self.replay_batch(&batch, end)?;
+            summary.last_timestamp = Some(batch.header.timestamp);
+            summary.bytes += length;
             self.end = Some(OffsetAndEpoch {
                 epoch: batch.header.epoch,
                 offset: batch.end_offset(),
             });
         }
-        Ok(taken)
+        Ok(summary)
     }
 
-    /// Takes the records from `from` on in; returns whether ACLs are among them.
-    fn replay_batch(&mut self, batch: &Batch<'_>, from: Offset) -> Result<bool, ReplayingError> {
+    /// Replays a batch's records from offset `from`. Returns whether they may affect ACLs.
+    fn replay_batch(&mut self, batch: &Batch<'_>, from: Offset) -> Result<bool, LoaderError> {
         let mut touches_acls = false;
         if batch.header.control {
             return Ok(touches_acls);
         }
         for record in batch.records() {
             let offset = batch.header.base_offset;
-            let record = record.map_err(|error| ReplayingError::Batch { offset, error })?;
+            let record = record.map_err(|error| LoaderError::Batch { offset, error })?;
             if record.offset >= from {
                 let touched = self.touched.as_mut();
-                touches_acls |= push(&mut self.replay, record.offset, record.value, touched)?;
+                touches_acls |= replay_record(&mut self.replay, record.offset, record.value, touched)?;
             }
         }
         Ok(touches_acls)
     }
 }
 
-/// Batches that were replayed.
-struct Taken {
-    /// Their length.
+/// A summary of replayed batches.
+struct ReplaySummary {
+    /// Total size in bytes.
     bytes: usize,
-    /// Of the last one.
+    /// Timestamp of the last batch.
     last_timestamp: Option<Timestamp>,
-    /// Whether what callers may do may be another than before.
+    /// Whether the authorizer must be rebuilt.
     touches_acls: bool,
 }
 
-/// Shared with the listener.
-pub(super) type Image = Arc<RwLock<Published>>;
+/// The loaded image, shared with the listeners.
+pub(super) type SharedImage = Arc<RwLock<LoadedImage>>;
 
-/// Replays what is committed.
-pub(super) struct Replayer {
-    image: Image,
-    events: Events,
-    status: watch::Receiver<Status>,
-    /// The epoch that this node leads.
-    leads: watch::Receiver<Option<Epoch>>,
+/// Replays committed records into the shared image.
+pub(super) struct MetadataLoader {
+    image: SharedImage,
+    raft: RaftHandle,
+    status: watch::Receiver<RaftStatus>,
+    /// The epoch in which this node is the leader, if any.
+    leader_epoch: watch::Receiver<Option<Epoch>>,
     authorizer: Option<AuthorizerConfig>,
-    checkpoints: Checkpoints,
-    /// Of the last batch replayed.
+    snapshots: SnapshotGenerator,
+    /// Timestamp of the last replayed batch.
     last_timestamp: Timestamp,
     replayed: watch::Sender<Option<OffsetAndEpoch>>,
 }
 
-impl Replayer {
-    /// Nothing replayed yet: only super users may do anything.
+impl MetadataLoader {
+    /// Creates a loader with an empty image. Until it catches up, only super users are authorized.
     pub(super) fn new(
-        events: Events,
-        Told { status, leads }: Told,
+        raft: RaftHandle,
+        RaftWatch { status, leader_epoch }: RaftWatch,
         authorizer: Option<AuthorizerConfig>,
-        checkpoints: CheckpointSettings,
-    ) -> Replayer {
-        let published = Published {
+        snapshots: SnapshotSettings,
+    ) -> MetadataLoader {
+        let loaded = LoadedImage {
             authorizer: authorizer.as_ref().map(|config| Arc::new(config.without_acls())),
-            ..Published::default()
+            ..LoadedImage::default()
         };
-        Replayer {
-            image: Arc::new(RwLock::new(published)),
-            checkpoints: Checkpoints::new(checkpoints, events.clone()),
-            events,
+        MetadataLoader {
+            image: Arc::new(RwLock::new(loaded)),
+            snapshots: SnapshotGenerator::new(snapshots, raft.clone()),
+            raft,
             status,
-            leads,
+            leader_epoch,
             authorizer,
             last_timestamp: Timestamp(0),
             replayed: watch::Sender::new(None),
         }
     }
 
-    /// Tells up to where the log is replayed.
+    /// Returns a receiver for the end of the replayed records.
     pub(super) fn replayed(&self) -> watch::Receiver<Option<OffsetAndEpoch>> {
         self.replayed.subscribe()
     }
 
-    /// What it replays into.
-    pub(super) fn image(&self) -> Image {
+    /// Returns the shared image.
+    pub(super) fn image(&self) -> SharedImage {
         Arc::clone(&self.image)
     }
 
@@ -227,47 +227,47 @@ impl Replayer {
     ///
     /// # Errors
     ///
-    /// [`ReplayingError`] when it cannot go on.
-    pub(super) async fn run(mut self) -> Result<(), ReplayingError> {
+    /// [`LoaderError`] on a fatal error.
+    pub(super) async fn run(mut self) -> Result<(), LoaderError> {
         loop {
-            self.checkpoints.check();
+            self.snapshots.reap();
             let from = self.end().map(|end| end.offset);
             let status = *self.status.borrow_and_update();
             let committed = status.high_watermark;
-            let piece = if from.is_some_and(|from| from >= committed) {
-                if status.is_high_watermark_told {
-                    self.catch_up();
+            let chunk = if from.is_some_and(|from| from >= committed) {
+                if status.is_high_watermark_confirmed {
+                    self.mark_caught_up();
                 }
-                Committed::Nothing
+                CommittedChunk::Empty
             } else {
-                match self.events.read(from).await.transpose()? {
-                    Some(piece) => piece,
+                match self.raft.read(from).await.transpose()? {
+                    Some(chunk) => chunk,
                     None => return Ok(()),
                 }
             };
-            match piece {
-                Committed::Nothing => {
-                    self.checkpoint_if_due(&status).await?;
+            match chunk {
+                CommittedChunk::Empty => {
+                    self.snapshot_if_due(&status).await?;
                     if self.status.changed().await.is_err() {
                         return Ok(());
                     }
-                    // Whoever leads goes on at once, and so does whoever is elected meanwhile.
-                    drop(timeout(GATHERING, self.leads.wait_for(Option::is_some)).await);
+                    // The delay ends early if this node is or becomes the leader.
+                    drop(timeout(FOLLOWER_REPLAY_DELAY, self.leader_epoch.wait_for(Option::is_some)).await);
                     continue;
                 }
-                Committed::Checkpoint(id, file) => match self.load(id, &*file) {
-                    Err(ReplayingError::Checkpoint(error)) => {
-                        self.events.do_without_checkpoint(error).await?;
+                CommittedChunk::Snapshot(id, file) => match self.load_snapshot(id, &*file) {
+                    Err(LoaderError::Snapshot(error)) => {
+                        self.raft.discard_snapshot(error).await?;
                         continue;
                     }
                     loaded => loaded?,
                 },
-                Committed::Batches(bytes, committed) => {
-                    self.replay(&bytes, committed, status.is_high_watermark_told)?;
+                CommittedChunk::Batches(bytes, committed) => {
+                    self.replay(&bytes, committed, status.is_high_watermark_confirmed)?;
                 }
             }
             self.replayed.send_replace(self.end());
-            self.checkpoint_if_due(&status).await?;
+            self.snapshot_if_due(&status).await?;
         }
     }
 
@@ -275,71 +275,72 @@ impl Replayer {
         self.image.read().unwrap_or_else(PoisonError::into_inner).end
     }
 
-    /// Takes note that there is nothing left to replay: of a quorum that is idle a checkpoint may be all.
-    fn catch_up(&self) {
-        let mut published = self.image.write().unwrap_or_else(PoisonError::into_inner);
-        if !published.has_caught_up {
-            published.has_caught_up = true;
-            published.renew_authorizer(self.authorizer.as_ref());
+    /// Marks the image as caught up. In an idle quorum, a snapshot may be all there is to load.
+    fn mark_caught_up(&self) {
+        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        if !loaded.has_caught_up {
+            loaded.has_caught_up = true;
+            loaded.refresh_authorizer(self.authorizer.as_ref());
         }
     }
 
-    /// Begins anew with a checkpoint; what was published stays until the checkpoint is read.
-    fn load(&mut self, id: OffsetAndEpoch, file: &dyn DiskFile) -> Result<(), ReplayingError> {
-        let replay = snapshot_loader::load(file, Path::new(&file_names::checkpoint(id)))?;
-        self.checkpoints.loaded();
-        let mut published = self.image.write().unwrap_or_else(PoisonError::into_inner);
-        published.replay = replay;
-        published.end = Some(id);
-        if let Some(touched) = &mut published.touched {
+    /// Replaces the image with a snapshot. The old image stays visible until the snapshot is fully read.
+    fn load_snapshot(&mut self, id: OffsetAndEpoch, file: &dyn DiskFile) -> Result<(), LoaderError> {
+        let replay = snapshot_loader::load(file, Path::new(&file_names::snapshot(id)))?;
+        self.snapshots.on_loaded();
+        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        loaded.replay = replay;
+        loaded.end = Some(id);
+        if let Some(touched) = &mut loaded.touched {
             touched.insert(Scope::All);
         }
-        published.renew_authorizer(self.authorizer.as_ref());
+        loaded.refresh_authorizer(self.authorizer.as_ref());
         Ok(())
     }
 
-    /// `is_told`: whether the quorum has told this run of the node how much is committed; its own log may lack the newest.
-    fn replay(&mut self, bytes: &[u8], committed: Offset, is_told: bool) -> Result<(), ReplayingError> {
-        let mut published = self.image.write().unwrap_or_else(PoisonError::into_inner);
-        let taken = published.take_in(bytes, committed)?;
-        self.last_timestamp = taken.last_timestamp.unwrap_or(self.last_timestamp);
-        self.checkpoints.replayed(taken.bytes as u64);
-        published.has_caught_up |= is_told && published.end.is_some_and(|end| end.offset >= committed);
-        if taken.touches_acls {
-            published.renew_authorizer(self.authorizer.as_ref());
+    /// Replays batches. `is_confirmed` is true once the quorum has reported its high watermark; the local log
+    /// may be behind it.
+    fn replay(&mut self, bytes: &[u8], committed: Offset, is_confirmed: bool) -> Result<(), LoaderError> {
+        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        let summary = loaded.replay_batches(bytes, committed)?;
+        self.last_timestamp = summary.last_timestamp.unwrap_or(self.last_timestamp);
+        self.snapshots.on_replayed(summary.bytes as u64);
+        loaded.has_caught_up |= is_confirmed && loaded.end.is_some_and(|end| end.offset >= committed);
+        if summary.touches_acls {
+            loaded.refresh_authorizer(self.authorizer.as_ref());
         }
         Ok(())
     }
 
-    async fn checkpoint_if_due(&mut self, status: &Status) -> Result<(), ReplayingError> {
+    async fn snapshot_if_due(&mut self, status: &RaftStatus) -> Result<(), LoaderError> {
         let due = {
-            let published = self.image.read().unwrap_or_else(PoisonError::into_inner);
-            // A checkpoint never ends within a transaction.
-            let can_be = published.replay.open_transaction().is_none();
+            let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+            // A snapshot never ends inside a transaction.
+            let is_allowed = loaded.replay.open_transaction().is_none();
             let is_due = |end: &OffsetAndEpoch| {
                 let is_behind = end.offset < status.high_watermark;
-                self.checkpoints.is_due(is_behind, status.is_checkpoint_doubted)
+                self.snapshots.is_due(is_behind, status.is_snapshot_suspect)
             };
-            let end = published.end.filter(|end| can_be && is_due(end));
-            end.map(|end| (end, published.replay.image().clone()))
+            let end = loaded.end.filter(|end| is_allowed && is_due(end));
+            end.map(|end| (end, loaded.replay.image().clone()))
         };
         match due {
-            Some((end, image)) => self.checkpoints.begin(end, image, self.last_timestamp).await,
+            Some((end, image)) => self.snapshots.begin(end, image, self.last_timestamp).await,
             None => Ok(()),
         }
     }
 }
 
-/// Takes a record in, and notes what it touches; returns whether it may change what callers are allowed to do.
-fn push(
+/// Replays a record and adds its scope to `touched`. Returns whether it may affect ACLs.
+fn replay_record(
     replay: &mut Replay,
     offset: Offset,
     bytes: &[u8],
     touched: Option<&mut BTreeSet<Scope>>,
-) -> Result<bool, ReplayingError> {
+) -> Result<bool, LoaderError> {
     let record = decode(offset, bytes)?;
     if is_delta_boundary(&record, offset, replay) {
-        return take(replay, offset, record).map(|()| false);
+        return apply(replay, offset, record).map(|()| false);
     }
     let touches_acls = matches!(
         record,
@@ -352,17 +353,17 @@ fn push(
     {
         Scope::add_change(&record, replay.image(), touched);
     }
-    take(replay, offset, record)?;
+    apply(replay, offset, record)?;
     Ok(touches_acls)
 }
 
-fn take(replay: &mut Replay, offset: Offset, record: MetadataRecord) -> Result<(), ReplayingError> {
+fn apply(replay: &mut Replay, offset: Offset, record: MetadataRecord) -> Result<(), LoaderError> {
     let replayed = replay.push(offset, record);
-    replayed.map_err(|error| ReplayingError::Replay { offset, error })
+    replayed.map_err(|error| LoaderError::Replay { offset, error })
 }
 
-fn decode(offset: Offset, bytes: &[u8]) -> Result<MetadataRecord, ReplayingError> {
+fn decode(offset: Offset, bytes: &[u8]) -> Result<MetadataRecord, LoaderError> {
     let decoded = MetadataRecord::decode(bytes);
-    let (record, _) = decoded.map_err(|error| ReplayingError::Record { offset, error })?;
+    let (record, _) = decoded.map_err(|error| LoaderError::Record { offset, error })?;
     Ok(record)
 }

@@ -1,4 +1,4 @@
-//! Checkpoints of the image: when one is due, and the thread that writes it while the log goes on.
+//! Decides when a snapshot of the image is due, and writes it on a background thread.
 
 use std::io;
 use std::thread::{self, JoinHandle};
@@ -7,148 +7,148 @@ use std::time::Duration;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_network::clock;
 use kraft_bridge_protocol::{OffsetAndEpoch, Timestamp};
-use kraft_bridge_raft::log::{CheckpointFile, LogError};
-use kraft_bridge_raft::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+use kraft_bridge_raft::log::{LogError, PartialSnapshot};
+use kraft_bridge_raft::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 use tokio::sync::oneshot;
 
-use super::ReplayingError;
-use crate::raft::NewCheckpoint;
-use crate::raft::driver::{Event, Events};
+use super::LoaderError;
+use crate::raft::PendingSnapshot;
+use crate::raft::driver::{RaftEvent, RaftHandle};
 
-/// A node that is behind catches up first, until it has replayed enough for so many checkpoints.
-const PATIENCE: u64 = 4;
-/// Between checkpoints that take the place of what may be damaged, at least.
-const DOUBTED_PAUSE: Duration = Duration::from_secs(10);
-/// The priority of what can wait, as `nice` has it.
+/// Multiplier for the snapshot size threshold while the node is catching up.
+const CATCH_UP_FACTOR: u64 = 4;
+/// Minimum interval between snapshots that replace a possibly corrupt one.
+const REPLACE_INTERVAL_MIN: Duration = Duration::from_secs(10);
+/// The `nice` value of the snapshot thread.
 const NICENESS: i32 = 15;
 
-const NOT_WRITTEN: &str = "cannot write a checkpoint: the log grows until one is written";
+const WRITE_FAILED: &str = "Failed to write a snapshot; the log grows until one succeeds";
 
-/// When a node writes a checkpoint of its own.
+/// The thresholds for writing a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CheckpointSettings {
+pub(crate) struct SnapshotSettings {
     /// `metadata.log.max.record.bytes.between.snapshots`
     pub(crate) bytes: u64,
-    /// `metadata.log.max.snapshot.interval.ms`; never if `None`.
+    /// `metadata.log.max.snapshot.interval.ms`, or `None` if disabled.
     pub(crate) interval: Option<Duration>,
 }
 
-/// The checkpoints of a node, written one after the other.
-pub(super) struct Checkpoints {
-    settings: CheckpointSettings,
-    events: Events,
-    /// Replayed since the last one.
+/// Writes a node's snapshots, one at a time.
+pub(super) struct SnapshotGenerator {
+    settings: SnapshotSettings,
+    raft: RaftHandle,
+    /// Bytes replayed since the last snapshot.
     bytes: u64,
-    begun: Timestamp,
-    /// Writes the next one.
-    writing: Option<JoinHandle<()>>,
+    last_started: Timestamp,
+    /// The thread that is writing a snapshot, if any.
+    writer: Option<JoinHandle<()>>,
 }
 
-impl Checkpoints {
-    pub(super) fn new(settings: CheckpointSettings, events: Events) -> Checkpoints {
-        Checkpoints {
+impl SnapshotGenerator {
+    pub(super) fn new(settings: SnapshotSettings, raft: RaftHandle) -> SnapshotGenerator {
+        SnapshotGenerator {
             settings,
-            events,
+            raft,
             bytes: 0,
-            begun: clock::wall(),
-            writing: None,
+            last_started: clock::wall(),
+            writer: None,
         }
     }
 
-    /// Takes note of what was replayed since the last call.
-    pub(super) fn replayed(&mut self, bytes: u64) {
+    /// Counts newly replayed bytes.
+    pub(super) fn on_replayed(&mut self, bytes: u64) {
         self.bytes += bytes;
     }
 
-    /// Takes note that a checkpoint stands for all that was replayed.
-    pub(super) fn loaded(&mut self) {
+    /// Resets the byte count after a snapshot was loaded.
+    pub(super) fn on_loaded(&mut self) {
         self.bytes = 0;
     }
 
-    /// Whether it is time for another one. If the last one may be damaged it need not be old.
-    pub(super) fn is_due(&self, is_behind: bool, is_doubted: bool) -> bool {
-        let age = Duration::from_millis(u64::try_from(clock::wall().0 - self.begun.0).unwrap_or(0));
+    /// Returns whether a snapshot is due. `is_suspect` triggers one early, to replace a possibly corrupt one.
+    pub(super) fn is_due(&self, is_behind: bool, is_suspect: bool) -> bool {
+        let age = Duration::from_millis(u64::try_from(clock::wall().0 - self.last_started.0).unwrap_or(0));
         let is_old = self.settings.interval.is_some_and(|interval| age >= interval);
         let bytes = self
             .settings
             .bytes
-            .saturating_mul(if is_behind { PATIENCE } else { 1 });
-        let is_needed = is_doubted && age >= DOUBTED_PAUSE;
-        self.writing.is_none() && (self.bytes >= bytes || is_old && self.bytes > 0 || is_needed)
+            .saturating_mul(if is_behind { CATCH_UP_FACTOR } else { 1 });
+        let is_needed = is_suspect && age >= REPLACE_INTERVAL_MIN;
+        self.writer.is_none() && (self.bytes >= bytes || is_old && self.bytes > 0 || is_needed)
     }
 
-    /// Begins one of an image whose records end there, the last of them written at `last`.
+    /// Starts writing a snapshot of `image`, which ends at `id`. `last_timestamp` is the timestamp of its
+    /// last record.
     ///
-    /// If it cannot be written, because the disk has room for the log but not for it, say, the node goes on, and the
-    /// next one is begun when it is due.
+    /// A write failure, such as a full disk, is not fatal: the next snapshot starts when it is due.
     pub(super) async fn begin(
         &mut self,
         id: OffsetAndEpoch,
         image: MetadataImage,
-        last: Timestamp,
-    ) -> Result<(), ReplayingError> {
+        last_timestamp: Timestamp,
+    ) -> Result<(), LoaderError> {
         self.bytes = 0;
-        self.begun = clock::wall();
-        let (reply, answer) = oneshot::channel();
-        drop(self.events.0.send(Event::BeginCheckpoint(id, reply)).await);
-        let begun = match answer.await {
+        self.last_started = clock::wall();
+        let (reply, receiver) = oneshot::channel();
+        drop(self.raft.0.send(RaftEvent::BeginSnapshot(id, reply)).await);
+        let pending = match receiver.await {
             Ok(Err(error @ LogError::File(_))) => {
-                tracing::error!(%error, "{NOT_WRITTEN}");
+                tracing::error!(%error, "{WRITE_FAILED}");
                 None
             }
-            // There may be one already, and a node that has stopped needs none.
-            answered => answered.ok().transpose()?.flatten(),
+            // The snapshot may already exist, and a stopped node needs none.
+            result => result.ok().transpose()?.flatten(),
         };
-        let Some(NewCheckpoint { mut file, voters }) = begun else {
+        let Some(PendingSnapshot { mut file, voters }) = pending else {
             return Ok(());
         };
-        let header = CheckpointHeader {
+        let header = SnapshotMetadata {
             epoch: id.epoch,
-            timestamp: self.begun,
-            last_contained_log_timestamp: last,
+            timestamp: self.last_started,
+            last_contained_log_timestamp: last_timestamp,
             voters,
         };
-        let events = self.events.clone();
-        let writing = move || {
-            give_way();
+        let raft = self.raft.clone();
+        let task = move || {
+            lower_priority();
             let event = match write(&image, &mut file, header) {
                 Ok(()) => {
-                    tracing::info!(offset = %id.offset, epoch = %id.epoch, "wrote a checkpoint");
-                    Event::CheckpointWritten(file)
+                    tracing::info!(offset = %id.offset, epoch = %id.epoch, "Wrote snapshot");
+                    RaftEvent::SnapshotWritten(file)
                 }
                 Err(error) => {
-                    tracing::error!(%error, "{NOT_WRITTEN}");
-                    Event::CheckpointFailed(file)
+                    tracing::error!(%error, "{WRITE_FAILED}");
+                    RaftEvent::SnapshotFailed(file)
                 }
             };
-            drop(events.0.blocking_send(event));
+            drop(raft.0.blocking_send(event));
         };
         let thread = thread::Builder::new().name("checkpoint".to_owned());
-        self.writing = Some(thread.spawn(writing)?);
+        self.writer = Some(thread.spawn(task)?);
         Ok(())
     }
 
-    /// Takes note of the end of the one that was being written.
-    pub(super) fn check(&mut self) {
-        if let Some(writing) = self.writing.take_if(|writing| writing.is_finished()) {
-            writing.join().expect("it does not panic");
+    /// Joins the writer thread if it has finished.
+    pub(super) fn reap(&mut self) {
+        if let Some(writer) = self.writer.take_if(|writer| writer.is_finished()) {
+            writer.join().expect("the snapshot writer does not panic");
         }
     }
 }
 
-/// Lets all other threads go first: nobody waits for a checkpoint.
-fn give_way() {
-    // Elsewhere the whole process would.
+/// Lowers the current thread's priority, since nothing waits for a snapshot.
+fn lower_priority() {
+    // On other systems, this would affect the whole process.
     if cfg!(target_os = "linux")
         && let Err(error) = rustix::process::setpriority_process(None, NICENESS)
     {
-        tracing::debug!(%error, "a checkpoint is written at the priority of all else");
+        tracing::debug!(%error, "Failed to lower the priority of the snapshot thread");
     }
 }
 
-fn write(image: &MetadataImage, file: &mut CheckpointFile, header: CheckpointHeader) -> io::Result<()> {
-    let mut writer = CheckpointWriter::new(file, header)?;
-    // Not a loop, which would ask each time again what kind of record is next.
+fn write(image: &MetadataImage, file: &mut PartialSnapshot, header: SnapshotMetadata) -> io::Result<()> {
+    let mut writer = SnapshotWriter::new(file, header)?;
+    // `try_for_each` is faster than a `for` loop, which would dispatch on the record type for each item.
     image.encoded_records().try_for_each(|bytes| {
         let bytes = bytes.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
         writer.push(&bytes)
@@ -162,72 +162,72 @@ mod tests {
     use std::sync::Arc;
 
     use kraft_bridge_protocol::{Epoch, Offset};
-    use kraft_bridge_raft::log::{Disk as _, Fault, Log, LogConfig, MemoryDisk};
+    use kraft_bridge_raft::log::{Disk as _, DiskFault, Log, LogConfig, MemoryDisk};
 
     use super::*;
     use crate::raft::driver::queue;
 
     #[test]
-    fn one_that_may_be_damaged_is_replaced_before_the_next_is_due_but_not_over_and_over() {
-        let seldom = CheckpointSettings {
+    fn suspect_snapshot_is_replaced_early_with_a_backoff() {
+        let never = SnapshotSettings {
             bytes: u64::MAX,
             interval: None,
         };
-        let mut checkpoints = Checkpoints::new(seldom, queue().0);
-        assert!(!checkpoints.is_due(false, true));
-        checkpoints.begun.0 -= 10_000;
-        assert!(checkpoints.is_due(false, true) && !checkpoints.is_due(false, false));
+        let mut generator = SnapshotGenerator::new(never, queue().0);
+        assert!(!generator.is_due(false, true));
+        generator.last_started.0 -= 10_000;
+        assert!(generator.is_due(false, true) && !generator.is_due(false, false));
     }
 
     #[tokio::test]
-    async fn a_checkpoint_that_the_disk_has_no_room_for_is_given_up_and_another_one_begun_later() {
+    async fn snapshot_is_discarded_and_retried_on_full_disk() {
         let disk = MemoryDisk::default();
         let mut log = Log::open(Arc::new(disk.clone()), LogConfig::default()).unwrap();
         let id = OffsetAndEpoch {
             epoch: Epoch(1),
             offset: Offset(5),
         };
-        let file = log.receive_checkpoint(id).unwrap();
-        disk.fail_at(disk.steps(), Fault::Full);
-        let (events, mut asked) = queue();
-        let always = CheckpointSettings {
+        let file = log.receive_snapshot(id).unwrap();
+        disk.fail_at(disk.steps(), DiskFault::Full);
+        let (raft, mut raft_events) = queue();
+        let always = SnapshotSettings {
             bytes: 0,
             interval: None,
         };
-        let mut checkpoints = Checkpoints::new(always, events);
+        let mut generator = SnapshotGenerator::new(always, raft);
 
-        let begin = checkpoints.begin(id, MetadataImage::default(), Timestamp(0));
-        let refuse = async {
-            let Some(Event::BeginCheckpoint(_, reply)) = asked.recv().await else {
-                panic!("no checkpoint is begun");
+        let begin = generator.begin(id, MetadataImage::default(), Timestamp(0));
+        let reject = async {
+            let Some(RaftEvent::BeginSnapshot(_, reply)) = raft_events.recv().await else {
+                panic!("expected BeginSnapshot");
             };
             let no_room = disk.create("a checkpoint").unwrap_err();
             reply.send(Err(no_room.into())).unwrap();
         };
-        let (begun, ()) = tokio::join!(begin, refuse);
-        begun.unwrap();
-        assert!(checkpoints.is_due(false, false));
+        let (result, ()) = tokio::join!(begin, reject);
+        result.unwrap();
+        assert!(generator.is_due(false, false));
 
         let node = async {
-            let Some(Event::BeginCheckpoint(_, reply)) = asked.recv().await else {
-                panic!("no checkpoint is begun");
+            let Some(RaftEvent::BeginSnapshot(_, reply)) = raft_events.recv().await else {
+                panic!("expected BeginSnapshot");
             };
             let voters = None;
-            reply.send(Ok(Some(NewCheckpoint { file, voters }))).unwrap();
-            asked.recv().await
+            reply.send(Ok(Some(PendingSnapshot { file, voters }))).unwrap();
+            raft_events.recv().await
         };
-        let begin = checkpoints.begin(id, MetadataImage::default(), Timestamp(0));
-        let (begun, ended) = tokio::join!(begin, node);
+        let begin = generator.begin(id, MetadataImage::default(), Timestamp(0));
+        let (result, event) = tokio::join!(begin, node);
 
-        begun.unwrap();
-        let Some(Event::CheckpointFailed(file)) = ended else {
-            panic!("the node is not told");
+        result.unwrap();
+        let Some(RaftEvent::SnapshotFailed(file)) = event else {
+            panic!("expected SnapshotFailed");
         };
-        log.discard_checkpoint(&file).unwrap();
+        log.discard_snapshot(&file).unwrap();
         let files = disk.list().unwrap();
         assert!(!files.iter().any(|name| name.ends_with(".part")), "{files:?}");
-        while !checkpoints.is_due(false, false) {
-            checkpoints.check();
+        while !generator.is_due(false, false) {
+            generator.reap();
             tokio::task::yield_now().await;
         }
     }

@@ -1,4 +1,4 @@
-//! A checkpoint on its way into an image: one thread reads and decodes what another takes in.
+//! Loads a snapshot into an image. One thread reads and decodes while another replays.
 
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -8,54 +8,54 @@ use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_raft::log::DiskFile;
-use kraft_bridge_raft::log::snapshot_stream::for_each_of_checkpoint;
+use kraft_bridge_raft::log::snapshot_stream::for_each_in_snapshot;
 use kraft_bridge_raft::storage::batch_reader::Entry;
 
-use super::ReplayingError;
+use super::LoaderError;
 
-/// Records that are handed over at once.
-const PIECE_RECORDS: usize = 1024;
-/// Pieces that may be decoded before they are taken in.
-const PIECES_AHEAD: usize = 8;
+/// Number of records passed between the threads at a time.
+const CHUNK_RECORDS: usize = 1024;
+/// Maximum number of decoded chunks that wait to be replayed.
+const QUEUED_CHUNKS_MAX: usize = 8;
 
 /// Records with their offsets.
-type Piece = Vec<(Offset, MetadataRecord)>;
+type Chunk = Vec<(Offset, MetadataRecord)>;
 
-/// Reads the whole checkpoint; `path` names it in errors.
+/// Reads a whole snapshot. `path` is used in error messages.
 ///
 /// # Errors
 ///
-/// [`ReplayingError`] when it is unsound or holds what is not known here.
-pub(super) fn load(file: &dyn DiskFile, path: &Path) -> Result<Replay, ReplayingError> {
-    let (pieces, decoded) = sync_channel(PIECES_AHEAD);
+/// [`LoaderError`] if the snapshot is corrupt or contains unknown records.
+pub(super) fn load(file: &dyn DiskFile, path: &Path) -> Result<Replay, LoaderError> {
+    let (chunks, decoded) = sync_channel(QUEUED_CHUNKS_MAX);
     thread::scope(|scope| {
-        let decoding = scope.spawn(|| decode(file, path, pieces));
-        let replayed = take_in(decoded);
-        decoding.join().expect("it does not panic")?;
+        let decoder = scope.spawn(|| decode(file, path, chunks));
+        let replayed = replay_chunks(decoded);
+        decoder.join().expect("the decoder does not panic")?;
         replayed
     })
 }
 
-fn decode(file: &dyn DiskFile, path: &Path, pieces: SyncSender<Piece>) -> Result<(), ReplayingError> {
-    let mut piece = Piece::with_capacity(PIECE_RECORDS);
-    for_each_of_checkpoint(file, path, |place, entry| {
+fn decode(file: &dyn DiskFile, path: &Path, chunks: SyncSender<Chunk>) -> Result<(), LoaderError> {
+    let mut chunk = Chunk::with_capacity(CHUNK_RECORDS);
+    for_each_in_snapshot(file, path, |position, entry| {
         let Entry::Data(bytes) = entry else { return Ok(()) };
-        piece.push((place.offset, super::decode(place.offset, bytes)?));
-        if piece.len() == PIECE_RECORDS {
-            let whole = std::mem::replace(&mut piece, Piece::with_capacity(PIECE_RECORDS));
-            // Whoever takes them in has stopped at one that it refuses, and says so.
-            drop(pieces.send(whole));
+        chunk.push((position.offset, super::decode(position.offset, bytes)?));
+        if chunk.len() == CHUNK_RECORDS {
+            let full = std::mem::replace(&mut chunk, Chunk::with_capacity(CHUNK_RECORDS));
+            // If the receiver is gone, replay has failed and reports its own error.
+            drop(chunks.send(full));
         }
-        Ok::<(), ReplayingError>(())
+        Ok::<(), LoaderError>(())
     })?;
-    drop(pieces.send(piece));
+    drop(chunks.send(chunk));
     Ok(())
 }
 
-fn take_in(pieces: impl IntoIterator<Item = Piece>) -> Result<Replay, ReplayingError> {
+fn replay_chunks(chunks: impl IntoIterator<Item = Chunk>) -> Result<Replay, LoaderError> {
     let mut replay = Replay::default();
-    for (offset, record) in pieces.into_iter().flatten() {
-        super::take(&mut replay, offset, record)?;
+    for (offset, record) in chunks.into_iter().flatten() {
+        super::apply(&mut replay, offset, record)?;
     }
     Ok(replay)
 }

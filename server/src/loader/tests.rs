@@ -1,8 +1,8 @@
-//! What an image is good for, by how much of the log is in it.
+//! Tests of when the loaded image counts as caught up or current.
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::authorizer::Request;
+use kraft_bridge_metadata::authorizer::AccessRequest;
 use kraft_bridge_metadata::records::{
     AccessControlEntryRecord, AclOperation, AclPermission, PatternType, ResourceType, TopicRecord,
 };
@@ -12,41 +12,45 @@ use kraft_bridge_raft::log::{Disk as _, MemoryDisk};
 use kraft_bridge_raft::quorum::LeaderAndEpoch;
 
 use super::*;
-use crate::raft::driver::{Event, queue};
+use crate::raft::driver::{RaftEvent, queue};
 
-/// A record that changes nothing, version 0.
+/// An encoded `NoOpRecord`, version 0.
 const NO_OP: [u8; 4] = [1, 20, 0, 0];
 
-const STATUS: Status = Status {
+const STATUS: RaftStatus = RaftStatus {
     leader: LeaderAndEpoch {
         epoch: Epoch(3),
         leader: None,
         epoch_start: None,
     },
     high_watermark: Offset(0),
-    is_high_watermark_told: false,
+    is_high_watermark_confirmed: false,
     kraft_version: 1,
-    is_checkpoint_doubted: false,
+    is_snapshot_suspect: false,
 };
 
-fn replayer(authorizer: Option<AuthorizerConfig>) -> Replayer {
-    replayer_told(authorizer, STATUS)
+fn loader(authorizer: Option<AuthorizerConfig>) -> MetadataLoader {
+    loader_with_status(authorizer, STATUS)
 }
 
-fn replayer_told(authorizer: Option<AuthorizerConfig>, status: Status) -> Replayer {
-    replayer_on(queue().0, authorizer, status)
+fn loader_with_status(authorizer: Option<AuthorizerConfig>, status: RaftStatus) -> MetadataLoader {
+    loader_with_raft(queue().0, authorizer, status)
 }
 
-fn replayer_on(events: Events, authorizer: Option<AuthorizerConfig>, status: Status) -> Replayer {
-    let told = Told {
+fn loader_with_raft(
+    raft: RaftHandle,
+    authorizer: Option<AuthorizerConfig>,
+    status: RaftStatus,
+) -> MetadataLoader {
+    let watchers = RaftWatch {
         status: watch::channel(status).1,
-        leads: watch::channel(None).1,
+        leader_epoch: watch::channel(None).1,
     };
-    let checkpoints = CheckpointSettings {
+    let snapshots = SnapshotSettings {
         bytes: u64::MAX,
         interval: None,
     };
-    Replayer::new(events, told, authorizer, checkpoints)
+    MetadataLoader::new(raft, watchers, authorizer, snapshots)
 }
 
 fn batch(offset: i64, record: &[u8]) -> Vec<u8> {
@@ -59,99 +63,99 @@ fn batch(offset: i64, record: &[u8]) -> Vec<u8> {
     })
 }
 
-/// Replays one record; two are committed.
-fn replay(replayer: &mut Replayer, offset: i64, record: &[u8]) {
-    replayer.replay(&batch(offset, record), Offset(2), true).unwrap();
+/// Replays one record with a high watermark of 2.
+fn replay(loader: &mut MetadataLoader, offset: i64, record: &[u8]) {
+    loader.replay(&batch(offset, record), Offset(2), true).unwrap();
 }
 
 #[test]
-fn an_image_has_caught_up_once_it_holds_more_than_a_checkpoint_and_all_that_is_committed() {
-    let mut replayer = replayer(None);
+fn image_catches_up_at_the_high_watermark() {
+    let mut loader = loader(None);
     let caught_up = [0, 1].map(|offset| {
-        replay(&mut replayer, offset, &NO_OP);
-        replayer.image.read().unwrap().has_caught_up
+        replay(&mut loader, offset, &NO_OP);
+        loader.image.read().unwrap().has_caught_up
     });
     assert_eq!(caught_up, [false, true]);
 }
 
-/// The others may have taken away rights since.
+/// The quorum may have revoked permissions since.
 #[test]
-fn what_a_nodes_own_log_has_committed_is_not_all_before_the_quorum_says_so() {
-    let mut replayer = replayer(None);
-    replayer.replay(&batch(0, &NO_OP), Offset(1), false).unwrap();
-    assert!(!replayer.image.read().unwrap().has_caught_up);
+fn unconfirmed_high_watermark_does_not_count_as_caught_up() {
+    let mut loader = loader(None);
+    loader.replay(&batch(0, &NO_OP), Offset(1), false).unwrap();
+    assert!(!loader.image.read().unwrap().has_caught_up);
 }
 
 #[tokio::test]
-async fn an_image_of_a_checkpoint_has_caught_up_once_the_quorum_says_that_nothing_else_is_committed() {
-    for is_high_watermark_told in [false, true] {
-        let replayer = replayer_told(
+async fn snapshot_alone_catches_up_once_watermark_is_confirmed() {
+    for is_confirmed in [false, true] {
+        let loader = loader_with_status(
             None,
-            Status {
+            RaftStatus {
                 high_watermark: Offset(7),
-                is_high_watermark_told,
+                is_high_watermark_confirmed: is_confirmed,
                 ..STATUS
             },
         );
-        let image = replayer.image();
+        let image = loader.image();
         image.write().unwrap().end = Some(OffsetAndEpoch {
             epoch: Epoch(3),
             offset: Offset(7),
         });
 
-        replayer.run().await.unwrap();
+        loader.run().await.unwrap();
 
-        assert_eq!(image.read().unwrap().has_caught_up, is_high_watermark_told);
+        assert_eq!(image.read().unwrap().has_caught_up, is_confirmed);
     }
 }
 
 #[tokio::test]
-async fn a_checkpoint_that_is_damaged_is_done_without_if_the_log_can() {
-    for can in [true, false] {
-        let (events, mut asked) = queue();
-        let status = Status {
+async fn corrupt_snapshot_is_discarded_if_log_covers_it() {
+    for can_discard in [true, false] {
+        let (raft, mut raft_events) = queue();
+        let status = RaftStatus {
             high_watermark: Offset(1),
             ..STATUS
         };
-        let replayer = replayer_on(events, None, status);
-        let image = replayer.image();
+        let loader = loader_with_raft(raft, None, status);
+        let image = loader.image();
         let node = async move {
-            let mut is_given_up = false;
-            while let Some(event) = asked.recv().await {
+            let mut is_discarded = false;
+            while let Some(event) = raft_events.recv().await {
                 match event {
-                    Event::CheckpointDamaged(error, reply) => {
-                        is_given_up = can;
-                        reply.send(if can { Ok(()) } else { Err(error) }).unwrap();
+                    RaftEvent::SnapshotCorrupt(error, reply) => {
+                        is_discarded = can_discard;
+                        reply.send(if can_discard { Ok(()) } else { Err(error) }).unwrap();
                     }
-                    Event::Read(None, reply) if is_given_up => {
-                        let batch = Committed::Batches(batch(0, &NO_OP), Offset(1));
+                    RaftEvent::Read(None, reply) if is_discarded => {
+                        let batch = CommittedChunk::Batches(batch(0, &NO_OP), Offset(1));
                         drop(reply.send(Ok(batch)));
                         return;
                     }
-                    Event::Read(None, reply) => {
+                    RaftEvent::Read(None, reply) => {
                         let file = MemoryDisk::default().create("damaged").unwrap();
                         file.write_at(0, &[7; 100]).unwrap();
                         let id = OffsetAndEpoch {
                             epoch: Epoch(1),
                             offset: Offset(1),
                         };
-                        drop(reply.send(Ok(Committed::Checkpoint(id, file))));
+                        drop(reply.send(Ok(CommittedChunk::Snapshot(id, file))));
                     }
-                    _ => panic!("another event"),
+                    _ => panic!("unexpected event"),
                 }
             }
         };
 
-        let (replayed, ()) = tokio::join!(replayer.run(), node);
+        let (replayed, ()) = tokio::join!(loader.run(), node);
 
-        assert_eq!(replayed.is_ok(), can, "{replayed:?}");
-        assert_eq!(image.read().unwrap().end.is_some(), can);
+        assert_eq!(replayed.is_ok(), can_discard, "{replayed:?}");
+        assert_eq!(image.read().unwrap().end.is_some(), can_discard);
     }
 }
 
 #[test]
-fn no_acl_counts_before_all_are_known() {
-    let everything = |permission_type, id| {
+fn acls_apply_only_after_catching_up() {
+    let wildcard_acl = |permission_type, id| {
         let acl = MetadataRecord::from(AccessControlEntryRecord {
             id: Uuid::from_u128(id),
             resource_type: ResourceType::Topic,
@@ -167,7 +171,7 @@ fn no_acl_counts_before_all_are_known() {
         acl.encode(0, &mut bytes).unwrap();
         bytes
     };
-    let request = Request {
+    let request = AccessRequest {
         principal: "User:alice".into(),
         host: "10.0.0.1".into(),
         operation: AclOperation::Delete,
@@ -175,26 +179,26 @@ fn no_acl_counts_before_all_are_known() {
         resource_name: "orders".into(),
     };
     for (last, expected) in [
-        (everything(AclPermission::Deny, 2), [false, false]),
+        (wildcard_acl(AclPermission::Deny, 2), [false, false]),
         (NO_OP.to_vec(), [false, true]),
     ] {
-        let mut replayer = replayer(Some(AuthorizerConfig {
+        let mut loader = loader(Some(AuthorizerConfig {
             super_users: BTreeSet::new(),
             allow_everyone_if_no_acl_found: false,
         }));
-        let allowed = [(0, everything(AclPermission::Allow, 1)), (1, last)].map(|(offset, record)| {
-            replay(&mut replayer, offset, &record);
-            let published = replayer.image.read().unwrap();
-            published.authorizer.as_ref().unwrap().decide(&request).allowed
+        let allowed = [(0, wildcard_acl(AclPermission::Allow, 1)), (1, last)].map(|(offset, record)| {
+            replay(&mut loader, offset, &record);
+            let loaded = loader.image.read().unwrap();
+            loaded.authorizer.as_ref().unwrap().authorize(&request).allowed
         });
         assert_eq!(allowed, expected);
     }
 }
 
 #[test]
-fn an_image_is_current_once_everything_that_is_committed_is_in_it() {
+fn image_is_current_at_the_high_watermark() {
     let epoch = Epoch(3);
-    let status = Status {
+    let status = RaftStatus {
         leader: LeaderAndEpoch {
             epoch,
             leader: Some(NodeId(1)),
@@ -205,11 +209,11 @@ fn an_image_is_current_once_everything_that_is_committed_is_in_it() {
     };
     let is_current = |end: Option<i64>| {
         let end = end.map(Offset).map(|offset| OffsetAndEpoch { epoch, offset });
-        let published = Published {
+        let loaded = LoadedImage {
             end,
-            ..Published::default()
+            ..LoadedImage::default()
         };
-        published.is_current(&status)
+        loaded.is_current(&status)
     };
     assert_eq!(
         [None, Some(10), Some(11), Some(12), Some(13)].map(is_current),
@@ -218,8 +222,8 @@ fn an_image_is_current_once_everything_that_is_committed_is_in_it() {
 }
 
 #[test]
-fn what_is_touched_while_nobody_writes_it_is_not_remembered_without_end() {
-    let topics = (0..Scope::REMEMBERED_MAX).map(|at| Scope::Topic(at.to_string()));
+fn touched_scopes_collapse_to_all_at_the_limit() {
+    let topics = (0..Scope::TRACKED_MAX).map(|index| Scope::Topic(index.to_string()));
     let mut touched: BTreeSet<Scope> = topics.collect();
     let record = MetadataRecord::from(TopicRecord {
         name: "one-more".to_owned(),
@@ -228,7 +232,7 @@ fn what_is_touched_while_nobody_writes_it_is_not_remembered_without_end() {
     });
     let mut bytes = Vec::new();
     record.encode(0, &mut bytes).unwrap();
-    push(&mut Replay::default(), Offset(0), &bytes, Some(&mut touched)).unwrap();
+    replay_record(&mut Replay::default(), Offset(0), &bytes, Some(&mut touched)).unwrap();
     assert!(
         touched == BTreeSet::from([Scope::All]),
         "{} scopes",

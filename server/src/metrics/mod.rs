@@ -1,17 +1,17 @@
-//! Metrics of a controller node, for Prometheus.
+//! Prometheus metrics of a controller.
 //!
 //! ```text
-//!  GET /metrics ─▶ Sources: status of the quorum, image of what is committed ─▶ Figures ─▶ text (OpenMetrics)
+//!  GET /metrics ─▶ quorum status, committed image ─▶ Metrics ─▶ text (OpenMetrics)
 //! ```
 //!
-//! Where Kafka's controllers have a metric, it has the name that Prometheus' JMX exporter gives to theirs with lower-case
-//! names, so that dashboards go on. They are derived from what is committed, whenever they are asked for; only how long requests
-//! take is measured on the way.
+//! Metrics that Apache Kafka also has use the lower-case names from the Prometheus JMX exporter, so existing
+//! dashboards keep working. Values are computed from the committed state on each scrape. Only request
+//! latencies are recorded continuously.
 //!
-//! Source: KIP-631 and KIP-595 (the metrics of controllers and of their quorum).
+//! Source: KIP-631 (controller metrics) and KIP-595 (quorum metrics).
 
 mod registry;
 mod times;
 
-pub(crate) use registry::{Figures, Standing};
+pub(crate) use registry::{Metrics, QuorumMetrics};
 pub(crate) use times::QueueTimes;

@@ -1,23 +1,23 @@
-//! What is told, and how it is written.
+//! Metric definitions and their text encoding.
 
 use std::fmt;
 use std::sync::atomic::AtomicU64;
 
 use kraft_bridge_metadata::image::{MetadataImage, Partition};
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-use super::times::{Measured, QueueTimes, Times};
+use super::times::{Histogram, QueueStats, QueueTimes};
 
 /// `kafka.controller:type=KafkaController`
 const CONTROLLER: &str = "kafka_controller_kafkacontroller";
 /// `kafka.controller:type=ControllerEventManager`
 const QUEUE: &str = "kafka_controller_controllereventmanager";
-/// Shares of requests whose times are told, as the exporter writes them.
+/// The reported quantiles, with the label values that the JMX exporter uses.
 const QUANTILES: [(&str, f64); 6] = [
     ("0.50", 0.5),
     ("0.75", 0.75),
@@ -29,75 +29,75 @@ const QUANTILES: [(&str, f64); 6] = [
 /// `kafka.server:type=raft-metrics`
 const RAFT: &str = "kafka_server_raftmetrics";
 
-/// How the node stands in its quorum.
+/// The node's quorum state, as input to the metrics.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Standing {
-    /// Whether it is the active controller.
+pub(crate) struct QuorumMetrics {
+    /// Whether this node is the active controller.
     pub(crate) is_active: bool,
-    /// Who leads.
+    /// The current leader, if known.
     pub(crate) leader: Option<NodeId>,
-    /// The quorum's epoch.
+    /// The current leader epoch.
     pub(crate) epoch: Epoch,
-    /// All below it is committed.
+    /// End of the committed records (exclusive).
     pub(crate) high_watermark: Offset,
-    /// Behind the last record that is in the image, if any is.
-    pub(crate) applied: Option<Offset>,
-    /// Behind the last record that ZooKeeper holds, if this node has written there.
-    pub(crate) written: Option<Offset>,
+    /// End offset (exclusive) of the image, or `None` if nothing was replayed.
+    pub(crate) applied_end: Option<Offset>,
+    /// End offset (exclusive) of the records written to ZooKeeper, or `None` if this node wrote none.
+    pub(crate) zk_end: Option<Offset>,
 }
 
-/// One metric.
+/// The name, help text and value of one gauge.
 #[derive(Clone, Debug)]
-struct Figure {
+struct Sample {
     family: &'static str,
     name: &'static str,
     help: &'static str,
     value: i64,
 }
 
-/// Everything that is told at one moment.
+/// The values of all metrics at one point in time.
 #[derive(Clone, Debug)]
-pub(crate) struct Figures {
-    single: Vec<Figure>,
-    queue: Measured,
+pub(crate) struct Metrics {
+    gauges: Vec<Sample>,
+    queue: QueueStats,
 }
 
-impl Figures {
-    /// Of a node that stands so, with this image, whose requests took so long.
-    pub(crate) fn of(standing: &Standing, image: &MetadataImage, times: &QueueTimes) -> Figures {
-        let queue = times.measured();
-        let figures = of_standing(standing)
+impl Metrics {
+    /// Computes the metrics from the quorum state, the image and the request latencies.
+    pub(crate) fn collect(quorum: &QuorumMetrics, image: &MetadataImage, times: &QueueTimes) -> Metrics {
+        let queue = times.stats();
+        let samples = quorum_metrics(quorum)
             .into_iter()
-            .chain(of_image(image))
-            .chain(of_migration(standing, image));
-        Figures {
-            single: figures.chain(of_queue(&queue)).collect(),
+            .chain(image_metrics(image))
+            .chain(migration_metrics(quorum, image));
+        Metrics {
+            gauges: samples.chain(queue_metrics(&queue)).collect(),
             queue,
         }
     }
 
-    /// As Prometheus reads it (OpenMetrics 1.0).
+    /// Encodes the metrics in OpenMetrics 1.0 text format.
     ///
     /// # Errors
     ///
-    /// Never with a text in memory.
+    /// Never fails in practice, since it writes to a `String`.
     pub(crate) fn text(&self) -> Result<String, fmt::Error> {
         let mut registry = Registry::default();
-        for figure in &self.single {
+        for sample in &self.gauges {
             let gauge: Gauge = Gauge::default();
-            gauge.set(figure.value);
-            let family = registry.sub_registry_with_prefix(figure.family);
-            family.register(figure.name, figure.help, gauge);
+            gauge.set(sample.value);
+            let family = registry.sub_registry_with_prefix(sample.family);
+            family.register(sample.name, sample.help, gauge);
         }
         let queue = registry.sub_registry_with_prefix(QUEUE);
         queue.register(
             "eventqueuetimems",
-            "Milliseconds that requests wait for the controller",
+            "Time that requests wait in the controller queue, in milliseconds",
             quantiles(&self.queue.waiting),
         );
         queue.register(
             "eventqueueprocessingtimems",
-            "Milliseconds that the controller takes for a request",
+            "Time that the controller takes to process a request, in milliseconds",
             quantiles(&self.queue.processing),
         );
         let mut text = String::new();
@@ -108,40 +108,40 @@ impl Figures {
 
 type Quantiles = Family<[(&'static str, &'static str); 1], Gauge<f64, AtomicU64>>;
 
-fn quantiles(times: &Times) -> Quantiles {
+fn quantiles(times: &Histogram) -> Quantiles {
     let quantiles = Quantiles::default();
-    let values = times.quantiles(&QUANTILES.map(|(_, share)| share));
+    let values = times.quantiles(&QUANTILES.map(|(_, quantile)| quantile));
     for ((name, _), millis) in QUANTILES.iter().zip(values) {
         quantiles.get_or_create(&[("quantile", *name)]).set(millis);
     }
     quantiles
 }
 
-fn of_queue(queue: &Measured) -> [Figure; 3] {
+fn queue_metrics(queue: &QueueStats) -> [Sample; 3] {
     [
-        Figure {
+        Sample {
             family: QUEUE,
             name: "eventqueuetimems_count",
-            help: "Requests that came to the controller",
+            help: "Number of requests that entered the controller queue",
             value: queue.waiting.count,
         },
-        Figure {
+        Sample {
             family: QUEUE,
             name: "eventqueueprocessingtimems_count",
-            help: "Requests that the controller decided upon",
+            help: "Number of requests that the controller processed",
             value: queue.processing.count,
         },
-        Figure {
+        Sample {
             family: CONTROLLER,
             name: "timedoutbrokerheartbeatcount",
-            help: "Heartbeats of brokers that waited too long for the controller",
+            help: "Number of broker heartbeats that timed out in the controller queue",
             value: queue.late_heartbeats,
         },
     ]
 }
 
-fn of_standing(standing: &Standing) -> [Figure; 6] {
-    let figure = |family, name, help, value| Figure {
+fn quorum_metrics(quorum: &QuorumMetrics) -> [Sample; 6] {
+    let sample = |family, name, help, value| Sample {
         family,
         name,
         help,
@@ -149,47 +149,47 @@ fn of_standing(standing: &Standing) -> [Figure; 6] {
     };
     let last = |end: Offset| end.0 - 1;
     [
-        figure(
+        sample(
             CONTROLLER,
             "activecontrollercount",
             "Whether this node is the active controller",
-            i64::from(standing.is_active),
+            i64::from(quorum.is_active),
         ),
-        figure(
+        sample(
             CONTROLLER,
             "lastcommittedrecordoffset",
             "Offset of the last committed record",
-            last(standing.high_watermark),
+            last(quorum.high_watermark),
         ),
-        figure(
+        sample(
             CONTROLLER,
             "lastappliedrecordoffset",
-            "Offset of the last record that the image holds",
-            standing.applied.map_or(-1, last),
+            "Offset of the last record applied to the metadata image",
+            quorum.applied_end.map_or(-1, last),
         ),
-        figure(
+        sample(
             RAFT,
             "current_leader",
-            "Who leads the quorum, -1 for nobody",
-            standing.leader.map_or(-1, |leader| i64::from(leader.0)),
+            "Node ID of the quorum leader, or -1 if unknown",
+            quorum.leader.map_or(-1, |leader| i64::from(leader.0)),
         ),
-        figure(
+        sample(
             RAFT,
             "current_epoch",
-            "Epoch of the quorum",
-            i64::from(standing.epoch.0),
+            "Current leader epoch of the quorum",
+            i64::from(quorum.epoch.0),
         ),
-        figure(
+        sample(
             RAFT,
             "high_watermark",
-            "All records below this offset are committed",
-            standing.high_watermark.0,
+            "High watermark of the metadata log",
+            quorum.high_watermark.0,
         ),
     ]
 }
 
-fn of_image(image: &MetadataImage) -> [Figure; 6] {
-    let count = |name, help, count: usize| Figure {
+fn image_metrics(image: &MetadataImage) -> [Sample; 6] {
+    let count = |name, help, count: usize| Sample {
         family: CONTROLLER,
         name,
         help,
@@ -205,54 +205,55 @@ fn of_image(image: &MetadataImage) -> [Figure; 6] {
         partitions.filter(|partition| is_counted(partition)).count()
     };
     [
-        count("activebrokercount", "Brokers in service", brokers(false)),
-        count("fencedbrokercount", "Brokers that are fenced", brokers(true)),
+        count("activebrokercount", "Number of unfenced brokers", brokers(false)),
+        count("fencedbrokercount", "Number of fenced brokers", brokers(true)),
         count("globaltopiccount", "Topics", image.topics.iter().len()),
         count("globalpartitioncount", "Partitions", partitions(|_| true)),
         count(
             "offlinepartitionscount",
-            "Partitions that nobody leads",
+            "Number of partitions without a leader",
             partitions(|partition| partition.leader.is_none()),
         ),
         count(
             "preferredreplicaimbalancecount",
-            "Partitions that their preferred replica does not lead",
+            "Number of partitions whose leader is not the preferred replica",
             partitions(|partition| partition.leader.as_ref() != partition.replicas.first()),
         ),
     ]
 }
 
-fn of_migration(standing: &Standing, image: &MetadataImage) -> [Figure; 3] {
-    let figure = |name, help, value| Figure {
+fn migration_metrics(quorum: &QuorumMetrics, image: &MetadataImage) -> [Sample; 3] {
+    let sample = |name, help, value| Sample {
         family: CONTROLLER,
         name,
         help,
         value,
     };
-    let state = image.features.migration_state.unwrap_or(MigrationState::None);
+    let state = image.features.migration_state.unwrap_or(ZkMigrationState::None);
     let brokers = image.brokers.values();
     let in_zookeeper_mode = brokers.filter(|broker| broker.is_migrating_zk_broker).count();
     let lag = match state {
-        MigrationState::Migration if standing.is_active => {
-            // After an election, and as long as ZooKeeper is away, nobody can tell that it holds anything.
-            standing.high_watermark.0 - standing.written.map_or(0, |end| end.0)
+        ZkMigrationState::Migration if quorum.is_active => {
+            // After an election, or while ZooKeeper is unreachable, no record is known to be there.
+            quorum.high_watermark.0 - quorum.zk_end.map_or(0, |end| end.0)
         }
         _ => 0,
     };
     [
-        figure(
+        sample(
             "zkmigrationstate",
-            "How far the migration from ZooKeeper is: 0 none, 2 before the copy, 1 both stores are written, 3 ended",
+            "ZooKeeper migration state: 0 none, 2 pre-migration, 1 dual write, 3 finalized",
             i64::from(state as i8),
         ),
-        figure(
+        sample(
             "migratingzkbrokercount",
-            "Brokers that run in ZooKeeper mode",
+            "Number of registered brokers in ZooKeeper mode",
             i64::try_from(in_zookeeper_mode).unwrap_or(i64::MAX),
         ),
-        figure(
+        sample(
             "zkwritebehindlag",
-            "Committed records that ZooKeeper may lack, at the active controller while both stores are written",
+            "Number of committed records that may not be in ZooKeeper yet (active controller, during dual \
+             write)",
             lag,
         ),
     ]
@@ -301,18 +302,18 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_has_the_names_of_kafkas_metrics() {
-        let standing = Standing {
+    fn metric_names_match_kafka() {
+        let quorum = QuorumMetrics {
             is_active: true,
             leader: Some(NodeId(3000)),
             epoch: Epoch(4),
             high_watermark: Offset(120),
-            applied: Some(Offset(118)),
-            written: None,
+            applied_end: Some(Offset(118)),
+            zk_end: None,
         };
         let times = QueueTimes::default();
-        times.add(Duration::from_micros(1500), Duration::from_micros(250), true);
-        let text = Figures::of(&standing, &image(), &times).text().unwrap();
+        times.record(Duration::from_micros(1500), Duration::from_micros(250), true);
+        let text = Metrics::collect(&quorum, &image(), &times).text().unwrap();
         let values: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
         let expected = [
             "kafka_controller_kafkacontroller_activecontrollercount 1",
@@ -334,7 +335,7 @@ mod tests {
             "kafka_controller_controllereventmanager_eventqueuetimems_count 1",
             "kafka_controller_controllereventmanager_eventqueueprocessingtimems_count 1",
         ];
-        let of_queue = QUANTILES.iter().flat_map(|(quantile, _)| {
+        let queue_lines = QUANTILES.iter().flat_map(|(quantile, _)| {
             [
                 ("eventqueuetimems", "1.5"),
                 ("eventqueueprocessingtimems", "0.25"),
@@ -343,7 +344,11 @@ mod tests {
                 format!("kafka_controller_controllereventmanager_{name}{{quantile=\"{quantile}\"}} {millis}")
             })
         });
-        let expected: Vec<String> = expected.map(str::to_owned).into_iter().chain(of_queue).collect();
+        let expected: Vec<String> = expected
+            .map(str::to_owned)
+            .into_iter()
+            .chain(queue_lines)
+            .collect();
         for line in &expected {
             assert!(values.contains(&&**line), "{line} is not in\n{text}");
         }
@@ -351,8 +356,8 @@ mod tests {
         assert!(text.ends_with("# EOF\n"), "{text}");
     }
 
-    /// What a node tells of a migration in this state.
-    fn migrating(state: MigrationState, is_active: bool, written: Option<i64>) -> [i64; 3] {
+    /// Returns the values of the migration metrics in the given state.
+    fn migration_values(state: ZkMigrationState, is_active: bool, zk_end: Option<i64>) -> [i64; 3] {
         let mut image = image();
         let record = ZkMigrationStateRecord {
             zk_migration_state: state,
@@ -365,43 +370,46 @@ mod tests {
             ..Default::default()
         };
         image.replay(record.into()).unwrap();
-        let standing = Standing {
+        let quorum = QuorumMetrics {
             is_active,
             leader: Some(NodeId(3000)),
             epoch: Epoch(4),
             high_watermark: Offset(120),
-            applied: Some(Offset(118)),
-            written: written.map(Offset),
+            applied_end: Some(Offset(118)),
+            zk_end: zk_end.map(Offset),
         };
-        of_migration(&standing, &image).map(|figure| figure.value)
+        migration_metrics(&quorum, &image).map(|sample| sample.value)
     }
 
     #[test]
-    fn the_active_controller_tells_how_far_zookeeper_is_behind_while_both_stores_are_written() {
-        use MigrationState::{Migration, PostMigration, PreMigration};
-        assert_eq!(migrating(PreMigration, true, None), [2, 1, 0]);
-        assert_eq!(migrating(Migration, true, Some(117)), [1, 1, 3]);
-        assert_eq!(migrating(Migration, false, None), [1, 1, 0]);
-        assert_eq!(migrating(PostMigration, true, Some(110)), [3, 1, 0]);
+    fn write_behind_lag_is_reported_only_during_dual_write() {
+        use ZkMigrationState::{Migration, PostMigration, PreMigration};
+        assert_eq!(migration_values(PreMigration, true, None), [2, 1, 0]);
+        assert_eq!(migration_values(Migration, true, Some(117)), [1, 1, 3]);
+        assert_eq!(migration_values(Migration, false, None), [1, 1, 0]);
+        assert_eq!(migration_values(PostMigration, true, Some(110)), [3, 1, 0]);
     }
 
     #[test]
-    fn a_zookeeper_of_which_nothing_is_known_may_lack_everything() {
-        assert_eq!(migrating(MigrationState::Migration, true, None), [1, 1, 120]);
+    fn unknown_zookeeper_offset_counts_all_records_as_lag() {
+        assert_eq!(
+            migration_values(ZkMigrationState::Migration, true, None),
+            [1, 1, 120]
+        );
     }
 
     #[test]
-    fn a_node_that_knows_nothing_yet_says_so() {
-        let standing = Standing {
+    fn unknown_leader_and_offset_are_minus_one() {
+        let quorum = QuorumMetrics {
             is_active: false,
             leader: None,
             epoch: Epoch(0),
             high_watermark: Offset(0),
-            applied: None,
-            written: None,
+            applied_end: None,
+            zk_end: None,
         };
-        let figures = Figures::of(&standing, &MetadataImage::default(), &QueueTimes::default());
-        let text = figures.text().unwrap();
+        let metrics = Metrics::collect(&quorum, &MetadataImage::default(), &QueueTimes::default());
+        let text = metrics.text().unwrap();
         assert!(
             text.contains("kafka_server_raftmetrics_current_leader -1\n"),
             "{text}"

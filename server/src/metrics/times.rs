@@ -1,70 +1,74 @@
-//! How long requests wait for the controller, and how long it takes to decide upon them.
+//! Queue time and processing time of controller requests.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Requests whose times are kept: as many as Kafka's histograms hold.
-const KEPT: usize = 1028;
+/// Number of samples kept, as in Kafka's histograms.
+const SAMPLES_MAX: usize = 1028;
 
-/// What is measured from the start of the process on. Clones share it.
+/// Latencies recorded since the process started. Clones share the data.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct QueueTimes(Arc<Mutex<Measured>>);
+pub(crate) struct QueueTimes(Arc<Mutex<QueueStats>>);
 
-/// All of it at one moment.
+/// A copy of the recorded latencies.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Measured {
-    /// From when a request came until its turn.
-    pub(super) waiting: Times,
-    /// From its turn until its records were on their way to the log.
-    pub(super) processing: Times,
-    /// Heartbeats of brokers that waited for longer than they may.
+pub(super) struct QueueStats {
+    /// Time from a request's arrival until its processing starts.
+    pub(super) waiting: Histogram,
+    /// Time from the start of processing until the records are handed to the log.
+    pub(super) processing: Histogram,
+    /// Number of broker heartbeats that timed out in the queue.
     pub(super) late_heartbeats: i64,
 }
 
-/// How long something took, each time.
+/// A sliding window of durations.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Times {
-    /// How often there was something.
+pub(super) struct Histogram {
+    /// Total number of samples ever recorded.
     pub(super) count: i64,
-    last: VecDeque<Duration>,
+    samples: VecDeque<Duration>,
 }
 
 impl QueueTimes {
-    /// Takes note of a request that was decided upon.
-    pub(crate) fn add(&self, waiting: Duration, processing: Duration, is_late_heartbeat: bool) {
-        let mut measured = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        measured.waiting.add(waiting);
-        measured.processing.add(processing);
-        measured.late_heartbeats += i64::from(is_late_heartbeat);
+    /// Records a processed request.
+    pub(crate) fn record(&self, waiting: Duration, processing: Duration, is_late_heartbeat: bool) {
+        let mut stats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        stats.waiting.add(waiting);
+        stats.processing.add(processing);
+        stats.late_heartbeats += i64::from(is_late_heartbeat);
     }
 
-    pub(super) fn measured(&self) -> Measured {
+    pub(super) fn stats(&self) -> QueueStats {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-impl Times {
+impl Histogram {
     fn add(&mut self, time: Duration) {
         self.count += 1;
-        if self.last.len() == KEPT {
-            self.last.pop_front();
+        if self.samples.len() == SAMPLES_MAX {
+            self.samples.pop_front();
         }
-        self.last.push_back(time);
+        self.samples.push_back(time);
     }
 
-    /// For each of these shares, the milliseconds that so many of the last times are within; 0 if there was none.
-    pub(super) fn quantiles(&self, shares: &[f64]) -> Vec<f64> {
-        let mut sorted: Vec<f64> = self.last.iter().map(|time| time.as_secs_f64() * 1000.0).collect();
-        sorted.sort_by(f64::total_cmp);
-        let within = |share: &f64| {
-            let mut counted = (1u32..).zip(&sorted);
-            let all = f64::from(u32::try_from(sorted.len()).expect("few are kept"));
-            counted.find(|(count, _)| f64::from(*count) >= share * all)
-        };
-        shares
+    /// Returns the given quantiles of the recent samples in milliseconds, or 0 without samples.
+    pub(super) fn quantiles(&self, fractions: &[f64]) -> Vec<f64> {
+        let mut sorted: Vec<f64> = self
+            .samples
             .iter()
-            .map(|share| within(share).map_or(0.0, |(_, time)| *time))
+            .map(|time| time.as_secs_f64() * 1000.0)
+            .collect();
+        sorted.sort_by(f64::total_cmp);
+        let sample_at = |fraction: &f64| {
+            let mut ranked = (1u32..).zip(&sorted);
+            let total = f64::from(u32::try_from(sorted.len()).expect("the window is small"));
+            ranked.find(|(count, _)| f64::from(*count) >= fraction * total)
+        };
+        fractions
+            .iter()
+            .map(|fraction| sample_at(fraction).map_or(0.0, |(_, time)| *time))
             .collect()
     }
 }
@@ -74,16 +78,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_those_of_the_last_times() {
-        let mut times = Times::default();
-        assert_eq!(times.quantiles(&[0.5]), [0.0]);
-        for _ in 0..KEPT {
-            times.add(Duration::from_hours(1));
+    fn quantiles_cover_only_recent_samples() {
+        let mut histogram = Histogram::default();
+        assert_eq!(histogram.quantiles(&[0.5]), [0.0]);
+        for _ in 0..SAMPLES_MAX {
+            histogram.add(Duration::from_hours(1));
         }
-        for millis in (1..=1000).chain([2000; KEPT - 1000]) {
-            times.add(Duration::from_millis(millis));
+        for millis in (1..=1000).chain([2000; SAMPLES_MAX - 1000]) {
+            histogram.add(Duration::from_millis(millis));
         }
-        assert_eq!(times.quantiles(&[0.25, 0.5, 0.99]), [257.0, 514.0, 2000.0]);
-        assert_eq!(times.count, 2 * 1028);
+        assert_eq!(histogram.quantiles(&[0.25, 0.5, 0.99]), [257.0, 514.0, 2000.0]);
+        assert_eq!(histogram.count, 2 * 1028);
     }
 }

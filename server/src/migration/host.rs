@@ -1,4 +1,5 @@
-//! What a migration finds around it in a node that runs: sessions with the ensemble, the log's image, the controller.
+//! Implements the migration driver's [`MigrationHost`] with real ZooKeeper sessions, the loaded image and the
+//! controller.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -6,35 +7,42 @@ use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_migration::online::control_requests::{ClaimedImage, Unheeded};
-use kraft_bridge_migration::online::driver::{Host, NotMigrated, Order, Terms};
-use kraft_bridge_migration::zk::{EnsembleClient, Follower};
+use kraft_bridge_migration::online::control_requests::{ClaimedImage, ProbeError};
+use kraft_bridge_migration::online::driver::{
+    ControllerCommand, DriverConfig, MigrationHost, MigrationStepError,
+};
+use kraft_bridge_migration::zk::{EnsembleClient, ZkFollower};
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
-use super::{Migrating, UNHURRIED};
-use crate::controller::event_loop::Migration;
-use crate::loader::recall;
+use super::{BACKGROUND_ZNODES_PER_SECOND, MigrationTask};
+use crate::controller::event_loop::MigrationStep;
+use crate::loader::image_at;
 
-/// How long brokers may take to acknowledge what they host, before they get a controller of their own.
-const LAST_WORDS: Duration = Duration::from_secs(5);
+/// How long to wait for brokers to acknowledge control requests before releasing controller leadership.
+const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Host for Migrating {
-    type Follower = Follower;
+impl MigrationHost for MigrationTask {
+    type Follower = ZkFollower;
     type Ensemble = EnsembleClient;
 
-    fn terms(&self) -> &Terms {
-        &self.terms
+    fn config(&self) -> &DriverConfig {
+        &self.config
     }
 
-    async fn follow(&self) -> Result<Follower, CaptureError> {
-        let follower = Follower::open(self.zookeeper.clone()).await?;
-        let state = self.look(|image, _| image.features.migration_state);
+    async fn follow(&self) -> Result<ZkFollower, CaptureError> {
+        let follower = ZkFollower::open(self.zookeeper.clone()).await?;
+        let state = self.with_image(|image, _| image.features.migration_state);
         match state.flatten() {
-            // The brokers have a controller of their own, unless a leader before has died just when it had taken the role.
-            Some(MigrationState::PreMigration) => follower.in_no_hurry(UNHURRIED).await,
+            // A broker is still the controller, unless a previous leader failed right after claiming
+            // controller leadership.
+            Some(ZkMigrationState::PreMigration) => {
+                follower
+                    .with_initial_rate_limit(BACKGROUND_ZNODES_PER_SECOND)
+                    .await
+            }
             _ => Ok(follower),
         }
     }
@@ -43,59 +51,59 @@ impl Host for Migrating {
         EnsembleClient::open(self.zookeeper.clone(), self.sets_acls).await
     }
 
-    fn look<T>(&self, at: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {
-        let published = self.image.read().unwrap_or_else(PoisonError::into_inner);
-        Some(at(published.replay.image(), published.end?))
+    fn with_image<T>(&self, read: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {
+        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        Some(read(loaded.replay.image(), loaded.end?))
     }
 
-    async fn recall(
+    async fn image_at(
         &self,
-        then: OffsetAndEpoch,
-        now: (&MetadataImage, OffsetAndEpoch),
+        target: OffsetAndEpoch,
+        current: (&MetadataImage, OffsetAndEpoch),
     ) -> Option<MetadataImage> {
-        let recalled = recall(&self.events, then, now).await;
-        recalled.unwrap_or_else(|error| {
-            tracing::warn!(%error, "what the log said before cannot be replayed once more");
+        let result = image_at(&self.raft, target, current).await;
+        result.unwrap_or_else(|error| {
+            tracing::warn!(%error, "Failed to rebuild an earlier metadata image from the log");
             None
         })
     }
 
     fn committed(&self, touched: &mut BTreeSet<Scope>) -> Option<(MetadataImage, OffsetAndEpoch)> {
-        let mut published = self.image.write().unwrap_or_else(PoisonError::into_inner);
-        touched.append(published.touched.get_or_insert_default());
-        Some((published.replay.image().clone(), published.end?))
+        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        touched.append(loaded.touched.get_or_insert_default());
+        Some((loaded.replay.image().clone(), loaded.end?))
     }
 
-    async fn news(&self, known: Option<OffsetAndEpoch>) {
-        let (mut replayed, mut leads) = (self.replayed.clone(), self.leads.clone());
-        // If the node stops, nothing more comes.
+    async fn wait_for_commit(&self, known: Option<OffsetAndEpoch>) {
+        let (mut replayed, mut leader_epoch) = (self.replayed.clone(), self.leader_epoch.clone());
+        // Both futures also complete if the node stops.
         tokio::select! {
             _ = replayed.wait_for(|end| *end > known) => {}
-            _ = leads.wait_for(Option::is_none) => {}
+            _ = leader_epoch.wait_for(Option::is_none) => {}
         }
     }
 
-    fn forget_touched(&self) {
+    fn stop_tracking(&self) {
         self.image.write().unwrap_or_else(PoisonError::into_inner).touched = None;
     }
 
-    async fn order(&self, epoch: Epoch, order: Order) -> Result<(), NotMigrated> {
+    async fn execute(&self, epoch: Epoch, command: ControllerCommand) -> Result<(), MigrationStepError> {
         let committed = self
-            .decisions
-            .migrate(Migration::Driven(epoch, Box::new(order)))
+            .controller
+            .migrate(MigrationStep::Command(epoch, Box::new(command)))
             .await?;
-        let is_over = |replayed: &Option<OffsetAndEpoch>| {
+        let is_done = |replayed: &Option<OffsetAndEpoch>| {
             let is_replayed = replayed.is_some_and(|end| end.offset >= committed);
-            is_replayed || self.leads.borrow().is_none()
+            is_replayed || self.leader_epoch.borrow().is_none()
         };
         let mut replayed = self.replayed.clone();
-        // If the node stops, nothing more comes.
-        drop(replayed.wait_for(is_over).await);
+        // This also returns if the node stops.
+        drop(replayed.wait_for(is_done).await);
         Ok(())
     }
 
     async fn voters(&self) -> Vec<NodeId> {
-        self.events.quorum().await.unwrap_or_default().voters
+        self.raft.quorum().await.unwrap_or_default().voters
     }
 
     fn now(&self) -> Now {
@@ -108,27 +116,27 @@ impl Host for Migrating {
         Ok(entropy)
     }
 
-    async fn try_brokers(&self) -> Result<(), Unheeded> {
-        let trials = self.look(|image, _| self.telling.trials(image, self.terms.own));
-        self.telling
-            .try_out(trials.transpose()?.unwrap_or_default())
+    async fn probe_brokers(&self) -> Result<(), ProbeError> {
+        let probes = self.with_image(|image, _| self.propagator.probes(image, self.config.node_id));
+        self.propagator
+            .run_probes(probes.transpose()?.unwrap_or_default())
             .await
     }
 
-    fn tell(&self, now: ClaimedImage) {
-        self.telling.tell(now);
+    fn propagate(&self, image: ClaimedImage) {
+        self.propagator.publish(image);
     }
 
-    async fn hear_out(&self, end: OffsetAndEpoch) {
-        if !self.telling.is_known(end.offset, LAST_WORDS).await {
+    async fn wait_for_acks(&self, end: OffsetAndEpoch) {
+        if !self.propagator.wait_for_acks(end.offset, ACK_TIMEOUT).await {
             tracing::warn!(
-                patience = ?LAST_WORDS,
-                "some brokers have not acknowledged what they host: restart them first"
+                patience = ?ACK_TIMEOUT,
+                "Timed out waiting for brokers to acknowledge control requests; restart those brokers first"
             );
         }
     }
 
-    fn rest(&self) {
-        self.telling.rest();
+    fn stop_propagating(&self) {
+        self.propagator.stop();
     }
 }

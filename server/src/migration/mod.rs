@@ -1,9 +1,9 @@
-//! A migration that brokers go on through: lets [`Driver`] do what is next, on a thread of its own.
+//! Runs the online migration's [`MigrationDriver`] on its own thread.
 //!
 //! ```text
-//!  image of what is committed ─┐            ┌─ the copy ─▶ controller ─▶ log
-//!  who leads ──────────────────┼─▶ Driver ─▶┼─ multis ───▶ ZooKeeper
-//!  ZooKeeper, as it was seen ──┘            └─ Telling ──▶ brokers in ZooKeeper mode
+//!  committed image ─┐            ┌─ initial copy ─▶ controller ─▶ log
+//!  leadership ──────┼─▶ driver ─▶┼─ multi requests ─▶ ZooKeeper
+//!  ZooKeeper cache ─┘            └─ Propagator ─▶ brokers in ZooKeeper mode
 //! ```
 
 mod api;
@@ -15,126 +15,129 @@ mod rollback;
 
 use std::time::Duration;
 
-pub(super) use api::{Orders, Progress};
-use kraft_bridge_metadata::records::MigrationState;
-use kraft_bridge_migration::online::driver::{Driver, Host, Refusal, Terms};
+pub(super) use api::{MigrationApi, MigrationTaskProgress};
+use kraft_bridge_metadata::records::ZkMigrationState;
+use kraft_bridge_migration::online::driver::{
+    DriverConfig, MigrationDriver, MigrationHost, UnsafeStateError,
+};
 use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
-pub(super) use parity_monitor::{Comparing, Parity};
-pub(super) use propagator::Telling;
+pub(super) use parity_monitor::{ParityMonitor, ParityState};
+pub(super) use propagator::Propagator;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-use crate::controller::event_loop::Decisions;
-use crate::loader::Image;
-use crate::raft::Status;
-use crate::raft::driver::{Event, Events};
+use crate::controller::event_loop::ControllerHandle;
+use crate::loader::SharedImage;
+use crate::raft::RaftStatus;
+use crate::raft::driver::{RaftEvent, RaftHandle};
 
-/// Most znodes that are read in a second when nobody waits for them: a fraction of what a server can tell, so that it serves its
-/// other clients as if there were no reader.
-const UNHURRIED: u32 = 10_000;
+/// Rate limit for background reads of ZooKeeper. It is a fraction of a server's capacity, so other clients
+/// are not affected.
+const BACKGROUND_ZNODES_PER_SECOND: u32 = 10_000;
 
-/// Migrates the cluster while this node leads.
-pub(super) struct Migrating {
-    pub(super) terms: Terms,
-    /// The ensemble of the brokers.
+/// The task that migrates the cluster while this node is the leader.
+pub(super) struct MigrationTask {
+    pub(super) config: DriverConfig,
+    /// The brokers' ensemble.
     pub(super) zookeeper: ConnectOptions,
-    /// Whether znodes that it makes may be changed by its own login only.
+    /// Whether new znodes are writable only by the controller's ZooKeeper user.
     pub(super) sets_acls: bool,
-    pub(super) image: Image,
-    pub(super) events: Events,
-    pub(super) decisions: Decisions,
+    pub(super) image: SharedImage,
+    pub(super) raft: RaftHandle,
+    pub(super) controller: ControllerHandle,
     pub(super) clock: Clock,
-    /// Brokers in ZooKeeper mode are told by it.
-    pub(super) telling: Telling,
-    pub(super) status: watch::Receiver<Status>,
-    /// The epoch that this node leads.
-    pub(super) leads: watch::Receiver<Option<Epoch>>,
-    /// Up to where the log is replayed.
+    /// Sends control requests to brokers in ZooKeeper mode.
+    pub(super) propagator: Propagator,
+    pub(super) status: watch::Receiver<RaftStatus>,
+    /// The epoch in which this node is the leader, if any.
+    pub(super) leader_epoch: watch::Receiver<Option<Epoch>>,
+    /// End of the replayed records.
     pub(super) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
-    pub(super) progress: watch::Sender<Progress>,
-    /// Told by whoever compares both sides.
-    pub(super) parity: watch::Receiver<Parity>,
+    pub(super) progress: watch::Sender<MigrationTaskProgress>,
+    /// Results from the parity monitor.
+    pub(super) parity: watch::Receiver<ParityState>,
 }
 
-impl Migrating {
-    /// Runs until the node stops. Cancelling it is safe: the next active controller resumes from the log and ZooKeeper.
+impl MigrationTask {
+    /// Runs until the node stops. Cancelling it is safe: the next active controller resumes from the log and
+    /// ZooKeeper.
     pub(super) async fn run(self) {
-        let mut news = News {
-            own: self.terms.own,
+        let mut inputs = DriverInputs {
+            node_id: self.config.node_id,
             status: self.status.clone(),
-            leads: self.leads.clone(),
+            leader_epoch: self.leader_epoch.clone(),
             replayed: self.replayed.clone(),
         };
-        let mut driver = Driver::new(self);
-        let mut has_handed_over = false;
-        while news.leads.has_changed().is_ok() {
-            let leads = news.leads();
-            let driven = driver.advance(leads).await;
-            let patience = driven.patience;
+        let mut driver = MigrationDriver::new(self);
+        let mut has_resigned = false;
+        while inputs.leader_epoch.has_changed().is_ok() {
+            let active_epoch = inputs.active_epoch();
+            let driver_progress = driver.advance(active_epoch).await;
+            let poll_interval = driver_progress.poll_interval;
             let host = driver.host();
-            if driven.refusal == Some(Refusal::OtherCluster)
-                && let Some(epoch) = leads
-                && host.has_copied()
-                && !has_handed_over
+            if driver_progress.unsafe_state == Some(UnsafeStateError::OtherCluster)
+                && let Some(epoch) = active_epoch
+                && host.is_in_dual_write()
+                && !has_resigned
             {
-                // The others may have the right path, and brokers in ZooKeeper mode wait for one that has. If none has it, one goes on
-                // leading the rest.
-                has_handed_over = true;
-                drop(host.events.0.send(Event::Resign(epoch)).await);
+                // Another controller may have the correct `zookeeper.connect`, and ZooKeeper-mode brokers
+                // wait for one that does. Resign only once, so that the quorum keeps a leader if none does.
+                has_resigned = true;
+                drop(host.raft.0.send(RaftEvent::Resign(epoch)).await);
             }
-            host.progress.send_replace(Progress {
-                driven,
-                untold: host.telling.untold(),
+            host.progress.send_replace(MigrationTaskProgress {
+                driver: driver_progress,
+                pending_ack: host.propagator.pending_ack(),
                 parity: host.parity.borrow().clone(),
             });
-            news.wait(patience).await;
+            inputs.wait(poll_interval).await;
         }
     }
 
-    /// Whether the brokers' controller is one of the quorum.
-    fn has_copied(&self) -> bool {
-        let state = self.look(|image, _| image.features.migration_state);
-        state.flatten() == Some(MigrationState::Migration)
+    /// Returns whether the initial copy is complete and the cluster is in dual write.
+    fn is_in_dual_write(&self) -> bool {
+        let state = self.with_image(|image, _| image.features.migration_state);
+        state.flatten() == Some(ZkMigrationState::Migration)
     }
 }
 
-/// What may change what is next.
-struct News {
-    own: NodeId,
-    /// Looked at, and not waited for: it changes with each commit, and what is committed counts once it is replayed.
-    status: watch::Receiver<Status>,
-    leads: watch::Receiver<Option<Epoch>>,
+/// The state changes that wake the driver.
+struct DriverInputs {
+    node_id: NodeId,
+    /// Read but never awaited: it changes with every commit, and commits matter only once replayed.
+    status: watch::Receiver<RaftStatus>,
+    leader_epoch: watch::Receiver<Option<Epoch>>,
     replayed: watch::Receiver<Option<OffsetAndEpoch>>,
 }
 
-impl News {
-    /// The epoch that this node leads, once everything before it is replayed.
-    fn leads(&mut self) -> Option<Epoch> {
-        self.leads.mark_unchanged();
+impl DriverInputs {
+    /// Returns the epoch if this node is the leader and has replayed all earlier epochs.
+    fn active_epoch(&mut self) -> Option<Epoch> {
+        self.leader_epoch.mark_unchanged();
         let status = *self.status.borrow();
         let replayed = *self.replayed.borrow_and_update();
         let start = status.leader.epoch_start?;
         let is_replayed = replayed.is_some_and(|end| end.offset > start);
-        status.leads(self.own).filter(|_| is_replayed)
+        status.leader_epoch(self.node_id).filter(|_| is_replayed)
     }
 
-    /// Waits so long, or until another node leads; while this one does, also until something is committed.
-    async fn wait(&mut self, patience: Duration) {
-        if patience.is_zero() {
+    /// Waits until the timeout expires, leadership changes or, on the leader, new records are replayed.
+    async fn wait(&mut self, poll_interval: Duration) {
+        if poll_interval.is_zero() {
             // Allows the thread to be stopped between steps that never wait.
             return yield_now().await;
         }
-        let does_lead = self.leads.borrow().is_some();
+        let is_leader = self.leader_epoch.borrow().is_some();
         let changed = async {
             tokio::select! {
-                _ = self.leads.changed() => {}
-                _ = self.replayed.changed(), if does_lead => {}
+                _ = self.leader_epoch.changed() => {}
+                _ = self.replayed.changed(), if is_leader => {}
             }
         };
-        // Whether something happened or time ran out, what is next is looked at anew.
-        drop(timeout(patience, changed).await);
+        // The driver re-evaluates its state after a change or a timeout alike.
+        drop(timeout(poll_interval, changed).await);
     }
 }

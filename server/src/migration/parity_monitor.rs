@@ -1,7 +1,7 @@
-//! Whether ZooKeeper and the log hold the same: while both are written they are compared again and again, by what
-//! `kraft-bridge verify` does, and a migration is ended only if they were found equal.
+//! The parity monitor: during dual write, periodically compares ZooKeeper and KRaft like `kraft-bridge
+//! verify`. A migration can be finalized only after they were found equal.
 //!
-//! Nothing is taken from whoever writes to ZooKeeper: it is read anew each time, as a whole, by a session of its own.
+//! The monitor shares no state with the dual writer: each check reads all of ZooKeeper in a separate session.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -15,7 +15,8 @@ use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::online::driver::event;
 use kraft_bridge_migration::parity::{
-    KraftSource, PassError, Report, Terms, Verdict, Verification, Wanted, Zookeeper, in_one_line,
+    CompareOptions, KraftInput, KraftSource, ParityReport, PassError, Verdict, Verification, ZkMetadata,
+    one_line_summary,
 };
 use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_network::clock;
@@ -25,131 +26,136 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::UNHURRIED;
-use super::api::Progress;
-use crate::loader::Image;
+use super::BACKGROUND_ZNODES_PER_SECOND;
+use super::api::MigrationTaskProgress;
+use crate::loader::SharedImage;
 
-/// How long a difference must stay before it is believed.
-const SETTLING: Duration = Duration::from_secs(10);
-/// Between two comparisons, at least; and five times as long as the last one took.
-const PAUSE: Duration = Duration::from_secs(20);
-/// For so long both sides count as equal after they were found to be.
-const COUNTS_FOR: Duration = Duration::from_hours(1);
+/// How long a difference must persist to be confirmed.
+const CONFIRMATION_DELAY: Duration = Duration::from_secs(10);
+/// Minimum interval between checks. The interval is also at least five times the last check's duration.
+const CHECK_INTERVAL_MIN: Duration = Duration::from_secs(20);
+/// How long a successful check stays valid.
+const PARITY_AGE_MAX: Duration = Duration::from_hours(1);
 
-/// What comparisons have found.
+/// The results of the parity checks so far.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Parity {
-    /// Since the last one began that found both sides equal.
-    clean: Option<Clock>,
-    /// Why the last one did not.
+pub(crate) struct ParityState {
+    /// Clock started at the beginning of the last successful check.
+    last_equal: Option<Clock>,
+    /// Why the latest check did not succeed, or `None` if it did.
     problem: Option<String>,
 }
 
-impl Parity {
-    /// How long ago both sides were last found equal.
+impl ParityState {
+    /// Returns the time since the last successful check started.
     pub(super) fn age(&self) -> Option<Duration> {
-        self.clean.map(Clock::elapsed)
+        self.last_equal.map(Clock::elapsed)
     }
 
-    /// Why both sides do not count as equal.
-    pub(super) fn unequal(&self) -> Option<String> {
-        unequal(self.age(), self.problem.as_deref())
+    /// Returns why parity is not established, or `None` if it is.
+    pub(super) fn blocker(&self) -> Option<String> {
+        parity_blocker(self.age(), self.problem.as_deref())
     }
 }
 
-fn unequal(age: Option<Duration>, problem: Option<&str>) -> Option<String> {
+fn parity_blocker(age: Option<Duration>, problem: Option<&str>) -> Option<String> {
     match (problem, age) {
         (Some(problem), _) => Some(format!(
-            "ZooKeeper and the log are not known to be equal: the last comparison of both as a whole {problem}"
+            "parity between ZooKeeper and KRaft is not established: the last full parity check {problem}"
         )),
         (None, None) => Some(
-            "ZooKeeper and the log have not been compared as a whole yet: ask again in a minute".to_owned(),
+            "the first full parity check of ZooKeeper and KRaft has not finished; retry in a minute"
+                .to_owned(),
         ),
-        (None, Some(age)) if age > COUNTS_FOR => Some(format!(
-            "ZooKeeper and the log were found equal more than {COUNTS_FOR:?} ago, and not compared since: wait, or see the \
-             log of the active controller"
+        (None, Some(age)) if age > PARITY_AGE_MAX => Some(format!(
+            "the last successful parity check of ZooKeeper and KRaft is older than {PARITY_AGE_MAX:?}; wait \
+             for the next one, or check the active controller's log"
         )),
         (None, Some(_)) => None,
     }
 }
 
-/// Compares both sides for as long as this node writes them.
-pub(crate) struct Comparing {
+/// Compares ZooKeeper and KRaft while this node performs dual writes.
+pub(crate) struct ParityMonitor {
     pub(crate) cluster_id: String,
     pub(crate) zookeeper: ConnectOptions,
     pub(crate) password_encoder: Option<PasswordEncoder>,
-    pub(crate) image: Image,
-    pub(crate) progress: watch::Receiver<Progress>,
-    pub(crate) parity: watch::Sender<Parity>,
+    pub(crate) image: SharedImage,
+    pub(crate) progress: watch::Receiver<MigrationTaskProgress>,
+    pub(crate) parity: watch::Sender<ParityState>,
 }
 
-/// Why nothing was compared.
+/// The reason a parity check could not be completed.
 #[derive(Debug, thiserror::Error)]
-enum NotCompared {
+enum CompareError {
     #[error(transparent)]
     Pass(#[from] PassError<Infallible>),
-    #[error("the system gives no random bytes: {0}")]
+    #[error("failed to get random bytes: {0}")]
     Random(#[from] io::Error),
 }
 
-impl Comparing {
-    /// Returns the work of a thread that compares until the node stops. It uses no runtime but its own, so it may outlive the node's.
+impl ParityMonitor {
+    /// Returns the body of a thread that runs checks until the node stops. It has its own runtime, so it may
+    /// outlive the node's.
     pub(crate) fn into_task(self) -> io::Result<impl FnOnce() + Send> {
         let runtime = Builder::new_current_thread().enable_time().build()?;
         Ok(move || self.run(&runtime))
     }
 
     fn run(mut self, runtime: &Runtime) {
-        while self.are_in_step(runtime) {
-            let begun = Clock::start();
+        while self.wait_until_in_sync(runtime) {
+            let started = Clock::start();
             let problem = match self.compare() {
                 Ok(report) if report.verdict == Verdict::Equal => None,
-                Ok(report) => Some(format!("says {}", in_one_line(&report))),
-                Err(error) => Some(format!("could not be made: {error}")),
+                Ok(report) => Some(format!("reported {}", one_line_summary(&report))),
+                Err(error) => Some(format!("failed: {error}")),
             };
             if let Some(problem) = &problem {
                 tracing::warn!(
-                    event = event::PARITY_UNEQUAL,
-                    "ZooKeeper and the log are not known to be equal: their comparison {problem}"
+                    event = event::PARITY_MISMATCH,
+                    "Parity between ZooKeeper and KRaft is not established: the parity check {problem}"
                 );
             } else {
-                tracing::info!(event = event::PARITY_EQUAL, "ZooKeeper and the log are equal");
+                tracing::info!(
+                    event = event::PARITY_EQUAL,
+                    "Parity check found ZooKeeper and KRaft equal"
+                );
             }
             self.parity.send_modify(|parity| {
                 if problem.is_none() {
-                    parity.clean = Some(begun);
+                    parity.last_equal = Some(started);
                 }
                 parity.problem = problem;
             });
-            let pause = PAUSE.max(5 * begun.elapsed());
-            // Time running out is what is waited for; or the node stops, and nobody wants to hear any more.
-            runtime.block_on(async { drop(timeout(pause, self.parity.closed()).await) });
+            let interval = CHECK_INTERVAL_MIN.max(5 * started.elapsed());
+            // Sleep until the next check, or until the node stops and drops the receiver.
+            runtime.block_on(async { drop(timeout(interval, self.parity.closed()).await) });
         }
     }
 
-    /// Waits until this node has written all there is; `false` if it stops before.
-    fn are_in_step(&mut self, runtime: &Runtime) -> bool {
-        let in_step = self.progress.wait_for(|progress| progress.driven.is_in_step);
-        let are_in_step = runtime.block_on(in_step).is_ok();
-        // What was told last stays, also when nobody is left who could tell anything else.
-        are_in_step && self.progress.has_changed().is_ok()
+    /// Waits until ZooKeeper is in sync with the log. Returns `false` if the node stops first.
+    fn wait_until_in_sync(&mut self, runtime: &Runtime) -> bool {
+        let in_sync = self.progress.wait_for(|progress| progress.driver.is_in_sync);
+        let is_in_sync = runtime.block_on(in_sync).is_ok();
+        // A watch channel keeps its last value after the sender is dropped.
+        is_in_sync && self.progress.has_changed().is_ok()
     }
 
-    fn compare(&self) -> Result<Report, NotCompared> {
+    fn compare(&self) -> Result<ParityReport, CompareError> {
         let mut salt = [0; 32];
         getrandom::fill(&mut salt).map_err(io::Error::from)?;
-        let decoder = Decoder::new().opening_passwords(self.password_encoder.clone());
+        let decoder = Decoder::new().with_password_encoder(self.password_encoder.clone());
         let ensemble = ConnectOptions {
-            znodes_per_second: Some(UNHURRIED),
+            znodes_per_second: Some(BACKGROUND_ZNODES_PER_SECOND),
             ..self.zookeeper.clone()
         };
-        let zookeeper = Zookeeper::live(decoder, ensemble, None, |live, sink| live.read(sink));
+        let zookeeper = ZkMetadata::connect(decoder, ensemble, None, |live, sink| live.read(sink));
         let zookeeper = zookeeper.map_err(PassError::from)?;
         let kraft = LocalLog::new(&self.image, &self.cluster_id);
-        let mut verification = Verification::new(zookeeper, kraft, SETTLING);
-        let terms = Terms::whole(clock::wall(), salt);
-        let belief = verification.pass(&terms);
-        let report = belief.map(|belief| verification.report(&terms, &belief));
+        let mut verification = Verification::new(zookeeper, kraft, CONFIRMATION_DELAY);
+        let options = CompareOptions::new(clock::wall(), salt);
+        let confirmed = verification.pass(&options);
+        let report = confirmed.map(|confirmed| verification.report(&options, &confirmed));
         verification.close();
         Ok(report?)
     }
@@ -157,14 +163,14 @@ impl Comparing {
 
 /// The committed metadata that this node has replayed.
 struct LocalLog<'a> {
-    image: &'a Image,
+    image: &'a SharedImage,
     cluster_id: &'a str,
     replay: Replay,
     end: OffsetAndEpoch,
 }
 
 impl<'a> LocalLog<'a> {
-    fn new(image: &'a Image, cluster_id: &'a str) -> Self {
+    fn new(image: &'a SharedImage, cluster_id: &'a str) -> Self {
         let loaded = image.read().unwrap_or_else(PoisonError::into_inner);
         let start = OffsetAndEpoch {
             epoch: Epoch(0),
@@ -182,8 +188,8 @@ impl<'a> LocalLog<'a> {
 impl KraftSource for LocalLog<'_> {
     type Error = Infallible;
 
-    fn wanted(&self) -> Wanted<'_> {
-        Wanted {
+    fn wanted(&self) -> KraftInput<'_> {
+        KraftInput {
             replay: &self.replay,
             target: "the log",
             cluster_id: Some(self.cluster_id),
@@ -209,52 +215,53 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_comparison_that_could_not_be_made_is_told_and_is_not_the_last_one() {
+    fn failed_check_is_logged_and_monitor_keeps_running() {
         let runtime = Runtime::new().unwrap();
-        let driven = driver::Progress {
-            is_in_step: true,
+        let driver_progress = driver::MigrationProgress {
+            is_in_sync: true,
             ..Default::default()
         };
-        let (progress, told) = watch::channel(Progress {
-            driven,
-            ..Progress::default()
+        let (progress, progress_rx) = watch::channel(MigrationTaskProgress {
+            driver: driver_progress,
+            ..MigrationTaskProgress::default()
         });
-        let (parity, mut compared) = watch::channel(Parity::default());
-        let comparing = Comparing {
+        let (parity, mut parity_rx) = watch::channel(ParityState::default());
+        let monitor = ParityMonitor {
             cluster_id: String::new(),
             zookeeper: ConnectOptions {
                 connection_timeout: Duration::from_millis(1),
                 ..ConnectOptions::plain("localhost:1".parse().unwrap())
             },
             password_encoder: None,
-            image: Image::default(),
-            progress: told,
+            image: SharedImage::default(),
+            progress: progress_rx,
             parity,
         };
         let log = tempfile::NamedTempFile::new().unwrap();
         let logger = tracing_subscriber::fmt()
             .json()
             .with_writer(log.reopen().unwrap());
-        let run = comparing.into_task().unwrap();
+        let run = monitor.into_task().unwrap();
         let thread = std::thread::spawn(|| tracing::subscriber::with_default(logger.finish(), run));
-        let failed = compared.wait_for(|parity| parity.problem.is_some());
+        let failed = parity_rx.wait_for(|parity| parity.problem.is_some());
         runtime.block_on(async { drop(failed.await.unwrap()) });
-        // The thread now waits for the next comparison. As at SIGTERM, the node's runtime may shut down first.
+        // The thread now waits for the next comparison. As at SIGTERM, the node's runtime may shut down
+        // first.
         drop(runtime);
-        drop((progress, compared));
+        drop((progress, parity_rx));
         thread.join().unwrap();
         let logged = std::fs::read_to_string(log.path()).unwrap();
         assert!(logged.contains(r#""event":"parity_unequal""#), "{logged}");
     }
 
     #[test]
-    fn both_sides_count_as_equal_for_an_hour_unless_a_later_comparison_says_otherwise() {
+    fn parity_expires_after_an_hour_or_a_failed_check() {
         let minutes = |minutes| Some(Duration::from_mins(minutes));
-        assert_eq!(unequal(minutes(60), None), None);
-        let text = unequal(minutes(61), None).unwrap();
-        assert!(text.contains("not compared since"), "{text}");
-        let text = unequal(minutes(1), Some("says different")).unwrap();
-        assert!(text.ends_with("as a whole says different"), "{text}");
-        assert!(unequal(None, None).unwrap().contains("ask again"));
+        assert_eq!(parity_blocker(minutes(60), None), None);
+        let text = parity_blocker(minutes(61), None).unwrap();
+        assert!(text.contains("is older than"), "{text}");
+        let text = parity_blocker(minutes(1), Some("reported a difference")).unwrap();
+        assert!(text.ends_with("parity check reported a difference"), "{text}");
+        assert!(parity_blocker(None, None).unwrap().contains("retry in a minute"));
     }
 }

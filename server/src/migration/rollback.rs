@@ -1,61 +1,62 @@
-//! Going back to ZooKeeper: what `kraft-bridge rollback --apply` orders.
+//! Handles the rollback request from `kraft-bridge rollback --apply`.
 //!
 //! ```text
-//!  both sides hold the same ─▶ the log says that the cluster goes back: changes are refused from now on
-//!   ─▶ ZooKeeper gets what was committed before ─▶ brokers get the controller role ─▶ the log says that it is done
+//!  ZooKeeper is in sync ─▶ the log records the rollback, and metadata changes are rejected
+//!   ─▶ earlier commits are written to ZooKeeper ─▶ controller leadership is released ─▶ the log records completion
 //! ```
 //!
-//! Once the log says so, whichever controller leads goes on by itself.
+//! Once the rollback is in the log, any active controller continues it automatically.
 
 use std::time::Duration;
 
-use kraft_bridge_migration::online::status::Standing;
+use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use tokio::time::timeout;
 
-use super::api::{Orders, Progress};
-use crate::controller::event_loop::Migration;
+use super::api::{MigrationApi, MigrationTaskProgress};
+use crate::controller::event_loop::MigrationStep;
 
-/// How long an operator waits for the brokers to have the role. It goes on after that.
-const RELEASING: Duration = Duration::from_secs(15);
+/// How long the request waits for controller leadership to be released. The rollback continues afterwards.
+const ROLLBACK_TIMEOUT: Duration = Duration::from_secs(15);
 
-impl Orders {
-    /// Has the cluster go back, and waits for it.
+impl MigrationApi {
+    /// Starts a rollback and waits for it to complete.
     ///
     /// # Errors
     ///
-    /// As of [`Orders::finalize`].
-    pub(super) async fn go_back(&self) -> Result<(), Option<String>> {
-        if self.phase() == MigrationPhase::GoneBack {
+    /// Same as [`MigrationApi::finalize`].
+    pub(super) async fn rollback(&self) -> Result<(), Option<String>> {
+        if self.phase() == MigrationPhase::RolledBack {
             return Ok(());
         }
         let Some(progress) = &self.progress else {
             return Err(None);
         };
-        // Above all if ZooKeeper may have lost its data: then this log is all that is left of the cluster.
-        if progress.borrow().driven.refusal.is_some() {
+        // In particular, if ZooKeeper may have lost its data, this log is the only copy of the metadata.
+        if progress.borrow().driver.unsafe_state.is_some() {
             return Err(None);
         }
         if self.phase() == MigrationPhase::Migration {
-            self.settle(progress).await?;
-            // Brokers in KRaft mode are for the controller to refuse: it also knows those that register just now.
-            let told = OnlineMigrationResponse {
+            self.wait_for_sync(progress).await?;
+            // The controller checks for KRaft-mode brokers itself, since it also sees registrations in
+            // progress.
+            let response = OnlineMigrationResponse {
                 kraft_brokers: Vec::new(),
-                ..self.tell()
+                ..self.describe()
             };
-            if !Standing::to_go_back(told).obstacles.is_empty() {
+            if !MigrationStatus::for_rollback(response).obstacles.is_empty() {
                 return Err(None);
             }
         }
-        let decided = self.decisions.migrate(Migration::GoBack).await;
-        decided.map_err(|error| error.to_string())?;
+        let result = self.controller.migrate(MigrationStep::Rollback).await;
+        result.map_err(|error| error.to_string())?;
         let mut progress = progress.clone();
-        let has_gone = |_: &Progress| self.phase() == MigrationPhase::GoneBack;
-        match timeout(RELEASING, progress.wait_for(has_gone)).await {
+        let is_rolled_back = |_: &MigrationTaskProgress| self.phase() == MigrationPhase::RolledBack;
+        match timeout(ROLLBACK_TIMEOUT, progress.wait_for(is_rolled_back)).await {
             Ok(Ok(_)) => Ok(()),
             _ => Err(Some(format!(
-                "the cluster goes back, and ZooKeeper has not got everything after {RELEASING:?}: it goes on by itself, ask \
-                 again"
+                "the rollback has started, but ZooKeeper has not caught up after {ROLLBACK_TIMEOUT:?}; it \
+                 continues automatically, so check again later"
             ))),
         }
     }
@@ -63,59 +64,62 @@ impl Orders {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_metadata::records::{MigrationState, ZkMigrationStateRecord};
+    use kraft_bridge_metadata::records::{ZkMigrationState, ZkMigrationStateRecord};
     use kraft_bridge_migration::online::driver;
-    use kraft_bridge_migration::online::driver::NotMigrated;
-    use kraft_bridge_protocol::rpc::{MigrationOrder, OnlineMigrationRequest};
+    use kraft_bridge_migration::online::driver::MigrationStepError;
+    use kraft_bridge_protocol::rpc::{MigrationAction, OnlineMigrationRequest};
     use kraft_bridge_protocol::{NodeId, Offset};
     use tokio::sync::watch;
 
     use super::*;
-    use crate::testing::{started, status};
+    use crate::testing::{status, test_apis};
 
-    /// Why a leader that is in step with ZooKeeper does not go back. Its controller has stopped, which shows if it is asked.
-    async fn refusal(untold: Vec<NodeId>) -> String {
-        let mut leading = status(Some(NodeId(1)));
-        leading.leader.epoch_start = Some(Offset(0));
-        leading.high_watermark = Offset(1);
-        let mut orders = started(watch::channel(leading).1).0.migration;
+    /// Returns the blockers for a rollback on a leader that is in sync. Its controller has stopped, so
+    /// reaching it yields an error.
+    async fn rollback_blockers(pending_ack: Vec<NodeId>) -> String {
+        let mut leader_status = status(Some(NodeId(1)));
+        leader_status.leader.epoch_start = Some(Offset(0));
+        leader_status.high_watermark = Offset(1);
+        let mut api = test_apis(watch::channel(leader_status).1).0.migration;
         let copied = ZkMigrationStateRecord {
-            zk_migration_state: MigrationState::Migration,
+            zk_migration_state: ZkMigrationState::Migration,
             ..Default::default()
         };
-        orders
-            .image
+        api.image
             .write()
             .unwrap()
             .replay
             .push(Offset(0), copied.into())
             .unwrap();
-        let driven = driver::Progress {
-            is_in_step: true,
+        let driver_progress = driver::MigrationProgress {
+            is_in_sync: true,
             ..Default::default()
         };
-        let (_driver, progress) = watch::channel(Progress {
-            driven,
-            untold,
+        let (_driver, progress) = watch::channel(MigrationTaskProgress {
+            driver: driver_progress,
+            pending_ack,
             ..Default::default()
         });
-        orders.progress = Some(progress);
+        api.progress = Some(progress);
         let request = OnlineMigrationRequest {
-            order: MigrationOrder::GoBack,
+            action: MigrationAction::Rollback,
             ..Default::default()
         };
-        Standing::to_go_back(orders.answer(&request).await)
+        MigrationStatus::for_rollback(api.handle(&request).await)
             .obstacles
             .concat()
     }
 
     #[tokio::test]
-    async fn the_controller_is_not_asked_to_go_back_before_every_broker_has_acknowledged_what_it_hosts() {
-        let refused = refusal(vec![NodeId(3)]).await;
+    async fn rollback_waits_for_all_broker_acks() {
+        let blockers = rollback_blockers(vec![NodeId(3)]).await;
         assert!(
-            refused.starts_with("brokers 3 have not acknowledged"),
-            "{refused}"
+            blockers.starts_with("brokers 3 have not acknowledged"),
+            "{blockers}"
         );
-        assert_eq!(refusal(Vec::new()).await, NotMigrated::NotController.to_string());
+        assert_eq!(
+            rollback_blockers(Vec::new()).await,
+            MigrationStepError::NotController.to_string()
+        );
     }
 }

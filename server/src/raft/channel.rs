@@ -1,88 +1,88 @@
-//! Requests of the node, on their way to the other nodes.
+//! Sends the Raft node's requests to its peers.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{ConnectionLost, Lane, Peers};
-use kraft_bridge_network::log_limiter::Complaints;
+use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
+use kraft_bridge_network::log_limiter::LogRateLimiter;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::AnyRequest;
-use kraft_bridge_raft::quorum::{NoAnswer, RequestId};
+use kraft_bridge_raft::quorum::{RequestFailure, RequestId};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
-use super::driver::{Event, Events, Sender};
+use super::driver::{RaftEvent, RaftHandle, RequestSender};
 
-/// Sends on the runtime of the connections.
-pub(crate) struct Outgoing {
-    peers: Arc<Peers>,
+/// Spawns a task per request on the runtime that owns the connections.
+pub(crate) struct RaftChannel {
+    peers: Arc<PeerPool>,
     runtime: Handle,
-    events: Events,
-    under_way: BTreeMap<RequestId, AbortHandle>,
-    /// By their addresses.
-    unheard: Arc<Mutex<Complaints<String>>>,
+    raft: RaftHandle,
+    in_flight: BTreeMap<RequestId, AbortHandle>,
+    /// Rate limits failure messages by peer address.
+    failure_log: Arc<Mutex<LogRateLimiter<String>>>,
 }
 
-impl Outgoing {
-    /// Nothing under way yet. Connections that break are told to the node if they carry its fetches.
+impl RaftChannel {
+    /// Creates the channel. Lost fetch connections are reported to the Raft node.
     pub(crate) fn new(
-        peers: Arc<Peers>,
+        peers: Arc<PeerPool>,
         lost: mpsc::Receiver<ConnectionLost>,
         runtime: Handle,
-        events: Events,
-    ) -> Outgoing {
-        runtime.spawn(tell_losses(lost, events.clone()));
-        Outgoing {
+        raft: RaftHandle,
+    ) -> RaftChannel {
+        runtime.spawn(forward_disconnects(lost, raft.clone()));
+        RaftChannel {
             peers,
             runtime,
-            events,
-            under_way: BTreeMap::new(),
-            unheard: Arc::default(),
+            raft,
+            in_flight: BTreeMap::new(),
+            failure_log: Arc::default(),
         }
     }
 }
 
-impl Sender for Outgoing {
+impl RequestSender for RaftChannel {
     fn send(&mut self, id: RequestId, to: Endpoint, request: AnyRequest) {
-        self.under_way.retain(|_, request| !request.is_finished());
-        let (peers, events) = (Arc::clone(&self.peers), self.events.clone());
-        let unheard = Arc::clone(&self.unheard);
+        self.in_flight.retain(|_, request| !request.is_finished());
+        let (peers, raft) = (Arc::clone(&self.peers), self.raft.clone());
+        let failure_log = Arc::clone(&self.failure_log);
         let task = self.runtime.spawn(async move {
-            let outcome = peers.ask(&to, request).await.map_err(|error| {
-                let mut unheard = unheard.lock().unwrap_or_else(PoisonError::into_inner);
-                if let Some(passed_over) = unheard.take_turn(to.to_string()) {
-                    tracing::warn!(peer = %to, %error, passed_over, "another controller does not answer");
+            let outcome = peers.send(&to, request).await.map_err(|error| {
+                let mut failure_log = failure_log.lock().unwrap_or_else(PoisonError::into_inner);
+                if let Some(suppressed) = failure_log.check(to.to_string()) {
+                    tracing::warn!(peer = %to, %error, suppressed, "Request to controller failed");
                 }
-                no_answer(&error)
+                to_raft_error(&error)
             });
-            // A node that has stopped waits for nothing.
-            drop(events.0.send(Event::Response(id, outcome)).await);
+            // Ignore the error if the node has stopped.
+            drop(raft.0.send(RaftEvent::Response(id, outcome)).await);
         });
-        self.under_way.insert(id, task.abort_handle());
+        self.in_flight.insert(id, task.abort_handle());
     }
 
-    fn forget(&mut self, id: RequestId) {
-        if let Some(request) = self.under_way.remove(&id) {
+    fn cancel(&mut self, id: RequestId) {
+        if let Some(request) = self.in_flight.remove(&id) {
             request.abort();
         }
     }
 }
 
-async fn tell_losses(mut lost: mpsc::Receiver<ConnectionLost>, events: Events) {
+async fn forward_disconnects(mut lost: mpsc::Receiver<ConnectionLost>, raft: RaftHandle) {
     while let Some(ConnectionLost { peer, lane, .. }) = lost.recv().await {
-        let event = Event::ConnectionLost(peer);
-        if lane == Lane::Fetch && events.0.send(event).await.is_err() {
+        let event = RaftEvent::ConnectionLost(peer);
+        if lane == Lane::Fetch && raft.0.send(event).await.is_err() {
             return;
         }
     }
 }
 
-fn no_answer(error: &ConnectionError) -> NoAnswer {
+fn to_raft_error(error: &ConnectionError) -> RequestFailure {
     match error {
-        ConnectionError::NoCommonVersion { .. } => NoAnswer::Unsupported,
-        ConnectionError::Timeout(_) | ConnectionError::NotOpened(_) => NoAnswer::TimedOut,
-        _ => NoAnswer::Disconnected,
+        ConnectionError::NoCommonVersion { .. } => RequestFailure::Unsupported,
+        ConnectionError::Timeout(_) | ConnectionError::SetupTimeout(_) => RequestFailure::TimedOut,
+        _ => RequestFailure::Disconnected,
     }
 }

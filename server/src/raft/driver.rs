@@ -1,221 +1,221 @@
-//! The thread that has the node: one event after the other, and what comes of each carried out in order.
+//! The thread that owns the Raft node. It handles one event at a time and executes the effects in order.
 //!
 //! ```text
-//!  listener ─ requests ─┐                       ┌─ answers ─▶ listener
-//!  peers ── answers ────┼─▶ events ─▶ Node ─▶ ──┼─ requests ─▶ peers
-//!  flusher ─ flushed ───┤   (bounded)           ├─ flush ─▶ the disk, waited for by the flusher while the node leads
-//!  replay ── reads ─────┘                       └─ committed, leader ─▶ watchers
+//!  listener ─ requests ─┐                       ┌─ responses ─▶ listener
+//!  peers ── responses ──┼─▶ events ─▶ Node ─▶ ──┼─ requests ─▶ peers
+//!  flusher ─ flushed ───┤   (bounded)           ├─ flush ─▶ disk (on the flusher thread while leader)
+//!  loader ── reads ─────┘                       └─ high watermark, leader ─▶ watchers
 //! ```
 //!
-//! Whoever sends an event waits while the queue is full, so that memory is bounded by the number of connections.
+//! Senders wait while the queue is full, so memory use is bounded by the number of connections.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use kraft_bridge_controller::Quorum;
+use kraft_bridge_controller::QuorumMembers;
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
-use kraft_bridge_raft::log::{CheckpointFile, Flush, Flushed, LogError};
+use kraft_bridge_raft::log::{Flush, FlushResult, LogError, PartialSnapshot};
 use kraft_bridge_raft::node::{Node, NodeError, Outgoing};
 use kraft_bridge_raft::quorum::{
-    AppendId, CallId, Input, LeaderAndEpoch, NoAnswer, NotAppended, NotUpgraded, RequestId, RoleName,
+    AppendError, AppendId, CallId, Input, LeaderAndEpoch, RequestFailure, RequestId, RoleName, UpgradeError,
 };
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
-use super::log_reader::{Committed, NewCheckpoint, committed, kept, new_checkpoint};
-use super::status::Status;
+use super::log_reader::{CommittedChunk, PendingSnapshot, begin_snapshot, read_committed, replay_start};
+use super::status::RaftStatus;
 
-/// Events that wait for the node; whoever has more to say waits.
-const EVENTS_MAX: usize = 1024;
-/// How often what need not be kept is removed.
-const CLEANING: Duration = Duration::from_secs(60);
-/// How long a node that stops waits for the others to know that it leads no more.
-const HANDING_OVER: Duration = Duration::from_secs(5);
+/// Capacity of the event queue. Senders wait when it is full.
+const QUEUE_CAPACITY: usize = 1024;
+/// How often old segments and snapshots are deleted.
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
+/// How long a stopping node waits for the other voters to acknowledge its resignation.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What happens to the node.
-pub(crate) enum Event {
-    /// Another node asks, at the listener of this name.
+/// An input to the Raft driver.
+pub(crate) enum RaftEvent {
+    /// A request from another node, with the name of the listener that received it.
     Request(String, AnyRequest, oneshot::Sender<AnyResponse>),
-    /// A request of this node ended.
-    Response(RequestId, Result<AnyResponse, NoAnswer>),
-    /// A connection broke.
+    /// The outcome of a request that this node sent.
+    Response(RequestId, Result<AnyResponse, RequestFailure>),
+    /// A connection to a peer was lost.
     ConnectionLost(Endpoint),
-    /// The disk has what it was given.
-    Flushed(Flushed),
-    /// A batch for the log.
-    Append(Epoch, BatchBuilder, oneshot::Sender<Result<Offset, NotCommitted>>),
-    /// What is committed from an offset on; see [`committed`].
-    Read(Option<Offset>, oneshot::Sender<Result<Committed, LogError>>),
-    /// Where to begin to replay what the log said at an offset; see [`kept`].
-    ReadBack(Offset, oneshot::Sender<Result<Committed, LogError>>),
-    /// A checkpoint of this id is to be written.
-    BeginCheckpoint(
+    /// A flush completed.
+    Flushed(FlushResult),
+    /// Appends a batch to the log.
+    Append(Epoch, BatchBuilder, oneshot::Sender<Result<Offset, CommitError>>),
+    /// Reads committed records from an offset; see [`committed`].
+    Read(Option<Offset>, oneshot::Sender<Result<CommittedChunk, LogError>>),
+    /// Finds the starting point for rebuilding the image at an offset; see [`replay_start`].
+    ReplayStart(Offset, oneshot::Sender<Result<CommittedChunk, LogError>>),
+    /// Starts writing the snapshot with this ID.
+    BeginSnapshot(
         OffsetAndEpoch,
-        oneshot::Sender<Result<Option<NewCheckpoint>, LogError>>,
+        oneshot::Sender<Result<Option<PendingSnapshot>, LogError>>,
     ),
-    /// It was written.
-    CheckpointWritten(CheckpointFile),
-    /// It could not be written.
-    CheckpointFailed(CheckpointFile),
-    /// The newest one cannot be read. Told is whether the log does without it, or why not.
-    CheckpointDamaged(ReadError, oneshot::Sender<Result<(), ReadError>>),
-    /// Where a voter is reached, if it is one.
+    /// A snapshot was written.
+    SnapshotWritten(PartialSnapshot),
+    /// Writing a snapshot failed.
+    SnapshotFailed(PartialSnapshot),
+    /// The latest snapshot is corrupt. Replies `Ok` if it was discarded, or with the error if it is still
+    /// required.
+    SnapshotCorrupt(ReadError, oneshot::Sender<Result<(), ReadError>>),
+    /// Looks up a voter's endpoint.
     FindVoter(NodeId, oneshot::Sender<Option<Endpoint>>),
-    /// Who takes part in the quorum.
-    ListNodes(oneshot::Sender<Quorum>),
-    /// The quorum shall be of this `kraft.version`, or is only asked whether it could.
+    /// Lists the voters and observers.
+    ListNodes(oneshot::Sender<QuorumMembers>),
+    /// Upgrades `kraft.version`, or only validates the upgrade.
     UpgradeKRaftVersion {
         epoch: Epoch,
         version: i16,
         validate_only: bool,
-        reply: oneshot::Sender<Upgraded>,
+        reply: oneshot::Sender<UpgradeResult>,
     },
-    /// This node cannot, or should not, lead the epoch.
+    /// Resigns leadership of the epoch.
     Resign(Epoch),
-    /// It is to stop.
+    /// Starts a graceful shutdown.
     ShutDown,
 }
 
-/// Where the record begins and ends that raised `kraft.version`, or why there is none.
-type Upgraded = Result<(Offset, Offset), NotUpgraded>;
+/// The start and end offset of the record that upgraded `kraft.version`, or the error.
+type UpgradeResult = Result<(Offset, Offset), UpgradeError>;
 
-/// Why records were not committed, as far as this node knows.
+/// The reason records are not known to be committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotCommitted {
-    /// They are not in the log.
+pub enum CommitError {
+    /// The records were not appended.
     #[error(transparent)]
-    NotAppended(#[from] NotAppended),
-    /// They were appended, and then the node lost its leadership: another leader may commit them or not.
-    #[error(
-        "the node lost its leadership before the records were committed; whether they will be is not known"
-    )]
+    NotAppended(#[from] AppendError),
+    /// The node lost leadership after the append. The next leader may or may not commit the records.
+    #[error("the node lost leadership before the records were committed; the outcome is unknown")]
     Unknown,
     /// The node stopped.
-    #[error("the node stopped")]
+    #[error("the node has stopped")]
     Stopped,
 }
 
-/// Sends events to the node.
+/// A handle for sending events to the Raft driver.
 #[derive(Clone)]
-pub struct Events(pub(crate) mpsc::Sender<Event>);
+pub struct RaftHandle(pub(crate) mpsc::Sender<RaftEvent>);
 
-impl Events {
-    /// Appends a batch as leader of the epoch, behind everything that was appended before. Told is the offset behind it
-    /// once it is committed, or [`NotCommitted`]; nothing if the node has stopped.
+impl RaftHandle {
+    /// Appends a batch as the leader of `epoch`, after all earlier appends. The receiver yields the batch's
+    /// end offset once it is committed, or [`CommitError`]. It closes if the node has stopped.
     pub async fn append(
         &self,
         epoch: Epoch,
         batch: BatchBuilder,
-    ) -> oneshot::Receiver<Result<Offset, NotCommitted>> {
+    ) -> oneshot::Receiver<Result<Offset, CommitError>> {
         let (reply, committed) = oneshot::channel();
-        // A node that has stopped drops the reply.
-        drop(self.0.send(Event::Append(epoch, batch, reply)).await);
+        // If the node has stopped, `reply` is dropped, which closes the receiver.
+        drop(self.0.send(RaftEvent::Append(epoch, batch, reply)).await);
         committed
     }
 
-    /// What is committed from there on, see [`committed`]; nothing if the node has stopped.
-    pub(crate) async fn read(&self, from: Option<Offset>) -> Option<Result<Committed, LogError>> {
-        let (reply, piece) = oneshot::channel();
-        self.0.send(Event::Read(from, reply)).await.ok()?;
-        piece.await.ok()
+    /// Reads committed records; see [`committed`]. Returns `None` if the node has stopped.
+    pub(crate) async fn read(&self, from: Option<Offset>) -> Option<Result<CommittedChunk, LogError>> {
+        let (reply, receiver) = oneshot::channel();
+        self.0.send(RaftEvent::Read(from, reply)).await.ok()?;
+        receiver.await.ok()
     }
 
-    /// Where to begin to replay what the log said at an offset, see [`kept`]; nothing if the node has stopped.
-    pub(crate) async fn read_back(&self, to: Offset) -> Option<Result<Committed, LogError>> {
-        let (reply, piece) = oneshot::channel();
-        self.0.send(Event::ReadBack(to, reply)).await.ok()?;
-        piece.await.ok()
+    /// Finds the starting point for rebuilding the image at `to`; see [`replay_start`]. Returns `None` if the
+    /// node has stopped.
+    pub(crate) async fn replay_start(&self, to: Offset) -> Option<Result<CommittedChunk, LogError>> {
+        let (reply, receiver) = oneshot::channel();
+        self.0.send(RaftEvent::ReplayStart(to, reply)).await.ok()?;
+        receiver.await.ok()
     }
 
-    /// Does without the newest checkpoint, in which this error was found.
+    /// Discards the latest snapshot, in which `error` was found.
     ///
     /// # Errors
     ///
-    /// The same error, if nothing else says what it did.
-    pub(crate) async fn do_without_checkpoint(&self, error: ReadError) -> Result<(), ReadError> {
+    /// Returns `error` if the snapshot's contents cannot be recovered from another source.
+    pub(crate) async fn discard_snapshot(&self, error: ReadError) -> Result<(), ReadError> {
         let (reply, outcome) = oneshot::channel();
-        // A node that has stopped says nothing, and is asked next for what it has not.
-        drop(self.0.send(Event::CheckpointDamaged(error, reply)).await);
+        // If the node has stopped, the caller finds out on its next read.
+        drop(self.0.send(RaftEvent::SnapshotCorrupt(error, reply)).await);
         outcome.await.unwrap_or(Ok(()))
     }
 
-    /// Who takes part in the quorum, as far as this node knows; nothing if it has stopped.
-    pub(crate) async fn quorum(&self) -> Option<Quorum> {
+    /// Returns the voters and observers that this node knows, or `None` if it has stopped.
+    pub(crate) async fn quorum(&self) -> Option<QuorumMembers> {
         let (reply, quorum) = oneshot::channel();
-        self.0.send(Event::ListNodes(reply)).await.ok()?;
+        self.0.send(RaftEvent::ListNodes(reply)).await.ok()?;
         quorum.await.ok()
     }
 }
 
-/// How requests of the node leave it.
-pub(crate) trait Sender: Send {
-    /// Sends a request; its end comes back as [`Event::Response`].
+/// The transport for the Raft node's outgoing requests.
+pub(crate) trait RequestSender: Send {
+    /// Sends a request. Its outcome is delivered as [`RaftEvent::Response`].
     fn send(&mut self, id: RequestId, to: Endpoint, request: AnyRequest);
 
-    /// Its answer is not waited for any more.
-    fn forget(&mut self, id: RequestId);
+    /// Cancels a request whose response is no longer needed.
+    fn cancel(&mut self, id: RequestId);
 }
 
-/// The node with what it owes to others.
-pub(crate) struct Driver<S> {
+/// The Raft node and its pending replies.
+pub(crate) struct RaftDriver<S> {
     node: Node,
     clock: Clock,
     sender: S,
     flusher: std::sync::mpsc::Sender<Flush>,
-    /// What the disk is yet to be told of what was carried out.
+    /// Flushes that the node requested and that have not been started.
     flushes: VecDeque<Flush>,
     calls: BTreeMap<CallId, oneshot::Sender<AnyResponse>>,
     next_call: u64,
-    appends: BTreeMap<AppendId, oneshot::Sender<Result<Offset, NotCommitted>>>,
-    upgrades: BTreeMap<AppendId, oneshot::Sender<Upgraded>>,
+    appends: BTreeMap<AppendId, oneshot::Sender<Result<Offset, CommitError>>>,
+    upgrades: BTreeMap<AppendId, oneshot::Sender<UpgradeResult>>,
     next_append: u64,
-    /// By the end offset that commits them.
-    uncommitted: BTreeMap<Offset, Vec<oneshot::Sender<Result<Offset, NotCommitted>>>>,
+    /// Appends that wait for a commit, by end offset.
+    uncommitted: BTreeMap<Offset, Vec<oneshot::Sender<Result<Offset, CommitError>>>>,
     leader: LeaderAndEpoch,
-    status: watch::Sender<Status>,
-    leads: watch::Sender<Option<Epoch>>,
-    next_cleaning: Duration,
-    /// When it stops, whether or not others know that it leads no more.
-    stop: Option<Duration>,
+    status: watch::Sender<RaftStatus>,
+    leader_epoch: watch::Sender<Option<Epoch>>,
+    next_cleanup: Duration,
+    /// Deadline for a graceful shutdown on the monotonic clock, or `None` while running.
+    shutdown_deadline: Option<Duration>,
 }
 
-/// What a node tells of itself, and goes on telling.
+/// Watch channels for the state of the Raft node.
 #[derive(Clone)]
-pub(crate) struct Told {
-    /// How it stands in its quorum. Whoever waits for changes is woken with each commit.
-    pub(crate) status: watch::Receiver<Status>,
-    /// The epoch that it leads, as [`Status::leads`] has it.
-    pub(crate) leads: watch::Receiver<Option<Epoch>>,
+pub(crate) struct RaftWatch {
+    /// The quorum status, which changes with every commit.
+    pub(crate) status: watch::Receiver<RaftStatus>,
+    /// The epoch in which this node is the leader; see [`RaftStatus::leader_epoch`].
+    pub(crate) leader_epoch: watch::Receiver<Option<Epoch>>,
 }
 
-/// A queue for events.
-pub(crate) fn queue() -> (Events, mpsc::Receiver<Event>) {
-    let (sender, receiver) = mpsc::channel(EVENTS_MAX);
-    (Events(sender), receiver)
+/// Creates the Raft event queue.
+pub(crate) fn queue() -> (RaftHandle, mpsc::Receiver<RaftEvent>) {
+    let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
+    (RaftHandle(sender), receiver)
 }
 
-impl<S: Sender> Driver<S> {
-    /// The driver of a node that has just been started, with what it said then; and what it tells of itself.
+impl<S: RequestSender> RaftDriver<S> {
+    /// Creates the driver for a newly started node and executes the node's initial effects, `initial`.
     pub(crate) fn new(
         node: Node,
         clock: Clock,
-        first: Vec<Outgoing>,
+        initial: Vec<Outgoing>,
         sender: S,
-        events: &Events,
-    ) -> (Driver<S>, Told) {
+        events: &RaftHandle,
+    ) -> (RaftDriver<S>, RaftWatch) {
         let leader = LeaderAndEpoch {
             epoch: node.raft().epoch(),
             leader: None,
             epoch_start: None,
         };
-        let (status, its_status) = watch::channel(Status::of(&node, leader));
-        let (leads, its_epoch) = watch::channel(None);
-        let mut driver = Driver {
+        let (status, status_rx) = watch::channel(RaftStatus::new(&node, leader));
+        let (leader_epoch, epoch_rx) = watch::channel(None);
+        let mut driver = RaftDriver {
             leader,
             node,
             clock,
@@ -229,64 +229,74 @@ impl<S: Sender> Driver<S> {
             next_append: 0,
             uncommitted: BTreeMap::new(),
             status,
-            leads,
-            next_cleaning: CLEANING,
-            stop: None,
+            leader_epoch,
+            next_cleanup: CLEANUP_INTERVAL,
+            shutdown_deadline: None,
         };
-        driver.carry_out(first);
-        driver.tell_status();
-        let told = Told {
-            status: its_status,
-            leads: its_epoch,
+        driver.execute(initial);
+        driver.publish_status();
+        let watchers = RaftWatch {
+            status: status_rx,
+            leader_epoch: epoch_rx,
         };
-        (driver, told)
+        (driver, watchers)
     }
 
     /// Runs until the node has shut down.
     ///
     /// # Errors
     ///
-    /// [`NodeError`] when the node cannot go on.
-    pub(crate) async fn run(mut self, mut events: mpsc::Receiver<Event>) -> Result<(), NodeError> {
+    /// [`NodeError`] on a fatal error.
+    pub(crate) async fn run(mut self, mut events: mpsc::Receiver<RaftEvent>) -> Result<(), NodeError> {
         while !self.is_done() {
-            match timeout(self.patience(), events.recv()).await {
+            match timeout(self.poll_timeout(), events.recv()).await {
                 Ok(Some(event)) => self.handle(event)?,
                 Ok(None) => break,
                 Err(_) => self.step(Input::Tick)?,
             }
-            if self.clock.elapsed() >= self.next_cleaning {
-                self.next_cleaning = self.clock.elapsed() + CLEANING;
+            if self.clock.elapsed() >= self.next_cleanup {
+                self.next_cleanup = self.clock.elapsed() + CLEANUP_INTERVAL;
                 let outgoing = self.node.clean(self.clock.now())?;
-                self.carry_out(outgoing);
+                self.execute(outgoing);
             }
             self.flush()?;
-            self.tell_status();
+            self.publish_status();
         }
         Ok(self.node.close()?)
     }
 
-    /// How long nothing is to be done unless something happens.
-    fn patience(&self) -> Duration {
-        let deadlines = self.node.raft().deadline().into_iter().chain(self.stop);
-        let next = deadlines.chain([self.next_cleaning]).min().expect("one at least");
+    /// Returns the time until the next deadline.
+    fn poll_timeout(&self) -> Duration {
+        let deadlines = self
+            .node
+            .raft()
+            .deadline()
+            .into_iter()
+            .chain(self.shutdown_deadline);
+        let next = deadlines
+            .chain([self.next_cleanup])
+            .min()
+            .expect("there is always a cleanup deadline");
         next.saturating_sub(self.clock.elapsed())
     }
 
     fn is_done(&self) -> bool {
-        let is_late = self.stop.is_some_and(|stop| stop <= self.clock.elapsed());
-        is_late || self.node.raft().has_shut_down()
+        let timed_out = self
+            .shutdown_deadline
+            .is_some_and(|stop| stop <= self.clock.elapsed());
+        timed_out || self.node.raft().has_shut_down()
     }
 
     fn step(&mut self, input: Input) -> Result<(), NodeError> {
         let outgoing = self.node.step(self.clock.now(), input)?;
-        self.carry_out(outgoing);
+        self.execute(outgoing);
         Ok(())
     }
 
-    fn handle(&mut self, event: Event) -> Result<(), NodeError> {
+    fn handle(&mut self, event: RaftEvent) -> Result<(), NodeError> {
         match event {
-            Event::Request(listener, request, answer) => {
-                self.forget_gone_callers()?;
+            RaftEvent::Request(listener, request, answer) => {
+                self.cancel_abandoned_calls()?;
                 let call = CallId(self.next_call);
                 self.next_call += 1;
                 self.calls.insert(call, answer);
@@ -296,59 +306,59 @@ impl<S: Sender> Driver<S> {
                     request,
                 })
             }
-            Event::Response(id, outcome) => self.step(Input::Response { id, outcome }),
-            Event::ConnectionLost(endpoint) => self.step(Input::ConnectionLost { endpoint }),
-            Event::Flushed(flushed) => {
-                let outgoing = self.node.flushed(self.clock.now(), flushed)?;
-                self.carry_out(outgoing);
+            RaftEvent::Response(id, outcome) => self.step(Input::Response { id, outcome }),
+            RaftEvent::ConnectionLost(endpoint) => self.step(Input::ConnectionLost { endpoint }),
+            RaftEvent::Flushed(flushed) => {
+                let outgoing = self.node.finish_flush(self.clock.now(), flushed)?;
+                self.execute(outgoing);
                 Ok(())
             }
-            Event::Append(epoch, batch, committed) => {
+            RaftEvent::Append(epoch, batch, committed) => {
                 let id = AppendId(self.next_append);
                 self.next_append += 1;
                 self.appends.insert(id, committed);
                 self.step(Input::Append { id, epoch, batch })
             }
-            Event::Read(from, reply) => {
-                answer(reply, committed(&self.node, from));
+            RaftEvent::Read(from, reply) => {
+                respond(reply, read_committed(&self.node, from));
                 Ok(())
             }
-            Event::ReadBack(to, reply) => {
-                answer(reply, kept(&self.node, to));
+            RaftEvent::ReplayStart(to, reply) => {
+                respond(reply, replay_start(&self.node, to));
                 Ok(())
             }
-            Event::BeginCheckpoint(id, reply) => {
-                answer(reply, new_checkpoint(&mut self.node, id));
+            RaftEvent::BeginSnapshot(id, reply) => {
+                respond(reply, begin_snapshot(&mut self.node, id));
                 Ok(())
             }
-            Event::CheckpointWritten(file) => {
-                let outgoing = self.node.checkpoint_taken(self.clock.now(), &file)?;
-                self.carry_out(outgoing);
+            RaftEvent::SnapshotWritten(file) => {
+                let outgoing = self.node.finish_snapshot(self.clock.now(), &file)?;
+                self.execute(outgoing);
                 Ok(())
             }
-            Event::CheckpointFailed(file) => self.node.checkpoint_failed(&file),
-            Event::CheckpointDamaged(error, reply) => {
-                let given_up = self.node.checkpoint_damaged(self.clock.now(), &error)?;
-                answer(
+            RaftEvent::SnapshotFailed(file) => self.node.abort_snapshot(&file),
+            RaftEvent::SnapshotCorrupt(error, reply) => {
+                let discarded = self.node.discard_corrupt_snapshot(self.clock.now(), &error)?;
+                respond(
                     reply,
-                    given_up.map(|outgoing| self.carry_out(outgoing)).ok_or(error),
+                    discarded.map(|outgoing| self.execute(outgoing)).ok_or(error),
                 );
                 Ok(())
             }
-            Event::FindVoter(id, reply) => {
-                answer(reply, self.node.raft().voter_endpoint(id).cloned());
+            RaftEvent::FindVoter(id, reply) => {
+                respond(reply, self.node.raft().voter_endpoint(id).cloned());
                 Ok(())
             }
-            Event::ListNodes(reply) => {
+            RaftEvent::ListNodes(reply) => {
                 let raft = self.node.raft();
-                let quorum = Quorum {
+                let quorum = QuorumMembers {
                     voters: raft.voters().current().ids().collect(),
                     observers: raft.observers().collect(),
                 };
-                answer(reply, quorum);
+                respond(reply, quorum);
                 Ok(())
             }
-            Event::UpgradeKRaftVersion {
+            RaftEvent::UpgradeKRaftVersion {
                 epoch,
                 version,
                 validate_only,
@@ -364,125 +374,133 @@ impl<S: Sender> Driver<S> {
                     validate_only,
                 })
             }
-            Event::Resign(epoch) => self.step(Input::Resign { epoch }),
-            Event::ShutDown => {
-                self.stop.get_or_insert(self.clock.elapsed() + HANDING_OVER);
+            RaftEvent::Resign(epoch) => self.step(Input::Resign { epoch }),
+            RaftEvent::ShutDown => {
+                self.shutdown_deadline
+                    .get_or_insert(self.clock.elapsed() + SHUTDOWN_TIMEOUT);
                 self.step(Input::ShutDown)
             }
         }
     }
 
-    /// Lets go of answers that nobody waits for any more: a fetch that was parked, say.
-    fn forget_gone_callers(&mut self) -> Result<(), NodeError> {
-        let gone: Vec<CallId> = self
+    /// Cancels requests whose client stopped waiting, such as a delayed fetch.
+    fn cancel_abandoned_calls(&mut self) -> Result<(), NodeError> {
+        let abandoned: Vec<CallId> = self
             .calls
             .iter()
-            .filter_map(|(call, answer)| answer.is_closed().then_some(*call))
+            .filter_map(|(call, reply)| reply.is_closed().then_some(*call))
             .collect();
-        for call in gone {
+        for call in abandoned {
             self.calls.remove(&call);
-            self.step(Input::CallerGone { call })?;
+            self.step(Input::ClientDisconnected { call })?;
         }
         Ok(())
     }
 
-    fn carry_out(&mut self, outgoing: Vec<Outgoing>) {
-        for one in outgoing {
-            match one {
+    fn execute(&mut self, outgoing: Vec<Outgoing>) {
+        for effect in outgoing {
+            match effect {
                 Outgoing::Flush(flush) => self.flushes.push_back(flush),
                 Outgoing::Send { id, to, request } => self.sender.send(id, to, request),
-                Outgoing::Forget(id) => self.sender.forget(id),
-                Outgoing::Answer { call, response } => {
+                Outgoing::Cancel(id) => self.sender.cancel(id),
+                Outgoing::Respond { call, response } => {
                     if let Some(caller) = self.calls.remove(&call) {
-                        answer(caller, response);
+                        respond(caller, response);
                     }
                 }
-                Outgoing::Appended { id, outcome } => self.appended(id, outcome),
-                Outgoing::HighWatermark(offset) => self.committed(offset),
-                Outgoing::LeaderChanged(leader) => self.leader_changed(leader),
+                Outgoing::Appended { id, outcome } => self.on_appended(id, outcome),
+                Outgoing::HighWatermark(offset) => self.on_committed(offset),
+                Outgoing::LeaderChanged(leader) => self.on_leader_changed(leader),
                 Outgoing::KRaftVersionUpgraded { id, outcome } => {
                     if let Some(caller) = self.upgrades.remove(&id) {
-                        answer(caller, outcome);
+                        respond(caller, outcome);
                     }
                 }
                 Outgoing::Reset(id) => {
-                    tracing::info!(offset = %id.offset, epoch = %id.epoch, "goes on behind a checkpoint")
+                    tracing::info!(offset = %id.offset, epoch = %id.epoch, "Resumed from snapshot")
                 }
             }
         }
     }
 
-    /// Tells the disk. A leader goes on serving meanwhile; a follower has nothing to say before its disk has what it
-    /// was given, so it waits here and saves the way to another thread and back.
+    /// Starts the pending flushes. A leader uses the flusher thread and keeps serving. A follower cannot
+    /// fetch before the flush completes, so it flushes inline and saves two thread switches.
     fn flush(&mut self) -> Result<(), NodeError> {
         while let Some(flush) = self.flushes.pop_front() {
             if self.node.raft().role() == RoleName::Leader {
-                // The flusher ends with the driver, not before.
-                self.flusher.send(flush).expect("the flusher runs");
+                // The flusher thread runs until the driver is dropped.
+                self.flusher.send(flush).expect("the flusher outlives the driver");
             } else {
-                self.handle(Event::Flushed(flush.perform()))?;
+                self.handle(RaftEvent::Flushed(flush.perform()))?;
             }
         }
         Ok(())
     }
 
-    fn appended(&mut self, id: AppendId, outcome: Result<(Offset, Offset), NotAppended>) {
+    fn on_appended(&mut self, id: AppendId, outcome: Result<(Offset, Offset), AppendError>) {
         let Some(caller) = self.appends.remove(&id) else {
             return;
         };
         match outcome {
-            Err(error) => answer(caller, Err(error.into())),
-            Ok((_, end)) if end <= self.node.raft().high_watermark() => answer(caller, Ok(end)),
+            Err(error) => respond(caller, Err(error.into())),
+            Ok((_, end)) if end <= self.node.raft().high_watermark() => respond(caller, Ok(end)),
             Ok((_, end)) => self.uncommitted.entry(end).or_default().push(caller),
         }
     }
 
-    fn committed(&mut self, high_watermark: Offset) {
-        // Whoever is told that something is committed may ask next what comes of it.
-        self.tell_status();
+    fn on_committed(&mut self, high_watermark: Offset) {
+        // Publish first: a client that sees its commit may read the result immediately.
+        self.publish_status();
         let later = self.uncommitted.split_off(&Offset(high_watermark.0 + 1));
         for (end, callers) in std::mem::replace(&mut self.uncommitted, later) {
             for caller in callers {
-                answer(caller, Ok(end));
+                respond(caller, Ok(end));
             }
         }
     }
 
-    fn leader_changed(&mut self, leader: LeaderAndEpoch) {
-        tracing::info!(epoch = %leader.epoch, leader = ?leader.leader, "the quorum has another leader or epoch");
+    fn on_leader_changed(&mut self, leader: LeaderAndEpoch) {
+        tracing::info!(epoch = %leader.epoch, leader = ?leader.leader, "Quorum leader or epoch changed");
         self.leader = leader;
         for caller in std::mem::take(&mut self.uncommitted).into_values().flatten() {
-            answer(caller, Err(NotCommitted::Unknown));
+            respond(caller, Err(CommitError::Unknown));
         }
     }
 
-    fn tell_status(&self) {
-        let status = Status::of(&self.node, self.leader);
-        tell(&self.status, status);
-        tell(&self.leads, status.leads(self.node.raft().replica().id));
+    fn publish_status(&self) {
+        let status = RaftStatus::new(&self.node, self.leader);
+        publish(&self.status, status);
+        publish(
+            &self.leader_epoch,
+            status.leader_epoch(self.node.raft().replica().id),
+        );
     }
 }
 
-/// Wakes whoever waits, if it is news.
-fn tell<T: PartialEq>(to: &watch::Sender<T>, value: T) {
-    to.send_if_modified(|known| {
-        let is_news = *known != value;
-        *known = value;
-        is_news
+/// Stores a value and notifies the watchers if it changed.
+fn publish<T: PartialEq>(to: &watch::Sender<T>, value: T) {
+    to.send_if_modified(|current| {
+        let changed = *current != value;
+        *current = value;
+        changed
     });
 }
 
-/// Answers, unless nobody waits.
-fn answer<T>(to: oneshot::Sender<T>, value: T) {
+/// Sends a reply, ignoring a dropped receiver.
+fn respond<T>(to: oneshot::Sender<T>, value: T) {
     drop(to.send(value));
 }
 
-/// A thread that waits for the disk, one flush after the other.
-fn start_flusher(events: Events) -> std::sync::mpsc::Sender<Flush> {
+/// Spawns the thread that performs flushes in order.
+fn start_flusher(events: RaftHandle) -> std::sync::mpsc::Sender<Flush> {
     let (sender, flushes) = std::sync::mpsc::channel::<Flush>();
     std::thread::spawn(move || {
         for flush in flushes {
-            if events.0.blocking_send(Event::Flushed(flush.perform())).is_err() {
+            if events
+                .0
+                .blocking_send(RaftEvent::Flushed(flush.perform()))
+                .is_err()
+            {
                 return;
             }
         }

@@ -1,73 +1,78 @@
-//! What the node's log gives to whoever replays it, piece by piece, so that the node is never kept waiting.
+//! Reads the committed log for the loader in chunks, so that the Raft thread is never blocked for long.
 
 use std::sync::Arc;
 
 use kraft_bridge_protocol::control::{ControlRecord, Voter};
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
-use kraft_bridge_raft::log::{CheckpointFile, DiskFile, LogError};
+use kraft_bridge_raft::log::{DiskFile, LogError, PartialSnapshot};
 use kraft_bridge_raft::node::Node;
 
-/// Most bytes of the log that are given out at once.
-const PIECE_BYTES: usize = 1024 * 1024;
+/// Maximum bytes returned by one read.
+const CHUNK_BYTES: usize = 1024 * 1024;
 
-/// What comes next of what is committed.
+/// The result of reading the committed log.
 #[derive(Debug)]
-pub(crate) enum Committed {
-    /// Whole batches, from the one that holds the offset asked for; those that end behind the given one are not committed.
+pub(crate) enum CommittedChunk {
+    /// Whole batches, starting with the one that contains the requested offset, and the high watermark.
+    /// Batches that end after it are not committed.
     Batches(Vec<u8>, Offset),
-    /// A checkpoint stands for everything up to its end: what was replayed is void.
-    Checkpoint(OffsetAndEpoch, Arc<dyn DiskFile>),
-    /// Nothing as yet.
-    Nothing,
+    /// A snapshot that replaces everything replayed so far.
+    Snapshot(OffsetAndEpoch, Arc<dyn DiskFile>),
+    /// No new committed records.
+    Empty,
 }
 
-/// A checkpoint that is to be written.
+/// A snapshot that is ready to be written.
 #[derive(Debug)]
-pub(crate) struct NewCheckpoint {
-    /// Where to.
-    pub(crate) file: CheckpointFile,
-    /// The voters, if the log tells them.
+pub(crate) struct PendingSnapshot {
+    /// The file to write.
+    pub(crate) file: PartialSnapshot,
+    /// The voter set, or `None` if the quorum is static.
     pub(crate) voters: Option<Vec<Voter>>,
 }
 
-/// What is committed from an offset on; from the newest checkpoint on if nothing was read yet.
-pub(super) fn committed(node: &Node, from: Option<Offset>) -> Result<Committed, LogError> {
+/// Reads committed data from `from`, or from the latest snapshot if `from` is `None` or before the log start
+/// offset.
+pub(super) fn read_committed(node: &Node, from: Option<Offset>) -> Result<CommittedChunk, LogError> {
     let log = node.log();
-    let newest = log
-        .newest_checkpoint()
-        .filter(|newest| newest.id.offset > Offset(0));
-    if let Some(newest) = newest
+    let latest = log
+        .latest_snapshot()
+        .filter(|latest| latest.id.offset > Offset(0));
+    if let Some(latest) = latest
         && from.is_none_or(|from| from < log.start_offset())
     {
-        return Ok(Committed::Checkpoint(newest.id, log.open_checkpoint(newest.id)?));
+        return Ok(CommittedChunk::Snapshot(latest.id, log.open_snapshot(latest.id)?));
     }
     let from = from.unwrap_or(Offset(0));
     let end = log.high_watermark();
     if from >= end {
-        return Ok(Committed::Nothing);
+        return Ok(CommittedChunk::Empty);
     }
-    Ok(Committed::Batches(log.read(from, end, PIECE_BYTES)?, end))
+    Ok(CommittedChunk::Batches(log.read(from, end, CHUNK_BYTES)?, end))
 }
 
-/// What is kept of the log that tells what it said at an offset, from its beginning or the newest checkpoint before.
-pub(super) fn kept(node: &Node, to: Offset) -> Result<Committed, LogError> {
+/// Returns the latest snapshot at or before `to`, or else the start of the log if it is still retained.
+pub(super) fn replay_start(node: &Node, to: Offset) -> Result<CommittedChunk, LogError> {
     let log = node.log();
-    let before = log.checkpoints().map(|checkpoint| checkpoint.id);
-    let before = before.filter(|id| (Offset(1)..=to).contains(&id.offset));
-    match before.last() {
-        Some(id) => Ok(Committed::Checkpoint(id, log.open_checkpoint(id)?)),
-        None if log.start_offset() == Offset(0) => committed(node, Some(Offset(0))),
-        None => Ok(Committed::Nothing),
+    let candidates = log.snapshots().map(|snapshot| snapshot.id);
+    let candidates = candidates.filter(|id| (Offset(1)..=to).contains(&id.offset));
+    match candidates.last() {
+        Some(id) => Ok(CommittedChunk::Snapshot(id, log.open_snapshot(id)?)),
+        None if log.start_offset() == Offset(0) => read_committed(node, Some(Offset(0))),
+        None => Ok(CommittedChunk::Empty),
     }
 }
 
-/// Begins a checkpoint; `None` if the log has one of this id, or of more, already.
-pub(super) fn new_checkpoint(node: &mut Node, id: OffsetAndEpoch) -> Result<Option<NewCheckpoint>, LogError> {
-    let is_there = node
+/// Starts a snapshot. Returns `None` if one at this or a later offset exists.
+pub(super) fn begin_snapshot(
+    node: &mut Node,
+    id: OffsetAndEpoch,
+) -> Result<Option<PendingSnapshot>, LogError> {
+    let exists = node
         .log()
-        .newest_checkpoint()
-        .is_some_and(|newest| newest.id.offset >= id.offset);
-    if is_there {
+        .latest_snapshot()
+        .is_some_and(|latest| latest.id.offset >= id.offset);
+    if exists {
         return Ok(None);
     }
     let (kraft_version, voters) = node.raft().voters().before(id.offset);
@@ -75,6 +80,6 @@ pub(super) fn new_checkpoint(node: &mut Node, id: OffsetAndEpoch) -> Result<Opti
         ControlRecord::Voters(record) if kraft_version > 0 => Some(record.voters),
         _ => None,
     };
-    let file = node.begin_checkpoint(id)?;
-    Ok(Some(NewCheckpoint { file, voters }))
+    let file = node.begin_snapshot(id)?;
+    Ok(Some(PendingSnapshot { file, voters }))
 }

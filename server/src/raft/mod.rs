@@ -5,7 +5,7 @@ pub(crate) mod driver;
 mod log_reader;
 mod status;
 
-pub(crate) use channel::Outgoing;
-pub(crate) use driver::{Driver, Event, Events, Told, queue};
-pub(crate) use log_reader::{Committed, NewCheckpoint};
-pub(crate) use status::Status;
+pub(crate) use channel::RaftChannel;
+pub(crate) use driver::{RaftDriver, RaftEvent, RaftHandle, RaftWatch, queue};
+pub(crate) use log_reader::{CommittedChunk, PendingSnapshot};
+pub(crate) use status::RaftStatus;

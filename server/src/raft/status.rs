@@ -1,42 +1,43 @@
-//! What a node tells of itself while it runs.
+//! The status that the Raft driver publishes.
 
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use kraft_bridge_raft::node::Node;
 use kraft_bridge_raft::quorum::LeaderAndEpoch;
 
-/// How a node stands in its quorum.
+/// A node's view of its quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Status {
-    /// Who leads.
+pub(crate) struct RaftStatus {
+    /// The current leader and epoch.
     pub(crate) leader: LeaderAndEpoch,
-    /// All below it is committed.
+    /// End of the committed records (exclusive).
     pub(crate) high_watermark: Offset,
-    /// Whether the quorum has said so since the node started: before, it is where the newest checkpoint ends.
-    pub(crate) is_high_watermark_told: bool,
-    /// Whether the log says who votes: 1, or 0 if the configuration does.
+    /// Whether the quorum has reported the high watermark since startup. Until then, it is the end of the
+    /// latest snapshot.
+    pub(crate) is_high_watermark_confirmed: bool,
+    /// `kraft.version`: 1 if the voter set is in the log, 0 if it is in the configuration.
     pub(crate) kraft_version: i16,
-    /// Whether the newest checkpoint may be damaged, as a replica that needs it has found.
-    pub(crate) is_checkpoint_doubted: bool,
+    /// Whether a replica that fetched the latest snapshot indicated that it may be corrupt.
+    pub(crate) is_snapshot_suspect: bool,
 }
 
-impl Status {
-    /// Of a node that was last told of this leader.
-    pub(super) fn of(node: &Node, leader: LeaderAndEpoch) -> Status {
-        Status {
+impl RaftStatus {
+    /// Captures the node's status, with the last leader that it reported.
+    pub(super) fn new(node: &Node, leader: LeaderAndEpoch) -> RaftStatus {
+        RaftStatus {
             leader,
             high_watermark: node.raft().high_watermark(),
-            is_high_watermark_told: node.raft().is_high_watermark_told(),
+            is_high_watermark_confirmed: node.raft().is_high_watermark_known(),
             kraft_version: node.raft().voters().kraft_version(),
-            is_checkpoint_doubted: node.raft().is_checkpoint_doubted(),
+            is_snapshot_suspect: node.raft().is_snapshot_suspect(),
         }
     }
 
-    /// The epoch that this node leads, once its first record is committed.
-    pub(crate) fn leads(&self, own: NodeId) -> Option<Epoch> {
+    /// Returns the epoch if `node_id` is its leader and has committed its first record.
+    pub(crate) fn leader_epoch(&self, node_id: NodeId) -> Option<Epoch> {
         let leader = self.leader;
         let is_committed = leader
             .epoch_start
             .is_some_and(|start| self.high_watermark > start);
-        (leader.leader == Some(own) && is_committed).then_some(leader.epoch)
+        (leader.leader == Some(node_id) && is_committed).then_some(leader.epoch)
     }
 }

@@ -1,6 +1,6 @@
-//! `bootstrap.checkpoint`: the first records of a log that has none, written by the first node that leads it.
+//! Reads `bootstrap.checkpoint`: the records that the first leader writes to an empty log.
 //!
-//! Source: KIP-778; what stock controllers of 3.9 and 4.3 do with the file, and without it.
+//! Source: KIP-778; the behavior of Apache Kafka 3.9 and 4.3 controllers with and without the file.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -13,49 +13,52 @@ use kraft_bridge_raft::storage::file_names;
 
 use crate::error::BootstrapError;
 
-/// The records that the file in a metadata log directory holds; without a file the newest level alone, as 4.x has it.
+/// Reads the bootstrap records from a metadata log directory. Without the file, returns only the latest
+/// metadata version, as Kafka 4.x does.
 ///
 /// # Errors
 ///
-/// [`BootstrapError`].
+/// [`BootstrapError`] if the file is unreadable or invalid.
 pub(crate) fn read(dir: &Path) -> Result<Vec<MetadataRecord>, BootstrapError> {
     let path = dir.join(file_names::BOOTSTRAP_CHECKPOINT);
     let mut file = match BatchFile::open(&path) {
         Err(ReadError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => {
-            return Ok(vec![newest_level()]);
+            return Ok(vec![latest_metadata_version()]);
         }
         opened => opened?,
     };
-    let wrong = |problem: String| BootstrapError::Content {
+    let invalid = |problem: String| BootstrapError::Invalid {
         path: path.clone(),
         problem,
     };
     let mut records = Vec::new();
     let mut image = MetadataImage::default();
-    file.for_each_of_checkpoint(|place, entry| {
+    file.for_each_in_snapshot(|position, entry| {
         let Entry::Data(bytes) = entry else {
             return Ok(());
         };
-        let at = |problem: String| wrong(format!("offset {}: {problem}", place.offset));
-        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| at(error.to_string()))?;
+        let invalid_at = |problem: String| invalid(format!("offset {}: {problem}", position.offset));
+        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| invalid_at(error.to_string()))?;
         image
             .replay(record.clone())
-            .map_err(|error| at(error.to_string()))?;
+            .map_err(|error| invalid_at(error.to_string()))?;
         let level = image
             .features
             .metadata_version()
-            .unwrap_or(MetadataVersion::UNTOLD);
-        level.encode(&record).map_err(|error| at(error.to_string()))?;
+            .unwrap_or(MetadataVersion::INITIAL);
+        level
+            .encode(&record)
+            .map_err(|error| invalid_at(error.to_string()))?;
         records.push(record);
         Ok::<_, BootstrapError>(())
     })?;
     match image.features.metadata_version() {
         Some(_) => Ok(records),
-        None => Err(wrong(format!("it tells no {METADATA_VERSION}"))),
+        None => Err(invalid(format!("{METADATA_VERSION} is not set"))),
     }
 }
 
-fn newest_level() -> MetadataRecord {
+fn latest_metadata_version() -> MetadataRecord {
     let record = FeatureLevelRecord {
         name: METADATA_VERSION.to_owned(),
         feature_level: Release::NEWEST.metadata_version().0,
@@ -69,13 +72,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn without_the_file_a_log_begins_at_the_newest_level() {
+    fn missing_file_yields_latest_metadata_version() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(read(dir.path()).unwrap(), [newest_level()]);
+        assert_eq!(read(dir.path()).unwrap(), [latest_metadata_version()]);
     }
 
     #[test]
-    fn a_file_that_is_none_is_named() {
+    fn corrupt_file_error_names_the_file() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(
             dir.path().join(file_names::BOOTSTRAP_CHECKPOINT),

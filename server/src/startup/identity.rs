@@ -1,4 +1,4 @@
-//! Whose a metadata log directory is: `meta.properties`, as it must be before anything else is touched.
+//! Validates `meta.properties` before anything else in the metadata log directory is touched.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -10,20 +10,20 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use crate::ServeError;
 
-/// Cluster and directory that a node serves.
+/// The cluster ID and directory ID from `meta.properties`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub(crate) struct DirectoryIdentity {
     pub(crate) cluster_id: String,
     pub(super) directory_id: Uuid,
 }
 
-impl Identity {
-    /// Reads the file, which must be of this node and of KRaft mode.
+impl DirectoryIdentity {
+    /// Reads `meta.properties` and checks that it belongs to this node in KRaft mode.
     ///
     /// # Errors
     ///
-    /// [`ServeError`] names the file and says what to do.
-    pub(crate) fn read(dir: &Path, node_id: NodeId) -> Result<Identity, ServeError> {
+    /// [`ServeError`] with the file and the fix.
+    pub(crate) fn read(dir: &Path, node_id: NodeId) -> Result<DirectoryIdentity, ServeError> {
         let path = dir.join(file_names::META_PROPERTIES);
         let content = match fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -38,38 +38,48 @@ impl Identity {
     }
 }
 
-fn check(path: PathBuf, properties: MetaProperties, node_id: NodeId) -> Result<Identity, ServeError> {
-    let foreign = |problem: String| ServeError::Foreign {
+fn check(
+    path: PathBuf,
+    properties: MetaProperties,
+    node_id: NodeId,
+) -> Result<DirectoryIdentity, ServeError> {
+    let invalid = |problem: String| ServeError::WrongDirectory {
         path: path.clone(),
         problem,
     };
     if properties.version != 1 {
-        return Err(foreign(
-            "it is of ZooKeeper mode; a controller has a directory of its own".to_owned(),
+        return Err(invalid(
+            "the directory belongs to a ZooKeeper-mode broker; set metadata.log.dir or log.dirs to a \
+             separate directory for the controller"
+                .to_owned(),
         ));
     }
     match properties.node_id {
         Some(id) if id == node_id => {}
-        Some(id) => return Err(foreign(format!("it is of node {id}, but node.id is {node_id}"))),
-        None => return Err(foreign("node.id is missing".to_owned())),
+        Some(id) => {
+            return Err(invalid(format!(
+                "the directory belongs to node {id}, but node.id is {node_id}"
+            )));
+        }
+        None => return Err(invalid("node.id is missing".to_owned())),
     }
     let cluster_id = properties
         .cluster_id
-        .ok_or_else(|| foreign("cluster.id is missing".to_owned()))?;
+        .ok_or_else(|| invalid("cluster.id is missing".to_owned()))?;
     let directory_id = properties.directory_id.ok_or_else(|| {
-        foreign(
-            "directory.id is missing: Kafka before 3.7 formatted it; add a line directory.id= with what \
-             `kraft-bridge random-uuid` prints"
+        invalid(
+            "directory.id is missing because Kafka before 3.7 formatted the directory; add a directory.id= \
+             line with the output of `kraft-bridge random-uuid`"
                 .to_owned(),
         )
     })?;
     if directory_id.is_reserved_directory() {
-        return Err(foreign(format!(
-            "directory.id {directory_id} is one that Kafka keeps for itself, and no stock controller starts with it; format \
-             the directory anew, with another"
+        return Err(invalid(format!(
+            "directory.id {directory_id} is reserved by Kafka, and Apache Kafka controllers do not start \
+             with it; reformat the directory with another ID"
         )));
     }
-    Ok(Identity {
+    Ok(DirectoryIdentity {
         cluster_id,
         directory_id,
     })
@@ -79,10 +89,10 @@ fn check(path: PathBuf, properties: MetaProperties, node_id: NodeId) -> Result<I
 mod tests {
     use super::*;
 
-    fn read(content: &str) -> Result<Identity, String> {
+    fn read(content: &str) -> Result<DirectoryIdentity, String> {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(file_names::META_PROPERTIES), content).unwrap();
-        Identity::read(dir.path(), NodeId(3000)).map_err(|error| {
+        DirectoryIdentity::read(dir.path(), NodeId(3000)).map_err(|error| {
             let path = dir.path().join("");
             error.to_string().replace(&path.display().to_string(), "")
         })
@@ -91,24 +101,24 @@ mod tests {
     const FORMATTED: &str = "version=1\ncluster.id=c\nnode.id=3000\ndirectory.id=AAAAAAAAAAUAAAAAAAAABg\n";
 
     #[test]
-    fn a_formatted_directory_says_whose_it_is() {
+    fn ids_are_read_from_formatted_directory() {
         let identity = read(FORMATTED).unwrap();
         assert_eq!(identity.cluster_id, "c");
         assert_eq!(identity.directory_id.to_string(), "AAAAAAAAAAUAAAAAAAAABg");
     }
 
     #[test]
-    fn a_directory_of_something_else_is_refused_with_what_to_do() {
+    fn wrong_or_unformatted_directory_is_rejected() {
         for (from, to, expected) in [
             (
                 "version=1",
                 "version=0",
-                "meta.properties: it is of ZooKeeper mode",
+                "meta.properties: the directory belongs to a ZooKeeper-mode broker",
             ),
             (
                 "node.id=3000",
                 "node.id=1",
-                "meta.properties: it is of node 1, but node.id is 3000",
+                "meta.properties: the directory belongs to node 1, but node.id is 3000",
             ),
             ("node.id=3000\n", "", "meta.properties: node.id is missing"),
             ("cluster.id=c\n", "", "meta.properties: cluster.id is missing"),
@@ -120,14 +130,14 @@ mod tests {
             (
                 "AAAAAAAAAAUAAAAAAAAABg",
                 "AAAAAAAAAAAAAAAAAAAAEQ",
-                "meta.properties: directory.id AAAAAAAAAAAAAAAAAAAAEQ is one that Kafka keeps",
+                "meta.properties: directory.id AAAAAAAAAAAAAAAAAAAAEQ is reserved by Kafka",
             ),
         ] {
             let error = read(&FORMATTED.replace(from, to)).unwrap_err();
             assert!(error.starts_with(expected), "{error}");
         }
         let empty = tempfile::tempdir().unwrap();
-        let error = Identity::read(empty.path(), NodeId(3000)).unwrap_err();
+        let error = DirectoryIdentity::read(empty.path(), NodeId(3000)).unwrap_err();
         assert!(
             error.to_string().contains("format the directory first"),
             "{error}"

@@ -5,4 +5,4 @@ mod identity;
 pub(crate) mod settings;
 pub(crate) mod supported_keys;
 
-pub(crate) use identity::Identity;
+pub(crate) use identity::DirectoryIdentity;

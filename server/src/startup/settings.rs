@@ -1,36 +1,36 @@
-//! What a node needs to know, from its configuration file: Kafka's keys, Kafka's defaults.
+//! Builds the settings of each component from the configuration file, with Kafka's keys and defaults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_bridge_config::{ConfigError, HostPort, KafkaConfig, Properties};
-use kraft_bridge_controller::{Settings, TokenSecret, group_limit_keys, inherited_keys};
-use kraft_bridge_migration::config::OnlineMigration;
+use kraft_bridge_controller::{ControllerSettings, TokenSecret, group_limit_keys, inherited_keys};
+use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, Uuid};
-use kraft_bridge_raft::format::first_epoch;
+use kraft_bridge_raft::format::initial_epoch;
 use kraft_bridge_raft::log::LogConfig;
 use kraft_bridge_raft::quorum::{Listener, RaftConfig, ReplicaKey, Timeouts, Voter, VoterSet};
 
-use super::identity::Identity;
-use crate::loader::CheckpointSettings;
+use super::identity::DirectoryIdentity;
+use crate::loader::SnapshotSettings;
 
 const MILLISECONDS: &str = "a number of milliseconds";
 const BYTES: &str = "a number of bytes";
-/// Bytes that a leader lets wait for a majority.
+/// Maximum size of the uncommitted records on a leader.
 const UNCOMMITTED_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Most bytes that are asked for at once, as 4.x does it. A batch that is longer comes all the same.
+/// Default maximum fetch size, as in Kafka 4.x. A larger batch is still returned whole.
 const FETCH_BYTES: i32 = 1024 * 1024;
 
-/// How a node votes and replicates, one that stays leader or one that hands over.
+/// Builds the Raft settings.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] names the file, the key and the remedy.
+/// [`ConfigError`] with the file, the key and the fix.
 pub(crate) fn raft(
     config: &KafkaConfig,
-    identity: &Identity,
+    identity: &DirectoryIdentity,
     keeps_leadership: bool,
     seed: u64,
 ) -> Result<RaftConfig, ConfigError> {
@@ -54,9 +54,10 @@ pub(crate) fn raft(
         .unwrap_or(FETCH_BYTES),
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
         auto_join: config.properties.flag("controller.quorum.auto.join.enable")?,
-        first_epoch: match OnlineMigration::is_enabled(&config)? {
-            // Brokers may still follow the quorum of an earlier attempt, and end if another one leads in the same epoch.
-            true => first_epoch(wall()),
+        first_epoch: match OnlineMigrationConfig::is_enabled(&config)? {
+            // Brokers may still follow the quorum of an earlier attempt, and they exit on seeing a different
+            // leader in the same epoch.
+            true => initial_epoch(wall()),
             false => Epoch(0),
         },
         seed,
@@ -79,7 +80,8 @@ fn voters(config: &KafkaConfig) -> VoterSet {
     }))
 }
 
-/// Where to ask for the leader. Voters that the file names are good for that still when the log has others.
+/// Returns the servers for leader discovery. The configured voters serve as a fallback even if the log has a
+/// different voter set.
 fn bootstrap_servers(config: &KafkaConfig) -> Vec<Endpoint> {
     let quorum = &config.quorum;
     if !quorum.bootstrap_servers.is_empty() {
@@ -89,7 +91,7 @@ fn bootstrap_servers(config: &KafkaConfig) -> Vec<Endpoint> {
     others.map(|(_, address)| endpoint(address)).collect()
 }
 
-/// Where other nodes reach this one, by the order of `controller.listener.names`.
+/// Returns this node's advertised listeners, in the order of `controller.listener.names`.
 fn listeners(config: &KafkaConfig) -> Result<Vec<Listener>, ConfigError> {
     let mut endpoints = config.controller_endpoints()?;
     let names = &config.listeners.controller_names;
@@ -124,7 +126,7 @@ fn timeouts(properties: &Properties, keeps_leadership: bool) -> Result<Timeouts,
         backoff_max: duration("controller.quorum.election.backoff.max.ms", default.backoff_max)?,
         request: duration("controller.quorum.request.timeout.ms", default.request)?,
         retry_backoff: duration("controller.quorum.retry.backoff.ms", default.retry_backoff)?,
-        // Long enough for a stock controller's turn: two nodes that hand over would else hand over to each other.
+        // Give an Apache Kafka controller time to win, or two resigning nodes would keep electing each other.
         succession_delay: if keeps_leadership {
             Duration::ZERO
         } else {
@@ -134,11 +136,11 @@ fn timeouts(properties: &Properties, keeps_leadership: bool) -> Result<Timeouts,
     })
 }
 
-/// How large the log becomes, and how long it is kept.
+/// Builds the log's segment and retention settings.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] names the file, the key and the remedy.
+/// [`ConfigError`] with the file, the key and the fix.
 pub(crate) fn log(properties: &Properties) -> Result<LogConfig, ConfigError> {
     let default = LogConfig::default();
     Ok(LogConfig {
@@ -163,35 +165,38 @@ pub(crate) fn log(properties: &Properties) -> Result<LogConfig, ConfigError> {
     })
 }
 
-/// When checkpoints are written.
+/// Builds the snapshot settings.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] names the file, the key and the remedy.
-pub(crate) fn checkpoints(properties: &Properties) -> Result<CheckpointSettings, ConfigError> {
-    const AN_HOUR_MS: u64 = 3_600_000;
+/// [`ConfigError`] with the file, the key and the fix.
+pub(crate) fn snapshots(properties: &Properties) -> Result<SnapshotSettings, ConfigError> {
+    const HOUR_MS: u64 = 3_600_000;
     let bytes = number(
         properties,
         "metadata.log.max.record.bytes.between.snapshots",
         BYTES,
     )?;
     let interval: u64 =
-        number(properties, "metadata.log.max.snapshot.interval.ms", MILLISECONDS)?.unwrap_or(AN_HOUR_MS);
-    Ok(CheckpointSettings {
+        number(properties, "metadata.log.max.snapshot.interval.ms", MILLISECONDS)?.unwrap_or(HOUR_MS);
+    Ok(SnapshotSettings {
         bytes: bytes.unwrap_or(20 * 1024 * 1024),
         interval: (interval > 0).then_some(Duration::from_millis(interval)),
     })
 }
 
-/// What the controller decides by.
+/// Builds the controller settings.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] names the file, the key and the remedy.
-pub(crate) fn controller(config: &KafkaConfig, identity: &Identity) -> Result<Settings, ConfigError> {
+/// [`ConfigError`] with the file, the key and the fix.
+pub(crate) fn controller(
+    config: &KafkaConfig,
+    identity: &DirectoryIdentity,
+) -> Result<ControllerSettings, ConfigError> {
     const NUMBER: &str = "a number";
     let properties = &config.properties;
-    let default = Settings::new(config.node_id, &identity.cluster_id);
+    let default = ControllerSettings::new(config.node_id, &identity.cluster_id);
     let duration = |key, default: Duration| -> Result<Duration, ConfigError> {
         let millis: Option<u64> = number(properties, key, MILLISECONDS)?;
         Ok(millis.map_or(default, Duration::from_millis))
@@ -201,16 +206,16 @@ pub(crate) fn controller(config: &KafkaConfig, identity: &Identity) -> Result<Se
         "leader.imbalance.check.interval.seconds",
         "a number of seconds",
     )?;
-    let rebalances = is_on(properties, "auto.leader.rebalance.enable")?;
+    let rebalances = flag_or_true(properties, "auto.leader.rebalance.enable")?;
     let balance = balance.map(Duration::from_secs).or(default.balance_interval);
     let idle: u64 = number(properties, "metadata.max.idle.interval.ms", MILLISECONDS)?.unwrap_or(500);
-    Ok(Settings {
+    Ok(ControllerSettings {
         default_replication_factor: number(properties, "default.replication.factor", NUMBER)?
             .unwrap_or(default.default_replication_factor),
         partitions: number(properties, "num.partitions", NUMBER)?.unwrap_or(default.partitions),
         inherited: inherited(properties)?,
         group_limits: group_limits(properties)?,
-        topics_may_be_deleted: is_on(properties, "delete.topic.enable")?,
+        delete_topic_enabled: flag_or_true(properties, "delete.topic.enable")?,
         remote_storage: properties.flag("remote.log.storage.system.enable")?,
         session_timeout: duration("broker.session.timeout.ms", default.session_timeout)?,
         balance_interval: balance.filter(|_| rebalances),
@@ -227,30 +232,30 @@ pub(crate) fn controller(config: &KafkaConfig, identity: &Identity) -> Result<Se
     })
 }
 
-/// How long a broker's heartbeat may wait until it is decided upon.
+/// Returns how long a broker heartbeat may wait in the queue: half the heartbeat interval.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] names the file, the key and the remedy.
-pub(crate) fn heartbeat_patience(properties: &Properties) -> Result<Duration, ConfigError> {
+/// [`ConfigError`] with the file, the key and the fix.
+pub(crate) fn heartbeat_timeout(properties: &Properties) -> Result<Duration, ConfigError> {
     let interval: Option<u32> = number(properties, "broker.heartbeat.interval.ms", MILLISECONDS)?;
     Ok(Duration::from_millis(interval.unwrap_or(2000).into()) / 2)
 }
 
-/// What topics inherit. Of it, the controller itself goes by how many replicas must be in sync, and by unclean elections.
+/// Returns the topic config defaults. Validates the two that the controller itself uses.
 fn inherited(properties: &Properties) -> Result<BTreeMap<String, String>, ConfigError> {
     properties.parsed::<i32>("min.insync.replicas", "a number")?;
     properties.flag("unclean.leader.election.enable")?;
     let mut inherited = BTreeMap::new();
     for key in inherited_keys() {
-        if let Some(value) = properties.plain(key)? {
+        if let Some(value) = properties.string(key)? {
             inherited.insert(key.to_owned(), value.trim().to_owned());
         }
     }
     Ok(inherited)
 }
 
-/// How far groups may go.
+/// Returns the configured bounds for group configs.
 fn group_limits(properties: &Properties) -> Result<BTreeMap<String, i32>, ConfigError> {
     let mut limits = BTreeMap::new();
     for key in group_limit_keys() {
@@ -261,30 +266,32 @@ fn group_limits(properties: &Properties) -> Result<BTreeMap<String, i32>, Config
     Ok(limits)
 }
 
-/// All that the file says, as it is told to who asks for configs. The node has its id by two names, as stock Kafka has it.
-pub(crate) fn file(config: &KafkaConfig) -> BTreeMap<String, String> {
+/// Returns the static configuration for DescribeConfigs. As in Apache Kafka, it has both `broker.id` and
+/// `node.id`.
+pub(crate) fn static_config(config: &KafkaConfig) -> BTreeMap<String, String> {
     let properties = &config.properties;
-    let said = properties
+    let configured = properties
         .keys()
         .filter_map(|key| Some((key, properties.get(key)?)));
     let id = config.node_id.to_string();
     let ids = ["broker.id", "node.id"].map(|key| (key, &*id));
-    let file = ids.into_iter().chain(said);
-    file.map(|(key, value)| (key.to_owned(), value.to_owned()))
+    let entries = ids.into_iter().chain(configured);
+    entries
+        .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .collect()
 }
 
-/// Whether a switch is on that is on unless somebody says otherwise.
-fn is_on(properties: &Properties, key: &'static str) -> Result<bool, ConfigError> {
-    Ok(properties.plain(key)?.is_none() || properties.flag(key)?)
+/// Parses a boolean that defaults to true.
+fn flag_or_true(properties: &Properties, key: &'static str) -> Result<bool, ConfigError> {
+    Ok(properties.string(key)?.is_none() || properties.flag(key)?)
 }
 
-/// What tokens' secrets follow from, under its present name or the one that 3.x has still.
+/// Returns the delegation token secret, from its current key or the deprecated key of Kafka 3.x.
 fn token_secret(properties: &Properties) -> Result<Option<TokenSecret>, ConfigError> {
-    let secret = properties.plain("delegation.token.secret.key")?;
+    let secret = properties.string("delegation.token.secret.key")?;
     let secret = match secret {
         Some(secret) => Some(secret),
-        None => properties.plain("delegation.token.master.key")?,
+        None => properties.string("delegation.token.master.key")?,
     };
     Ok(secret.map(|secret| TokenSecret::new(secret.to_owned())))
 }
@@ -297,16 +304,16 @@ fn number<T: std::str::FromStr>(
     properties.parsed(key, expected)
 }
 
-/// A limit, where −1 means none.
+/// Parses a limit, mapping -1 to `unlimited`.
 fn limit<T: std::str::FromStr>(
     properties: &Properties,
     key: &'static str,
     expected: &str,
     default: T,
-    none: T,
+    unlimited: T,
 ) -> Result<T, ConfigError> {
-    if properties.plain(key)? == Some("-1") {
-        return Ok(none);
+    if properties.string(key)? == Some("-1") {
+        return Ok(unlimited);
     }
     Ok(properties.parsed(key, expected)?.unwrap_or(default))
 }
@@ -317,21 +324,21 @@ mod tests {
 
     use super::*;
 
-    fn raft_of(text: &str) -> RaftConfig {
+    fn raft_config(text: &str) -> RaftConfig {
         let file = format!(
             "node.id=1\nprocess.roles=controller\nlog.dirs=/c\ncontroller.listener.names=CONTROLLER\n{text}"
         );
         let properties = Properties::decode(Path::new("c.properties"), file.as_bytes()).unwrap();
-        let identity = Identity {
+        let identity = DirectoryIdentity {
             cluster_id: "c".to_owned(),
             directory_id: Uuid::from_u128(1),
         };
         raft(&KafkaConfig::decode(properties).unwrap(), &identity, true, 0).unwrap()
     }
 
-    /// The log names the voters once they are dynamic, and what the file says of them is left as it was.
+    /// A dynamic quorum stores its voters in the log, so `controller.quorum.voters` may be stale.
     #[test]
-    fn a_node_is_reached_where_it_says_and_not_where_the_voters_of_its_file_were() {
+    fn listener_address_takes_precedence_over_voter_entry() {
         let voters = "controller.quorum.voters=1@old:19093,2@c2:9093\n";
         for (listeners, expected) in [
             ("listeners=CONTROLLER://new:9193", "new:9193"),
@@ -341,19 +348,19 @@ mod tests {
             ),
             ("listeners=CONTROLLER://:9093", "old:19093"),
         ] {
-            let config = raft_of(&format!("{voters}{listeners}"));
+            let config = raft_config(&format!("{voters}{listeners}"));
             assert_eq!(config.listeners[0].endpoint.to_string(), expected);
         }
     }
 
     #[test]
-    fn the_leader_is_asked_for_at_the_bootstrap_servers_or_else_at_the_other_voters_of_the_file() {
+    fn bootstrap_servers_default_to_the_other_voters() {
         let listeners = "listeners=CONTROLLER://c1:9093";
         for (quorum, expected) in [
             ("controller.quorum.voters=1@c1:9093,2@c2:9093", ["c2:9093"]),
             ("controller.quorum.bootstrap.servers=c3:9093", ["c3:9093"]),
         ] {
-            let config = raft_of(&format!("{quorum}\n{listeners}"));
+            let config = raft_config(&format!("{quorum}\n{listeners}"));
             let servers = config.bootstrap_servers.iter().map(Endpoint::to_string);
             assert_eq!(servers.collect::<Vec<_>>(), expected);
         }

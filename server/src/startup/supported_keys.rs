@@ -1,10 +1,11 @@
-//! Keys of the configuration file: those that a controller follows, and those that it cannot.
+//! Classifies configuration keys as supported, ignored or unsupported.
 
-use kraft_bridge_config::{ConfigError, KafkaConfig, Mechanism, Properties};
+use kraft_bridge_config::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 use kraft_bridge_controller::{group_limit_keys, inherited_keys};
 
-/// What a controller follows, besides `ssl.*`, `sasl.*`, what topics inherit, and how far groups may go; of one listener alone, too.
-const FOLLOWED: &[&str] = &[
+/// Supported keys, with or without a listener prefix, in addition to `ssl.*`, `sasl.*`, topic defaults and
+/// group limits.
+const SUPPORTED_KEYS: &[&str] = &[
     "advertised.listeners",
     "allow.everyone.if.no.acl.found",
     "authorizer.class.name",
@@ -61,47 +62,47 @@ const FOLLOWED: &[&str] = &[
     "unclean.leader.election.interval.ms",
 ];
 
-/// Classes that would have a say in what is decided, and cannot be run here.
-const CLASSES: [&str; 2] = ["alter.config.policy.class.name", "create.topic.policy.class.name"];
+/// Policy plugin keys, which would affect the controller's decisions but need a JVM.
+const POLICY_KEYS: [&str; 2] = ["alter.config.policy.class.name", "create.topic.policy.class.name"];
 
-/// Whether the file is of a controller and nothing else.
+/// Checks that the node is only a controller.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if it is of a broker as well: nobody would serve its partitions.
+/// [`ConfigError`] if the node also has the broker role, which kraft-bridge cannot serve.
 pub(crate) fn check_roles(config: &KafkaConfig) -> Result<(), ConfigError> {
     match config.roles.broker {
         false => Ok(()),
         true => Err(config.properties.invalid(
             "process.roles",
-            "only a controller can be run here, and this node's partitions would be served by nobody: leave it to stock \
-             Kafka, or give a controller a node.id, a directory and a file of its own, with process.roles=controller",
+            "combined mode is not supported; run this node with Apache Kafka, or configure a separate \
+             controller with its own node.id, directory and process.roles=controller",
         )),
     }
 }
 
-/// Whether a node that leads can do what the file asks for.
+/// Checks that no policy plugin is configured, which an active controller would have to enforce.
 ///
 /// # Errors
 ///
-/// [`ConfigError`] names a key that it cannot follow although what it decides would be another.
-pub(crate) fn check(properties: &Properties) -> Result<(), ConfigError> {
-    for key in CLASSES {
-        if properties.plain(key)?.is_some() {
+/// [`ConfigError`] naming the policy key.
+pub(crate) fn check_policies(properties: &Properties) -> Result<(), ConfigError> {
+    for key in POLICY_KEYS {
+        if properties.string(key)?.is_some() {
             return Err(properties.invalid(
                 key,
-                "a class of Java cannot be run here, and without it topics and configs would be let through that it \
-                 refuses: remove the key, or have stock controllers lead (--hand-over)",
+                "Java policy classes are not supported, so the policy would not be enforced; remove the \
+                 key, or use --resign-when-elected to let Apache Kafka controllers lead",
             ));
         }
     }
     Ok(())
 }
 
-/// Keys of the file that change nothing here: brokers' own, those of other programs, and typing errors.
-pub(crate) fn without_effect(properties: &Properties) -> Vec<&str> {
-    let is_followed = |key: &str| {
-        let key = of_all_listeners(key);
+/// Returns the keys that have no effect: broker keys, keys of other programs, and typos.
+pub(crate) fn ignored_keys(properties: &Properties) -> Vec<&str> {
+    let is_supported = |key: &str| {
+        let key = unprefixed(key);
         let prefixes = [
             "config.providers",
             "ssl.",
@@ -110,24 +111,24 @@ pub(crate) fn without_effect(properties: &Properties) -> Vec<&str> {
             "zookeeper.",
         ];
         prefixes.iter().any(|prefix| key.starts_with(prefix))
-            || FOLLOWED.contains(&key)
+            || SUPPORTED_KEYS.contains(&key)
             || inherited_keys()
                 .chain(group_limit_keys())
                 .any(|known| known == key)
     };
-    properties.keys().filter(|key| !is_followed(key)).collect()
+    properties.keys().filter(|key| !is_supported(key)).collect()
 }
 
-/// The key that says of all listeners what this one says of one, or of one mechanism there.
-fn of_all_listeners(key: &str) -> &str {
-    let of_one = key
+/// Removes the listener prefix and the SASL mechanism prefix from a key.
+fn unprefixed(key: &str) -> &str {
+    let parts = key
         .strip_prefix("listener.name.")
         .and_then(|key| key.split_once('.'));
-    let Some((_, key)) = of_one else {
+    let Some((_, key)) = parts else {
         return key;
     };
     let is_mechanism = |name: &str| {
-        let mut known = Mechanism::ALL.into_iter();
+        let mut known = SaslMechanism::ALL.into_iter();
         known.any(|mechanism| mechanism.name().eq_ignore_ascii_case(name))
     };
     match key.split_once('.') {
@@ -147,16 +148,18 @@ mod tests {
     }
 
     #[test]
-    fn a_class_that_would_decide_stops_the_start() {
-        for key in CLASSES {
-            let error = check(&properties(&format!("{key}=x.Y"))).unwrap_err().to_string();
+    fn policy_class_is_rejected() {
+        for key in POLICY_KEYS {
+            let error = check_policies(&properties(&format!("{key}=x.Y")))
+                .unwrap_err()
+                .to_string();
             assert!(error.contains(key) && error.contains("remove the key"), "{error}");
         }
-        assert!(check(&properties("node.id=1")).is_ok());
+        assert!(check_policies(&properties("node.id=1")).is_ok());
     }
 
     #[test]
-    fn a_node_that_is_a_broker_as_well_is_left_to_kafka() {
+    fn combined_mode_is_rejected() {
         let check = |roles: &str, listeners: &str| {
             let file = format!(
                 "node.id=1\nprocess.roles={roles}\ncontroller.listener.names=CONTROLLER\n\
@@ -168,23 +171,23 @@ mod tests {
         let both = check("broker,controller", "CONTROLLER://c1:9093,PLAINTEXT://c1:9092");
         let error = both.unwrap_err().to_string();
         assert!(
-            error.contains("process.roles=broker,controller: only a controller"),
+            error.contains("process.roles=broker,controller: combined mode is not supported"),
             "{error}"
         );
     }
 
     #[test]
-    fn keys_that_change_nothing_are_told() {
+    fn ignored_keys_are_listed() {
         let file = "node.id=1\nssl.protocol=TLSv1.3\nlistener.name.c.ssl.protocol=TLSv1.3\nnum.io.threads=8\nlog.dri=/x\n\
                     log.retention.hours=9\nmin.insync.replicas=2\ngroup.share.max.session.timeout.ms=90000\n\
                     max.connections.per.ip=9\nmax.connections.per.ip.overrides=10.0.0.1:0\n\
                     listener.name.c.scram-sha-512.sasl.jaas.config=x\nlistener.name.c.max.connection.creation.rate=9";
-        let without = [
+        let expected = [
             "listener.name.c.max.connection.creation.rate",
             "log.dri",
             "max.connections.per.ip.overrides",
             "num.io.threads",
         ];
-        assert_eq!(without_effect(&properties(file)), without);
+        assert_eq!(ignored_keys(&properties(file)), expected);
     }
 }

@@ -1,11 +1,11 @@
-//! Committed records that a broker's high watermark checkpoint proves, and that the new cluster would not have.
+//! Detects committed records, per the high watermark checkpoint, that the migration would lose.
 
 use kraft_bridge_protocol::Offset;
 
 use super::Findings;
-use crate::broker_dir::Expected;
-use crate::broker_dir::expected::Sync;
-use crate::broker_dir::replica_name::Form;
+use crate::broker_dir::ExpectedState;
+use crate::broker_dir::expected::ReplicaSync;
+use crate::broker_dir::replica_name::ReplicaKind;
 use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir};
 
 /// An in-sync replica ends below its high watermark.
@@ -14,12 +14,12 @@ pub(super) const TRUNCATED: &str = "replica-truncated";
 pub(super) const NOT_IN_SOURCE: &str = "topic-not-in-source";
 
 /// Compares each replica of a directory with its checkpointed high watermark.
-pub(super) fn check(expected: &Expected, directory: &LogDir, findings: &mut Findings) {
+pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut Findings) {
     let high_watermarks = directory.checkpointed_high_watermarks();
     for replica in directory
         .replicas
         .iter()
-        .filter(|replica| replica.name.form == Form::Current)
+        .filter(|replica| replica.name.kind == ReplicaKind::Current)
     {
         let Some(&committed) = high_watermarks
             .get(&replica.directory)
@@ -34,25 +34,35 @@ pub(super) fn check(expected: &Expected, directory: &LogDir, findings: &mut Find
                 &path,
                 NOT_IN_SOURCE,
                 format!(
-                    "the broker served this partition up to offset {committed}, but the source has no assignment for topic {}",
+                    "the broker served this partition up to offset {committed}, but the source has no \
+                     assignment for topic {}",
                     name.topic
                 ),
                 format!(
-                    "check that the source was read after the last stop, and restore the topic's znode if it was lost. Only if the \
-                     topic was deleted on purpose, use --accept {NOT_IN_SOURCE}: the directory then becomes a stray"
+                    "check that the source was read after the last stop, and restore the topic's znode if \
+                     it was lost. Use --accept {NOT_IN_SOURCE} only if the topic was deleted on purpose: \
+                     the directory then becomes a stray"
                 ),
             ),
-            Some(topic) if end < committed && topic.replicas.get(&name.partition).is_some_and(|it| it.sync != Sync::Behind) => {
+            Some(topic)
+                if end < committed
+                    && topic
+                        .replicas
+                        .get(&name.partition)
+                        .is_some_and(|it| it.sync != ReplicaSync::OutOfSync) =>
+            {
                 findings.blocker(
                     &path,
                     TRUNCATED,
                     format!(
-                        "the log ends at offset {end}, but {HIGH_WATERMARKS} shows that {committed} was committed. The replica \
-                         was in sync, so it may be elected, and the others would truncate to match it"
+                        "the log ends at offset {end}, but {HIGH_WATERMARKS} shows that {committed} was \
+                         committed. The replica was in sync, so it may be elected, and the other replicas \
+                         would truncate to match it"
                     ),
                     format!(
-                        "restore its segments, or replace the directory with a copy of the longest replica on another broker. \
-                         If that still ends below {committed}, the rest is lost: use --accept {TRUNCATED}"
+                        "restore its segments, or replace the directory with a copy of the longest replica \
+                         on another broker. If that still ends below {committed}, the rest is lost: use \
+                         --accept {TRUNCATED}"
                     ),
                 );
             }
@@ -67,12 +77,13 @@ mod tests {
     use kraft_bridge_protocol::PartitionId;
 
     use super::*;
-    use crate::broker_dir::Plan;
-    use crate::broker_dir::testing::{BROKER, codes, expected, identified, replica, with_replica};
+    use crate::broker_dir::PreparePlan;
+    use crate::broker_dir::testing::{BROKER, codes, expected, formatted_dir, replica, with_replica};
 
-    /// Returns the blockers for a replica that ends at offset 5, with this checkpoint entry. `audit-0` has state `sync`.
-    fn blockers(name: &str, entry: &str, sync: Sync) -> Vec<&'static str> {
-        let mut directory = with_replica(identified("/d"), name, None);
+    /// Returns the blockers for a replica that ends at offset 5, with this checkpoint entry. `audit-0` has
+    /// state `sync`.
+    fn blockers(name: &str, entry: &str, sync: ReplicaSync) -> Vec<&'static str> {
+        let mut directory = with_replica(formatted_dir("/d"), name, None);
         directory.replicas[0].segments.end_offset = Some(Offset(5));
         directory.high_watermarks = Some(format!("0\n1\n{entry}\n").into());
         let mut expected = expected();
@@ -82,23 +93,29 @@ mod tests {
             .unwrap()
             .replicas
             .insert(PartitionId(0), replica(sync));
-        let plan = Plan::of(&expected, BROKER, &[directory]);
-        assert!(!plan.clone().accepting(|_| true).is_blocked());
+        let plan = PreparePlan::new(&expected, BROKER, &[directory]);
+        assert!(!plan.clone().with_accepted(|_| true).is_blocked());
         codes(&plan, Severity::Blocker)
     }
 
     #[test]
     fn in_sync_replica_below_its_high_watermark_is_a_blocker() {
-        assert_eq!(blockers("audit-0", "audit 0 6", Sync::Whole), [TRUNCATED]);
-        assert_eq!(blockers("audit-0", "audit 0 6", Sync::Only), [TRUNCATED]);
-        assert_eq!(blockers("audit-0", "audit 0 5", Sync::Whole), [""; 0]);
-        assert_eq!(blockers("audit-0", "audit 0 6", Sync::Behind), [""; 0]);
+        assert_eq!(blockers("audit-0", "audit 0 6", ReplicaSync::InSync), [TRUNCATED]);
+        assert_eq!(blockers("audit-0", "audit 0 6", ReplicaSync::Sole), [TRUNCATED]);
+        assert_eq!(blockers("audit-0", "audit 0 5", ReplicaSync::InSync), [""; 0]);
+        assert_eq!(blockers("audit-0", "audit 0 6", ReplicaSync::OutOfSync), [""; 0]);
     }
 
     #[test]
     fn served_topic_is_a_blocker_and_a_leftover_is_not() {
-        assert_eq!(blockers("lost-0", "lost 0 5", Sync::Behind), [NOT_IN_SOURCE]);
-        assert_eq!(blockers("lost-0", "audit 0 5", Sync::Behind), [""; 0]);
-        assert_eq!(blockers("doomed-0", "doomed 0 5", Sync::Behind), [""; 0]);
+        assert_eq!(
+            blockers("lost-0", "lost 0 5", ReplicaSync::OutOfSync),
+            [NOT_IN_SOURCE]
+        );
+        assert_eq!(blockers("lost-0", "audit 0 5", ReplicaSync::OutOfSync), [""; 0]);
+        assert_eq!(
+            blockers("doomed-0", "doomed 0 5", ReplicaSync::OutOfSync),
+            [""; 0]
+        );
     }
 }

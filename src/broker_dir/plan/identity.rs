@@ -1,4 +1,4 @@
-//! `meta.properties`: the directory must be this broker's, and gets the form of KRaft mode.
+//! `meta.properties`: checks that the directory belongs to this broker and converts it to version 1.
 
 use std::collections::BTreeMap;
 
@@ -8,32 +8,32 @@ use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::Findings;
-use crate::broker_dir::Node;
+use crate::broker_dir::BrokerNode;
 use crate::broker_dir::scan::LogDir;
-use crate::broker_dir::step::Step;
+use crate::broker_dir::step::FileStep;
 use crate::offline::{VoterMismatchError, voter_directory_id};
 
-/// Why a directory's identity may not be touched.
-struct Refusal {
+/// A blocker that prevents rewriting `meta.properties`.
+struct IdentityError {
     code: &'static str,
     problem: String,
     action: &'static str,
 }
 
-/// The step that each directory's identity needs, if any, in the order of the directories.
+/// Returns the `meta.properties` step of each directory, in order; `None` if it needs none or is blocked.
 pub(super) fn steps(
     cluster_id: &str,
-    node: Node,
+    node: BrokerNode,
     directories: &[LogDir],
     findings: &mut Findings,
-) -> Vec<Option<Step>> {
+) -> Vec<Option<FileStep>> {
     let mut by_id: BTreeMap<Uuid, &LogDir> = BTreeMap::new();
     let mut steps = Vec::new();
     for directory in directories {
         let path = directory.path.join(META_PROPERTIES);
-        match wanted(cluster_id, node, directory) {
-            Err(refusal) => {
-                findings.blocker(&path, refusal.code, refusal.problem, refusal.action);
+        match plan_directory(cluster_id, node, directory) {
+            Err(error) => {
+                findings.blocker(&path, error.code, error.problem, error.action);
                 steps.push(None);
             }
             Ok((id, step)) => {
@@ -42,9 +42,10 @@ pub(super) fn steps(
                     findings.blocker(
                         &path,
                         "directory-id-twice",
-                        format!("directory.id {id} is that of {} too", other.path.display()),
-                        "if the two contain different replicas, only the file was copied: delete its directory.id line in one of \
-                         them. If they contain the same replicas, take the outdated copy out of log.dirs",
+                        format!("directory.id {id} is also used by {}", other.path.display()),
+                        "if the two directories contain different replicas, only the file was copied: \
+                         delete the directory.id line in one of them. If they contain the same replicas, \
+                         remove the outdated copy from log.dirs",
                     );
                 }
             }
@@ -53,38 +54,47 @@ pub(super) fn steps(
     steps
 }
 
-/// The id that a directory will have, and how its identity gets there.
-fn wanted(cluster_id: &str, node: Node, directory: &LogDir) -> Result<(Uuid, Option<Step>), Refusal> {
+/// Returns the directory's id and the step that writes its `meta.properties`, if needed.
+fn plan_directory(
+    cluster_id: &str,
+    node: BrokerNode,
+    directory: &LogDir,
+) -> Result<(Uuid, Option<FileStep>), IdentityError> {
     let found = read(directory)?;
     if let Some(found) = &found {
         check_owner(cluster_id, node, found)?;
     }
     let directory_id = directory_id(cluster_id, node, directory, found.as_ref())?;
-    let wanted = MetaProperties {
+    let desired = MetaProperties {
         version: 1,
         node_id: Some(node.id),
         cluster_id: Some(cluster_id.to_owned()),
         directory_id: Some(directory_id),
     };
-    let step = (found.as_ref() != Some(&wanted))
-        .then(|| Step::write(META_PROPERTIES, directory.identity.as_deref(), wanted.encode()));
+    let step = (found.as_ref() != Some(&desired)).then(|| {
+        FileStep::write(
+            META_PROPERTIES,
+            directory.meta_properties.as_deref(),
+            desired.encode(),
+        )
+    });
     Ok((directory_id, step))
 }
 
-/// Chooses the `directory.id`. That of a dynamic voter's metadata log directory must equal the one in the voter record.
+/// Chooses the `directory.id`. For a dynamic voter's metadata log directory it must match the voter record.
 fn directory_id(
     cluster_id: &str,
-    node: Node,
+    node: BrokerNode,
     directory: &LogDir,
     found: Option<&MetaProperties>,
-) -> Result<Uuid, Refusal> {
+) -> Result<Uuid, IdentityError> {
     let Some(voters) = &directory.voters else {
         let existing = found.and_then(|found| found.directory_id);
         let derived = || ids::directory_id(cluster_id, node.id, &directory.path.to_string_lossy());
         return Ok(existing.unwrap_or_else(derived));
     };
     if let Some(found) = found {
-        voters.check(found).map_err(|error| Refusal {
+        voters.check(found).map_err(|error| IdentityError {
             code: "voter-directory-id-differs",
             problem: error.to_string(),
             action: VoterMismatchError::REMEDY,
@@ -94,38 +104,40 @@ fn directory_id(
     Ok(listed.unwrap_or_else(|| voter_directory_id(cluster_id, node.id, found)))
 }
 
-fn read(directory: &LogDir) -> Result<Option<MetaProperties>, Refusal> {
-    match directory.identity.as_deref().map(MetaProperties::decode) {
+fn read(directory: &LogDir) -> Result<Option<MetaProperties>, IdentityError> {
+    match directory.meta_properties.as_deref().map(MetaProperties::decode) {
         Some(Ok(found)) => Ok(Some(found)),
-        Some(Err(error)) => Err(Refusal {
+        Some(Err(error)) => Err(IdentityError {
             code: "identity-malformed",
             problem: error.to_string(),
-            action: "restore the file: version, broker.id and cluster.id as in the other log directories",
+            action: "restore the file, with the same version, broker.id and cluster.id as in the other log \
+                 directories",
         }),
         None if directory.replicas.is_empty() => Ok(None),
-        None => Err(Refusal {
+        None => Err(IdentityError {
             code: "identity-missing",
-            problem: "the file is missing although there are replicas: whose they are can't be told"
+            problem: "the file is missing, so the owner of the replicas in this directory is unknown"
                 .to_owned(),
-            action: "if they are certainly this broker's, write version=0 and broker.id=<its id> into the file",
+            action: "if you are sure that they belong to this broker, create the file with version=0 and \
+                 broker.id=<its id>",
         }),
     }
 }
 
-fn check_owner(cluster_id: &str, node: Node, found: &MetaProperties) -> Result<(), Refusal> {
-    let refuse = |code, problem, action| {
-        Err(Refusal {
+fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Result<(), IdentityError> {
+    let fail = |code, problem, action| {
+        Err(IdentityError {
             code,
             problem,
             action,
         })
     };
     if !(0..=1).contains(&found.version) {
-        let problem = format!("version {} is not known", found.version);
-        return refuse(
+        let problem = format!("unsupported version {}", found.version);
+        return fail(
             "identity-malformed",
             problem,
-            "no Kafka up to 4.3 writes it: find out who did",
+            "Kafka 4.3 and earlier do not write this version; find out what wrote the file",
         );
     }
     if found.node_id != Some(node.id) {
@@ -133,18 +145,23 @@ fn check_owner(cluster_id: &str, node: Node, found: &MetaProperties) -> Result<(
             .node_id
             .map_or_else(|| "nobody".to_owned(), |owner| format!("node {owner}"));
         let problem = format!(
-            "the directory is that of {owner}, the configuration that of node {}",
+            "the directory belongs to {owner}, but the configuration is for node {}",
             node.id
         );
-        return refuse("other-node", problem, "correct log.dirs or node.id");
+        return fail("other-node", problem, "correct log.dirs or node.id");
     }
     if let Some(other) = found.cluster_id.as_ref().filter(|id| *id != cluster_id) {
-        let problem = format!("the directory is of cluster {other}, the source is cluster {cluster_id}");
-        return refuse("other-cluster", problem, "correct log.dirs or --from");
+        let problem =
+            format!("the directory belongs to cluster {other}, but the source is cluster {cluster_id}");
+        return fail("other-cluster", problem, "correct log.dirs or --from");
     }
     if found.directory_id.is_some_and(Uuid::is_reserved_directory) {
-        let problem = "the directory.id is one that Kafka keeps for itself".to_owned();
-        return refuse("directory-id-reserved", problem, "take the line out of the file");
+        let problem = "directory.id is a value reserved by Kafka".to_owned();
+        return fail(
+            "directory-id-reserved",
+            problem,
+            "remove the directory.id line from the file",
+        );
     }
     Ok(())
 }
@@ -154,12 +171,12 @@ mod tests {
     use kraft_bridge_migration::finding::Severity;
 
     use super::*;
-    use crate::broker_dir::step::{Change, Content};
+    use crate::broker_dir::step::{FileChange, FileContent};
     use crate::broker_dir::testing::{BROKER, codes, log_dir, plan, with_replica};
 
-    fn identity(text: &str) -> LogDir {
+    fn with_meta_properties(text: &str) -> LogDir {
         LogDir {
-            identity: Some(text.as_bytes().to_vec()),
+            meta_properties: Some(text.as_bytes().to_vec()),
             ..log_dir("/d")
         }
     }
@@ -168,19 +185,21 @@ mod tests {
     fn version_0_becomes_version_1_with_a_directory_id() {
         let plan = plan(
             BROKER,
-            &[identity("broker.id=1\nversion=0\ncluster.id=cluster\n")],
+            &[with_meta_properties(
+                "broker.id=1\nversion=0\ncluster.id=cluster\n",
+            )],
         );
 
         let id = ids::directory_id("cluster", BROKER.id, "/d");
         assert_eq!(
             plan.directories[0].steps,
-            [Step {
+            [FileStep {
                 file: "meta.properties".to_owned(),
-                change: Change::Write {
-                    before: Some(Content::Text(
+                change: FileChange::Write {
+                    before: Some(FileContent::Text(
                         "broker.id=1\nversion=0\ncluster.id=cluster\n".to_owned()
                     )),
-                    after: Content::Text(format!(
+                    after: FileContent::Text(format!(
                         "version=1\ncluster.id=cluster\nnode.id=1\ndirectory.id={id}\n"
                     )),
                 },
@@ -189,17 +208,17 @@ mod tests {
     }
 
     #[test]
-    fn an_identity_older_than_cluster_ids_gets_one() {
-        let plan = plan(BROKER, &[identity("broker.id=1\n")]);
+    fn missing_cluster_id_is_added() {
+        let plan = plan(BROKER, &[with_meta_properties("broker.id=1\n")]);
 
         assert!(!plan.is_blocked());
         assert_eq!(plan.directories[0].steps.len(), 1);
     }
 
     #[test]
-    fn a_directory_id_that_is_there_is_kept() {
+    fn existing_directory_id_is_kept() {
         let text = "version=0\nbroker.id=1\ncluster.id=cluster\ndirectory.id=Yk3vWq1xTLa0hM6tPz8sCg\n";
-        let plan = plan(BROKER, &[identity(text)]);
+        let plan = plan(BROKER, &[with_meta_properties(text)]);
 
         let step = serde_json::to_string(&plan.directories[0].steps[0]).unwrap();
         assert!(
@@ -208,17 +227,17 @@ mod tests {
     }
 
     #[test]
-    fn a_right_version_1_needs_nothing() {
+    fn valid_version_1_needs_no_step() {
         let text =
             "#\n#Wed Nov 25\nnode.id=1\nversion=1\ncluster.id=cluster\ndirectory.id=Yk3vWq1xTLa0hM6tPz8sCg\n";
-        let plan = plan(BROKER, &[identity(text)]);
+        let plan = plan(BROKER, &[with_meta_properties(text)]);
 
         assert!(plan.is_empty());
         assert!(!plan.is_blocked());
     }
 
     #[test]
-    fn a_new_disk_gets_an_identity() {
+    fn empty_directory_gets_meta_properties() {
         let plan = plan(BROKER, &[log_dir("/empty")]);
 
         assert!(!plan.is_blocked());
@@ -226,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_of_somebody_else_blocks() {
+    fn foreign_or_malformed_meta_properties_blocks() {
         let id = "directory.id=AAAAAAAAAAAAAAAAAAAABQ";
         for (text, code) in [
             ("version=0\nbroker.id=2\ncluster.id=cluster\n", "other-node"),
@@ -240,7 +259,7 @@ mod tests {
                 "directory-id-reserved",
             ),
         ] {
-            let plan = plan(BROKER, &[identity(text)]);
+            let plan = plan(BROKER, &[with_meta_properties(text)]);
 
             assert_eq!(codes(&plan, Severity::Blocker), [code], "{text}");
             assert!(plan.is_empty(), "{text}");
@@ -248,9 +267,9 @@ mod tests {
     }
 
     #[test]
-    fn replicas_without_an_identity_block() {
+    fn replicas_without_meta_properties_block() {
         let mut directory = with_replica(log_dir("/d"), "audit-0", None);
-        directory.identity = None;
+        directory.meta_properties = None;
 
         let plan = plan(BROKER, &[directory]);
 
@@ -258,15 +277,15 @@ mod tests {
     }
 
     #[test]
-    fn two_directories_with_one_id_block() {
+    fn duplicate_directory_id_blocks() {
         let text = "version=1\nnode.id=1\ncluster.id=cluster\ndirectory.id=Yk3vWq1xTLa0hM6tPz8sCg\n";
         let plan = plan(
             BROKER,
             &[
-                identity(text),
+                with_meta_properties(text),
                 LogDir {
                     path: "/copy".into(),
-                    ..identity(text)
+                    ..with_meta_properties(text)
                 },
             ],
         );

@@ -1,72 +1,76 @@
-//! What earlier lives of the directory left: the mark of the last stop, and metadata logs of earlier attempts.
+//! State left by earlier runs: the clean shutdown marker and metadata logs of earlier attempts.
 
 use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
 
 use super::Findings;
-use crate::broker_dir::Node;
-use crate::broker_dir::journal::name_aside;
-use crate::broker_dir::replica_name::Form;
-use crate::broker_dir::scan::{CLEAN_SHUTDOWN, LogDir, MetadataPartition, Replica};
-use crate::broker_dir::step::{Change, Step};
+use crate::broker_dir::BrokerNode;
+use crate::broker_dir::journal::aside_name;
+use crate::broker_dir::replica_name::ReplicaKind;
+use crate::broker_dir::scan::{CLEAN_SHUTDOWN, LogDir, MetadataPartition, ReplicaDir};
+use crate::broker_dir::step::{FileChange, FileStep};
 
-/// What a broker writes at its stop when it had no broker epoch of KRaft mode.
+/// Clean shutdown marker of a broker that has no KRaft broker epoch.
 const NO_BROKER_EPOCH: &str = r#"{"version":0,"brokerEpoch":-1}"#;
 
-/// Resets and removes what would mislead Kafka.
+/// Returns the steps that reset or move aside files that would mislead Kafka.
 ///
-/// A broker that `restores_strays` returns to the controllers that it had, and needs its broker epoch to stay eligible.
+/// If `restores_strays`, the broker rejoins the same controllers and keeps its broker epoch to stay eligible.
 pub(super) fn steps(
-    node: Node,
+    node: BrokerNode,
     directory: &LogDir,
     restores_strays: bool,
     findings: &mut Findings,
-) -> Vec<Step> {
+) -> Vec<FileStep> {
     for name in &directory.other_directories {
         findings.blocker(
             &directory.path.join(name),
             "foreign-directory",
-            "Kafka takes each directory in a log directory for a partition and does not start with this one",
-            "move it away; if its name begins with .kraft-bridge, run the `migrate` again that was killed",
+            "the directory name is not a valid partition name, so Kafka will fail to start",
+            "move it out of the log directory; if its name starts with .kraft-bridge, rerun the interrupted \
+             `migrate`",
         );
     }
     let reset = reset_broker_epoch(directory, findings);
-    let mut steps: Vec<Step> = reset.filter(|_| !restores_strays).into_iter().collect();
+    let mut steps: Vec<FileStep> = reset.filter(|_| !restores_strays).into_iter().collect();
     if ran_in_kraft_mode(directory, node) && !restores_strays {
         findings.warning(
             &directory.path,
             "ran-in-kraft-mode",
-            "a KRaft broker has run here since the directory was prepared: --undo is no longer possible",
-            "a broker that is already migrated needs no --apply; use it only if the cluster was migrated again, to new controllers",
+            "the broker has run in KRaft mode since the directory was prepared; --undo is no longer possible",
+            "a broker that is already migrated does not need --apply; use it only if the cluster was \
+             migrated again, to new controllers",
         );
     }
     steps.extend(metadata_log(node, directory, findings));
     steps
 }
 
-fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<Step> {
+fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<FileStep> {
     let path = directory.path.join(CLEAN_SHUTDOWN);
     let Some(content) = directory.clean_shutdown.as_deref() else {
         if !directory.replicas.is_empty() && !directory.in_use {
             findings.warning(
                 &path,
                 "unclean-stop",
-                "the broker was not stopped in an orderly way: if its machine went down with it, its last messages \
-                 may be gone although the cluster trusts that it has them",
-                "start it after the other brokers; Kafka recovers every log at its start, which takes a while",
+                "the broker was not shut down cleanly; if its host also crashed, it may have lost recent \
+                 messages that the cluster assumes it has",
+                "start it after the other brokers; Kafka recovers every log at startup, which takes a while",
             );
         }
         return None;
     };
-    (directory.broker_epoch() != -1).then(|| Step::write(CLEAN_SHUTDOWN, Some(content), NO_BROKER_EPOCH))
+    (directory.broker_epoch() != -1).then(|| FileStep::write(CLEAN_SHUTDOWN, Some(content), NO_BROKER_EPOCH))
 }
 
 /// Sets aside preallocated indexes that Kafka would trust, so that it rebuilds them from the segment.
 ///
-/// Kafka does not trim the indexes of a stray when it stops, and recovers no log after a clean shutdown. It would read the
-/// last time index entry as timestamp 0, and retention would delete the segment. A stray that was renamed by hand has the
+/// Kafka does not trim the indexes of a stray when it stops, and recovers no log after a clean shutdown. It
+/// would read the
+/// last time index entry as timestamp 0, and retention would delete the segment. A stray that was renamed by
+/// hand has the
 /// same indexes.
-pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &Replica) -> Vec<Step> {
-    if directory.clean_shutdown.is_none() && replica.name.form != Form::Stray {
+pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &ReplicaDir) -> Vec<FileStep> {
+    if directory.clean_shutdown.is_none() && replica.name.kind != ReplicaKind::Stray {
         return Vec::new();
     }
     let names = replica.segments.untrimmed_indexes.iter();
@@ -75,81 +79,82 @@ pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &Replica) -> Vec<St
         .collect()
 }
 
-fn metadata_log(node: Node, directory: &LogDir, findings: &mut Findings) -> Vec<Step> {
+fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Findings) -> Vec<FileStep> {
     let path = directory.path.join(METADATA_PARTITION);
-    let may_have_been_migrated = node.controller && directory.is_metadata;
+    let may_have_been_migrated = node.is_controller && directory.is_metadata;
     let mut steps = Vec::new();
     match &directory.metadata_partition {
         None => {}
         Some(partition) if may_have_been_migrated && partition.has_records => findings.warning(
             &path,
             "metadata-log-in-use",
-            "this controller has run already: its log holds more than what `migrate` writes",
-            "kept. If brokers have run with this log, it is the cluster's metadata: leave it. Only if none has, or the old \
-             cluster has run since, move it away on every controller and migrate again",
+            "this controller has already run: its log contains more than `migrate` writes",
+            "the log is kept. If brokers have run with it, it is the cluster's metadata: leave it in place. \
+             Move it away on every controller and migrate again only if no broker has, or if the old \
+             cluster has run since",
         ),
         Some(_) if may_have_been_migrated => {}
-        Some(partition) if partition.nested => findings.blocker(
+        Some(partition) if partition.has_subdirectory => findings.blocker(
             &path,
             "metadata-log-odd",
-            "there is a directory in it, which Kafka never makes",
-            "move it away",
+            "the metadata log contains a subdirectory, which Kafka never creates",
+            "move the subdirectory elsewhere",
         ),
         Some(partition) => {
             findings.info(
                 &path,
                 "metadata-log-left-over",
                 "the broker has a metadata log from a start in KRaft mode or migration mode",
-                "--apply sets it aside; the broker then fetches the log from its controllers",
+                "--apply moves it aside; the broker then fetches the log from its controllers",
             );
             steps.extend(set_aside(directory, partition));
         }
     }
-    if !node.controller && directory.files.contains(BOOTSTRAP_CHECKPOINT) {
+    if !node.is_controller && directory.files.contains(BOOTSTRAP_CHECKPOINT) {
         steps.push(aside(directory, BOOTSTRAP_CHECKPOINT.to_owned()));
     }
     steps
 }
 
-/// The directory's files, then the directory.
-fn set_aside(directory: &LogDir, partition: &MetadataPartition) -> Vec<Step> {
+/// Returns the steps that move the log's files aside and then remove its directory.
+fn set_aside(directory: &LogDir, partition: &MetadataPartition) -> Vec<FileStep> {
     let files = partition
         .files
         .iter()
         .map(|name| aside(directory, format!("{METADATA_PARTITION}/{name}")));
-    let removal = Step {
+    let removal = FileStep {
         file: METADATA_PARTITION.to_owned(),
-        change: Change::RemoveDirectory,
+        change: FileChange::RemoveDirectory,
     };
     files.chain([removal]).collect()
 }
 
 /// Returns the step that sets a file aside, given its path inside the log directory.
-pub(super) fn aside(directory: &LogDir, file: String) -> Step {
-    let to = name_aside(&file, |name| directory.files.contains(name));
-    Step {
+pub(super) fn aside(directory: &LogDir, file: String) -> FileStep {
+    let to = aside_name(&file, |name| directory.files.contains(name));
+    FileStep {
         file,
-        change: Change::SetAside { to },
+        change: FileChange::SetAside { to },
     }
 }
 
-/// Whether a KRaft node has run here after an `--apply`: Kafka has made a metadata log again, or has added to the one
-/// that `migrate` made.
-pub(crate) fn ran_in_kraft_mode(directory: &LogDir, node: Node) -> bool {
-    let Some(journaled) = &directory.journal else {
+/// Returns true if a KRaft node has run here since an `--apply`: Kafka has recreated the metadata log, or
+/// appended to the one that `migrate` wrote.
+pub(crate) fn ran_in_kraft_mode(directory: &LogDir, node: BrokerNode) -> bool {
+    let Some(state) = &directory.journal else {
         return false;
     };
-    let changes = &journaled.journal.changes;
-    let left_by_us = |name: &String| match changes.get(&format!("{METADATA_PARTITION}/{name}")) {
-        Some(Change::SetAside { to }) => !directory.files.contains(to),
+    let changes = &state.journal.changes;
+    let is_pending_move = |name: &String| match changes.get(&format!("{METADATA_PARTITION}/{name}")) {
+        Some(FileChange::SetAside { to }) => !directory.files.contains(to),
         _ => false,
     };
     let ran = match &directory.metadata_partition {
         None => false,
-        Some(partition) if node.controller && directory.is_metadata => partition.has_records,
-        Some(partition) => !partition.files.iter().all(left_by_us),
+        Some(partition) if node.is_controller && directory.is_metadata => partition.has_records,
+        Some(partition) => !partition.files.iter().all(is_pending_move),
     };
-    ran || journaled.journal.ran_in_kraft_mode
+    ran || state.journal.ran_in_kraft_mode
 }
 
 #[cfg(test)]
@@ -157,16 +162,18 @@ mod tests {
     use kraft_bridge_migration::finding::Severity;
 
     use super::*;
-    use crate::broker_dir::Plan;
-    use crate::broker_dir::testing::{BROKER, BROKER_AND_CONTROLLER, codes, identified, plan, with_replica};
+    use crate::broker_dir::PreparePlan;
+    use crate::broker_dir::testing::{
+        BROKER, BROKER_AND_CONTROLLER, codes, formatted_dir, plan, with_replica,
+    };
 
-    fn stopped_with(mark: Option<&str>) -> Plan {
+    fn stopped_with(marker: Option<&str>) -> PreparePlan {
         let mut directory = with_replica(
-            identified("/d"),
+            formatted_dir("/d"),
             "audit-0",
             Some("version: 0\ntopic_id: Yk3vWq1xTLa0hM6tPz8sCg"),
         );
-        directory.clean_shutdown = mark.map(|mark| mark.as_bytes().to_vec());
+        directory.clean_shutdown = marker.map(|marker| marker.as_bytes().to_vec());
         plan(BROKER, &[directory])
     }
 
@@ -179,36 +186,36 @@ mod tests {
                 ..MetadataPartition::default()
             }),
             files: ["bootstrap.checkpoint".to_owned()].into(),
-            ..identified("/d")
+            ..formatted_dir("/d")
         }
     }
 
     #[test]
-    fn the_marks_of_zookeeper_mode_are_right() {
-        for mark in ["", NO_BROKER_EPOCH, "not even JSON"] {
-            let plan = stopped_with(Some(mark));
+    fn zookeeper_mode_markers_need_no_step() {
+        for marker in ["", NO_BROKER_EPOCH, "not even JSON"] {
+            let plan = stopped_with(Some(marker));
 
-            assert!(plan.is_empty(), "{mark}");
-            assert!(codes(&plan, Severity::Warning).is_empty(), "{mark}");
+            assert!(plan.is_empty(), "{marker}");
+            assert!(codes(&plan, Severity::Warning).is_empty(), "{marker}");
         }
     }
 
     #[test]
-    fn a_broker_epoch_of_kraft_mode_is_reset() {
-        let mark = r#"{"version":0,"brokerEpoch":117}"#;
+    fn kraft_broker_epoch_is_reset() {
+        let marker = r#"{"version":0,"brokerEpoch":117}"#;
 
         assert_eq!(
-            stopped_with(Some(mark)).directories[0].steps,
-            [Step::write(
+            stopped_with(Some(marker)).directories[0].steps,
+            [FileStep::write(
                 CLEAN_SHUTDOWN,
-                Some(mark.as_bytes()),
+                Some(marker.as_bytes()),
                 NO_BROKER_EPOCH
             )]
         );
     }
 
     #[test]
-    fn a_missing_mark_is_told_and_never_made() {
+    fn missing_marker_warns_and_is_not_created() {
         let plan = stopped_with(None);
 
         assert!(plan.is_empty());
@@ -216,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_brokers_metadata_log_is_set_aside_with_what_belongs_to_it() {
+    fn broker_metadata_log_and_bootstrap_are_moved_aside() {
         let plan = plan(BROKER, &[with_metadata_log(true, true)]);
 
         let steps: Vec<&str> = plan.directories[0].steps.iter().map(|step| &*step.file).collect();
@@ -232,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_metadata_log_that_migrate_wrote_stays_with_a_controller() {
+    fn controller_keeps_the_log_written_by_migrate() {
         let plan = plan(BROKER_AND_CONTROLLER, &[with_metadata_log(true, false)]);
 
         assert!(plan.is_empty());
@@ -240,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_that_has_run_is_told() {
+    fn controller_log_with_records_warns() {
         let plan = plan(BROKER_AND_CONTROLLER, &[with_metadata_log(true, true)]);
 
         assert!(plan.is_empty());
@@ -248,15 +255,15 @@ mod tests {
     }
 
     #[test]
-    fn a_metadata_log_in_another_log_directory_is_set_aside_even_from_a_controller() {
+    fn controller_log_outside_metadata_dir_is_moved_aside() {
         let plan = plan(BROKER_AND_CONTROLLER, &[with_metadata_log(false, false)]);
 
         assert_eq!(plan.directories[0].steps.len(), 3);
     }
 
     #[test]
-    fn directories_that_stop_kafka_block() {
-        let mut directory = identified("/d");
+    fn foreign_directory_blocks() {
+        let mut directory = formatted_dir("/d");
         directory.other_directories = vec!["lost+found".to_owned()];
 
         assert_eq!(

@@ -1,4 +1,4 @@
-//! The decision: what is done in each directory, and what stands in the way. No file is touched here.
+//! Computes the steps and findings for each log directory. Performs no I/O.
 
 mod committed;
 mod epochs;
@@ -15,37 +15,38 @@ use serde::Serialize;
 use strays::Restorations;
 
 use super::scan::LogDir;
-use super::step::{Change, Step};
-use super::{Expected, Node};
+use super::step::{FileChange, FileStep};
+use super::{BrokerNode, ExpectedState};
 
-/// What one broker's directories need.
+/// The changes that one broker's log directories need.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Plan {
-    /// One for each log directory, in the order of the configuration.
+pub(crate) struct PreparePlan {
+    /// One plan per log directory, in configuration order.
     pub(crate) directories: Vec<DirectoryPlan>,
-    /// Everything odd, the worst first.
+    /// Findings, most severe first.
     pub(crate) findings: Vec<Finding>,
-    /// Whether the broker has run in KRaft mode since an earlier `--apply`, so that `--undo` is no longer possible.
+    /// True if the broker has run in KRaft mode since an earlier `--apply`, so `--undo` is impossible.
     pub(crate) ran_in_kraft_mode: bool,
-    /// True if the broker started in KRaft mode without being prepared, and its strays are being or have been restored.
+    /// True if the broker started in KRaft mode without being prepared, and its strays are being or have been
+    /// restored.
     pub(crate) restores_strays: bool,
 }
 
-/// What one log directory needs.
+/// The changes that one log directory needs.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct DirectoryPlan {
     pub(crate) path: PathBuf,
-    /// Replica directories in it, whatever becomes of them.
+    /// Number of replica directories, including deleted and stray ones.
     pub(crate) replicas: usize,
-    /// In the order in which they are made.
-    pub(crate) steps: Vec<Step>,
+    /// Steps in execution order.
+    pub(crate) steps: Vec<FileStep>,
 }
 
-impl Plan {
-    /// Decides what broker `node` needs so that its directories become what the source says.
-    pub(crate) fn of(expected: &Expected, node: Node, directories: &[LogDir]) -> Plan {
+impl PreparePlan {
+    /// Computes the plan that brings the directories of broker `node` to the `expected` state.
+    pub(crate) fn new(expected: &ExpectedState, node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
         let mut findings = Findings::default();
         let mut plans: Vec<DirectoryPlan> = directories
             .iter()
@@ -65,7 +66,7 @@ impl Plan {
             replicas::check_source(expected, directories, has_metadata_log, &mut findings);
         }
         for (plan, directory) in plans.iter_mut().zip(directories) {
-            refuse_running_broker(directory, &mut findings);
+            check_not_running(directory, &mut findings);
             // While a broker runs, and after it has run in KRaft mode, topics can be newer than the source.
             if !(directory.in_use || has_metadata_log || restores_strays) {
                 committed::check(expected, directory, &mut findings);
@@ -73,9 +74,9 @@ impl Plan {
             plan.steps
                 .extend(replicas::steps(expected, directory, &restorations, &mut findings));
             plan.steps.extend(restorations.steps(directory));
-            // Steps of one kind are made together.
+            // Group steps by kind, so that they are executed in batches.
             plan.steps
-                .sort_by_key(|step| !matches!(step.change, Change::Write { .. }));
+                .sort_by_key(|step| !matches!(step.change, FileChange::Write { .. }));
             plan.steps
                 .extend(leftovers::steps(node, directory, restores_strays, &mut findings));
         }
@@ -88,7 +89,7 @@ impl Plan {
             || directories
                 .iter()
                 .any(|directory| ran_in_kraft_mode(directory, node));
-        Plan {
+        PreparePlan {
             directories: plans,
             findings: findings.sorted(),
             ran_in_kraft_mode,
@@ -96,8 +97,8 @@ impl Plan {
         }
     }
 
-    /// The plan, going on in spite of the blockers that an operator `accepts`, by kind, as far as that is possible.
-    pub(crate) fn accepting(mut self, accepts: impl Fn(&str) -> bool) -> Plan {
+    /// Downgrades blockers to warnings if they can be overridden and `accepts` returns true for their code.
+    pub(crate) fn with_accepted(mut self, accepts: impl Fn(&str) -> bool) -> PreparePlan {
         for finding in &mut self.findings {
             if replicas::ACCEPTABLE.contains(&finding.code) && accepts(finding.code) {
                 finding.severity = Severity::Warning;
@@ -106,24 +107,24 @@ impl Plan {
         self
     }
 
-    /// The plan, with what is odd about the znodes that it depends on.
-    pub(crate) fn with_findings(self, more: impl IntoIterator<Item = Finding>) -> Plan {
+    /// Adds findings, such as those about the znodes that the plan depends on.
+    pub(crate) fn with_findings(self, more: impl IntoIterator<Item = Finding>) -> PreparePlan {
         let mut findings = Findings(self.findings);
         findings.0.extend(more);
-        Plan {
+        PreparePlan {
             findings: findings.sorted(),
             ..self
         }
     }
 
-    /// Whether something stands in the way.
+    /// Returns true if any finding is a blocker.
     pub(crate) fn is_blocked(&self) -> bool {
         self.findings
             .iter()
             .any(|finding| finding.severity == Severity::Blocker)
     }
 
-    /// Whether there is anything to do.
+    /// Returns true if the plan has no steps.
     pub(crate) fn is_empty(&self) -> bool {
         self.directories
             .iter()
@@ -131,13 +132,13 @@ impl Plan {
     }
 }
 
-fn refuse_running_broker(directory: &LogDir, findings: &mut Findings) {
+fn check_not_running(directory: &LogDir, findings: &mut Findings) {
     if directory.in_use {
         findings.blocker(
             &directory.path,
             "broker-running",
-            "a running Kafka has locked the directory",
-            "stop the broker in an orderly way, then run this again",
+            "the directory is locked by a running Kafka process",
+            "shut the broker down cleanly, then run this command again",
         );
     }
 }

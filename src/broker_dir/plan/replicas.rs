@@ -1,6 +1,6 @@
-//! Replicas: each gets its topic's id, and what is there is compared with what the source says.
+//! Writes each replica's topic id and compares the replicas on disk with the source.
 //!
-//! `partition.metadata` is two lines, in this order, without a newline at the end:
+//! `partition.metadata` has two lines, in this order, without a trailing newline:
 //!
 //! ```text
 //! version: 0
@@ -19,16 +19,16 @@ use super::committed::{NOT_IN_SOURCE, TRUNCATED};
 use super::epochs::{self, OUT_OF_DATE};
 use super::strays::Restorations;
 use super::{Findings, leftovers};
-use crate::broker_dir::Expected;
-use crate::broker_dir::expected::{ExpectedTopic, Sync};
-use crate::broker_dir::replica_name::Form;
-use crate::broker_dir::scan::{LogDir, Replica};
-use crate::broker_dir::step::Step;
+use crate::broker_dir::ExpectedState;
+use crate::broker_dir::expected::{ExpectedTopic, ReplicaSync};
+use crate::broker_dir::replica_name::ReplicaKind;
+use crate::broker_dir::scan::{LogDir, ReplicaDir};
+use crate::broker_dir::step::FileStep;
 
-/// A replica is missing although the cluster relies on it.
+/// An in-sync replica is missing.
 const REPLICA_MISSING: &str = "replica-in-sync-missing";
 const ONLY_REPLICA_MISSING: &str = "only-replica-missing";
-/// The kinds of blockers that an operator may accept.
+/// Codes of the blockers that `--accept` can override.
 pub(super) const ACCEPTABLE: [&str; 5] = [
     REPLICA_MISSING,
     ONLY_REPLICA_MISSING,
@@ -37,33 +37,33 @@ pub(super) const ACCEPTABLE: [&str; 5] = [
     NOT_IN_SOURCE,
 ];
 
-/// Fix for a `partition.metadata` with another id than the topic has in the source.
-const OTHER_ID_ACTION: &str = "first make sure that the source was read after the last stop. If the topic served these \
-    messages until then, and its other replicas have the same id in this file, ZooKeeper lost or replaced the id (tools older \
-    than Kafka 2.8 cause that): remove this partition.metadata file on every broker and run this again, which keeps the \
-    messages. Only if the topic was deleted and created again, and these messages are older than that, move the replica's \
-    directory out of the log directory";
+/// Fix for a `partition.metadata` whose topic id differs from the source.
+const OTHER_ID_ACTION: &str = "first check that the source was read after the last shutdown. If the topic served these messages until \
+     then and its other replicas have the same id in this file, ZooKeeper lost or replaced the id (tools \
+     older than Kafka 2.8 do that): remove this partition.metadata file on every broker and run this \
+     command again, which keeps the messages. Move the replica out of the log directory only if the topic \
+     was deleted and recreated, and these messages predate that";
 
-/// Writes the missing ids of one directory's replicas, and sets misleading leader epochs aside.
+/// Returns the steps that write missing topic ids and move misleading leader epoch checkpoints aside.
 pub(super) fn steps(
-    expected: &Expected,
+    expected: &ExpectedState,
     directory: &LogDir,
     restorations: &Restorations<'_>,
     findings: &mut Findings,
-) -> Vec<Step> {
+) -> Vec<FileStep> {
     let mut steps = Vec::new();
     for replica in served(directory) {
         let name = &replica.name;
-        if name.form == Form::Current && restorations.contains(&name.topic, name.partition) {
+        if name.kind == ReplicaKind::Current && restorations.contains(&name.topic, name.partition) {
             continue;
         }
         let path = directory.path.join(&replica.directory);
-        let Some(topic) = topic_of(expected, replica, &path, findings) else {
+        let Some(topic) = find_topic(expected, replica, &path, findings) else {
             continue;
         };
         if needs_id(topic, replica, &path, findings) {
             let file = format!("{}/{PARTITION_METADATA}", replica.directory);
-            steps.push(Step::write(file, None, partition_metadata(topic.id)));
+            steps.push(FileStep::write(file, None, partition_metadata(topic.id)));
         }
         steps.extend(epochs::step(directory, replica));
         steps.extend(leftovers::untrimmed_indexes(directory, replica));
@@ -72,30 +72,30 @@ pub(super) fn steps(
 }
 
 /// Returns the replicas that are neither deleted nor stray.
-fn served(directory: &LogDir) -> impl Iterator<Item = &Replica> {
+fn served(directory: &LogDir) -> impl Iterator<Item = &ReplicaDir> {
     let replicas = directory.replicas.iter();
-    replicas.filter(|replica| matches!(replica.name.form, Form::Current | Form::Future))
+    replicas.filter(|replica| matches!(replica.name.kind, ReplicaKind::Current | ReplicaKind::Future))
 }
 
-/// The topic that the replica is of, if Kafka will see it so; else the replica becomes a stray.
-fn topic_of<'a>(
-    expected: &'a Expected,
-    replica: &Replica,
+/// Returns the replica's topic. Warns and returns `None` if Kafka will treat the replica as a stray.
+fn find_topic<'a>(
+    expected: &'a ExpectedState,
+    replica: &ReplicaDir,
     path: &Path,
     findings: &mut Findings,
 ) -> Option<&'a ExpectedTopic> {
     let name = &replica.name;
     let mut stray = |code, problem: String| {
-        let action = "Kafka will rename the directory to …-stray and not serve it. If this broker served the partition until \
-                      it stopped, the source is wrong or out of date: do not start the broker. Otherwise the directory is \
-                      a leftover; remove it after the migration is verified";
+        let action = "Kafka will rename the directory to …-stray and not serve it. If this broker served the \
+             partition until it stopped, the source is wrong or out of date: do not start the broker. \
+             Otherwise the directory is a leftover; remove it after the migration is verified";
         findings.warning(path, code, problem, action);
         None
     };
     if expected.pending_deletions.contains(&name.topic) {
         return stray(
             "topic-pending-deletion",
-            format!("topic {} was being deleted", name.topic),
+            format!("topic {} was pending deletion", name.topic),
         );
     }
     let Some(topic) = expected.topics.get(&name.topic) else {
@@ -106,7 +106,7 @@ fn topic_of<'a>(
     };
     if !topic.replicas.contains_key(&name.partition) {
         let problem = format!(
-            "this broker is no replica of partition {} in the source",
+            "the source does not assign partition {} to this broker",
             name.partition
         );
         return stray("not-a-replica", problem);
@@ -116,7 +116,7 @@ fn topic_of<'a>(
 
 /// Compares each replica's leader epoch with the source.
 pub(super) fn check_source(
-    expected: &Expected,
+    expected: &ExpectedState,
     directories: &[LogDir],
     has_metadata_log: bool,
     findings: &mut Findings,
@@ -135,8 +135,8 @@ pub(super) fn check_source(
     }
 }
 
-/// Whether the replica has no id yet. One that is there is never changed.
-fn needs_id(topic: &ExpectedTopic, replica: &Replica, path: &Path, findings: &mut Findings) -> bool {
+/// Returns true if the replica has no topic id yet. An existing id is checked but never changed.
+fn needs_id(topic: &ExpectedTopic, replica: &ReplicaDir, path: &Path, findings: &mut Findings) -> bool {
     let Some(content) = &replica.metadata else {
         return true;
     };
@@ -146,14 +146,16 @@ fn needs_id(topic: &ExpectedTopic, replica: &Replica, path: &Path, findings: &mu
             &path,
             "partition-metadata-malformed",
             problem,
-            "Kafka would take the whole log directory for failed: remove the file, then run this again",
+            "Kafka would mark the whole log directory as failed; remove the file, then run this command \
+             again",
         ),
         Ok(id) if id == topic.id => {}
-        Ok(id) if topic.derived => findings.blocker(
+        Ok(id) if topic.is_id_derived => findings.blocker(
             &path,
             "topic-id-without-source",
             format!(
-                "the file says {id}, the source has no id for the topic, so it gets {}",
+                "the file has topic id {id}, but the source has no id for the topic, which will be assigned \
+                 {}",
                 topic.id
             ),
             OTHER_ID_ACTION,
@@ -161,19 +163,19 @@ fn needs_id(topic: &ExpectedTopic, replica: &Replica, path: &Path, findings: &mu
         Ok(id) => findings.blocker(
             &path,
             "topic-id-differs",
-            format!("the file says {id}, the topic is {}", topic.id),
+            format!("the file has topic id {id}, but the source has {}", topic.id),
             OTHER_ID_ACTION,
         ),
     }
     false
 }
 
-/// The file's content for a topic.
+/// Returns the content of `partition.metadata` for a topic.
 pub(super) fn partition_metadata(topic_id: Uuid) -> String {
     format!("version: 0\ntopic_id: {topic_id}")
 }
 
-/// The id in a file's content, or what is wrong with it.
+/// Parses the topic id from `partition.metadata`, or describes why the file is malformed.
 pub(super) fn topic_id(content: &[u8]) -> Result<Uuid, String> {
     let text = std::str::from_utf8(content).map_err(|error| error.to_string())?;
     let mut lines = text.lines();
@@ -184,11 +186,11 @@ pub(super) fn topic_id(content: &[u8]) -> Result<Uuid, String> {
         value
             .filter(|value| value.starts_with(char::is_whitespace))
             .map(str::trim)
-            .ok_or_else(|| format!("the line with {key} is missing"))
+            .ok_or_else(|| format!("missing {key} line"))
     };
     let version = value("version")?;
     if version.parse::<u16>().is_err() {
-        return Err(format!("version {version} is no number"));
+        return Err(format!("version {version} is not a number"));
     }
     let id: Uuid = value("topic_id")?
         .parse()
@@ -199,9 +201,9 @@ pub(super) fn topic_id(content: &[u8]) -> Result<Uuid, String> {
     Ok(id)
 }
 
-/// Compares all directories together with what the broker should hold.
+/// Reports duplicate and missing replicas across all log directories.
 pub(super) fn compare(
-    expected: &Expected,
+    expected: &ExpectedState,
     directories: &[LogDir],
     restorations: &Restorations<'_>,
     findings: &mut Findings,
@@ -210,15 +212,16 @@ pub(super) fn compare(
     for directory in directories {
         for replica in &directory.replicas {
             let key = (replica.name.topic.as_str(), replica.name.partition);
-            if replica.name.form == Form::Current
+            if replica.name.kind == ReplicaKind::Current
                 && let Some(other) = found.insert(key, directory)
             {
                 findings.blocker(
                     &directory.path.join(&replica.directory),
                     "replica-twice",
-                    format!("the replica is in {} too", other.path.display()),
-                    "Kafka does not start with both. Keep the one that the broker served last, which has the newest segment \
-                     files and need not be the larger one; move the other out of its log directory",
+                    format!("the replica also exists in {}", other.path.display()),
+                    "Kafka will not start with both copies. Keep the one that the broker served last (it \
+                     has the newest segment files and may be the smaller one), and move the other out of \
+                     its log directory",
                 );
             }
         }
@@ -226,37 +229,40 @@ pub(super) fn compare(
     for (name, topic) in &expected.topics {
         for (partition, replica) in &topic.replicas {
             if !found.contains_key(&(name.as_str(), *partition)) && !restorations.contains(name, *partition) {
-                missing(&format!("{name}-{partition}"), replica.sync, findings);
+                report_missing(&format!("{name}-{partition}"), replica.sync, findings);
             }
         }
     }
 }
 
-/// A replica that was in sync may lead as soon as its broker is back. Empty, it would make the others empty too.
-fn missing(replica: &str, sync: Sync, findings: &mut Findings) {
+/// Reports a missing replica. An in-sync one could be elected while empty, which would truncate the others.
+fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Findings) {
     let path = Path::new(replica);
     match sync {
-        Sync::Behind => findings.info(
+        ReplicaSync::OutOfSync => findings.info(
             path,
             "replica-missing",
-            "the replica is in none of the log directories; it was not in sync",
+            "the replica is not in any log directory; it was not in sync",
             "the broker will fetch it from the partition's leader",
         ),
-        Sync::Only => findings.blocker(
+        ReplicaSync::Sole => findings.blocker(
             path,
             ONLY_REPLICA_MISSING,
-            "the replica is in none of the log directories, and no other broker has one: the partition would be empty",
-            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica was not moved \
-             away or renamed. Only if it is lost, use --accept only-replica-missing: the partition then starts empty",
+            "the replica is not in any log directory, and no other broker has one, so the partition would \
+             be empty",
+            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica \
+             was not moved or renamed. Use --accept only-replica-missing only if it is lost; the partition \
+             then starts empty",
         ),
-        Sync::Whole => findings.blocker(
+        ReplicaSync::InSync => findings.blocker(
             path,
             REPLICA_MISSING,
-            "the replica is in none of the log directories although it was in sync: elected leader, it would be \
-             empty, and the others would throw their messages away to match it",
-            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica was not moved \
-             away or renamed. Only if it is lost, use --accept replica-in-sync-missing, and do not start this broker \
-             before the partition has another leader, and neither Isr nor Elr names this one (the runbook says how)",
+            "the replica was in sync but is not in any log directory; if it is elected leader while empty, \
+             the other replicas will truncate all their messages",
+            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica \
+             was not moved or renamed. Use --accept replica-in-sync-missing only if it is lost, and do not \
+             start this broker until the partition has another leader and this broker is in neither Isr nor \
+             Elr (see the runbook)",
         ),
     }
 }
@@ -267,23 +273,23 @@ mod tests {
     use kraft_bridge_protocol::LeaderEpoch;
 
     use super::*;
-    use crate::broker_dir::Plan;
+    use crate::broker_dir::PreparePlan;
     use crate::broker_dir::testing::{
-        AUDIT_ID, BROKER, codes, expected, identified, plan, replica, topic, with_replica,
+        AUDIT_ID, BROKER, codes, expected, formatted_dir, plan, replica, topic, with_replica,
     };
 
-    fn plan_for(replica: &str, metadata: Option<&str>) -> Plan {
-        plan(BROKER, &[with_replica(identified("/d"), replica, metadata)])
+    fn plan_for(replica: &str, metadata: Option<&str>) -> PreparePlan {
+        plan(BROKER, &[with_replica(formatted_dir("/d"), replica, metadata)])
     }
 
     #[test]
-    fn a_replica_without_an_id_gets_its_topics() {
+    fn missing_topic_id_is_written() {
         for directory in ["audit-0", "audit-0.0123456789abcdef0123456789abcdef-future"] {
             let plan = plan_for(directory, None);
 
             assert_eq!(
                 plan.directories[0].steps,
-                [Step::write(
+                [FileStep::write(
                     format!("{directory}/partition.metadata"),
                     None,
                     "version: 0\ntopic_id: Yk3vWq1xTLa0hM6tPz8sCg"
@@ -293,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn a_right_id_is_left_alone_with_or_without_a_newline() {
+    fn matching_id_is_kept_with_or_without_newline() {
         for newline in ["", "\n"] {
             let plan = plan_for(
                 "audit-0",
@@ -306,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn another_id_blocks_and_is_not_changed() {
+    fn different_id_blocks_and_is_not_changed() {
         let plan = plan_for("audit-0", Some("version: 0\ntopic_id: AAECAwQFBgcICQoLDA0ODw"));
 
         assert_eq!(codes(&plan, Severity::Blocker), ["topic-id-differs"]);
@@ -314,19 +320,19 @@ mod tests {
     }
 
     #[test]
-    fn an_id_that_the_source_has_lost_blocks_with_another_remedy() {
+    fn id_missing_from_source_blocks_with_its_own_code() {
         let mut expected = expected();
         expected.topics.insert("old".to_owned(), topic(AUDIT_ID, true));
         let metadata = "version: 0\ntopic_id: AAECAwQFBgcICQoLDA0ODw";
-        let directory = with_replica(identified("/d"), "old-0", Some(metadata));
+        let directory = with_replica(formatted_dir("/d"), "old-0", Some(metadata));
 
-        let plan = Plan::of(&expected, BROKER, &[directory]);
+        let plan = PreparePlan::new(&expected, BROKER, &[directory]);
 
         assert_eq!(codes(&plan, Severity::Blocker), ["topic-id-without-source"]);
     }
 
     #[test]
-    fn what_kafka_cannot_read_as_an_id_blocks() {
+    fn malformed_partition_metadata_blocks() {
         for content in [
             "",
             "version: 0",
@@ -347,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_that_kafka_will_not_know_are_named_and_left_alone() {
+    fn unassigned_replicas_warn_and_are_not_changed() {
         for (directory, code) in [
             ("doomed-0", "topic-pending-deletion"),
             ("nobody-0", "topic-unknown"),
@@ -361,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn deleted_replicas_are_normal_and_strays_are_told() {
+    fn deleted_replicas_are_ignored_and_strays_reported() {
         let id = "0123456789abcdef0123456789abcdef";
         let deleted = plan_for(&format!("audit-0.{id}-delete"), None);
         assert!(deleted.is_empty());
@@ -375,14 +381,14 @@ mod tests {
     }
 
     #[test]
-    fn one_replica_in_two_directories_blocks_but_its_future_copy_does_not() {
+    fn duplicate_replica_blocks_but_future_copy_does_not() {
         let future = "audit-0.0123456789abcdef0123456789abcdef-future";
         let with = |second| {
             plan(
                 BROKER,
                 &[
-                    with_replica(identified("/a"), "audit-0", None),
-                    with_replica(identified("/b"), second, None),
+                    with_replica(formatted_dir("/a"), "audit-0", None),
+                    with_replica(formatted_dir("/b"), second, None),
                 ],
             )
         };
@@ -392,51 +398,57 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_replica_matters_as_much_as_the_cluster_trusts_it() {
+    fn missing_replica_severity_depends_on_sync_state() {
         let mut expected = expected();
         let audit = expected.topics.get_mut("audit").unwrap();
-        audit.replicas.insert(PartitionId(1), replica(Sync::Whole));
+        audit
+            .replicas
+            .insert(PartitionId(1), replica(ReplicaSync::InSync));
 
-        let plan = Plan::of(&expected, BROKER, &[identified("/d")]);
+        let plan = PreparePlan::new(&expected, BROKER, &[formatted_dir("/d")]);
         assert_eq!(codes(&plan, Severity::Blocker), ["replica-in-sync-missing"]);
         assert_eq!(codes(&plan, Severity::Info), ["replica-missing"]);
 
-        let plan = plan.accepting(|code| code == REPLICA_MISSING);
+        let plan = plan.with_accepted(|code| code == REPLICA_MISSING);
         assert_eq!(codes(&plan, Severity::Warning), ["replica-in-sync-missing"]);
 
         let audit = expected.topics.get_mut("audit").unwrap();
-        audit.replicas.insert(PartitionId(1), replica(Sync::Only));
-        let plan = Plan::of(&expected, BROKER, &[identified("/d")]);
+        audit.replicas.insert(PartitionId(1), replica(ReplicaSync::Sole));
+        let plan = PreparePlan::new(&expected, BROKER, &[formatted_dir("/d")]);
         assert_eq!(codes(&plan, Severity::Blocker), ["only-replica-missing"]);
-        assert!(!plan.accepting(|code| code == ONLY_REPLICA_MISSING).is_blocked());
+        assert!(
+            !plan
+                .with_accepted(|code| code == ONLY_REPLICA_MISSING)
+                .is_blocked()
+        );
     }
 
-    /// The partition was last led in epoch 4, says the source.
-    fn plan_for_epoch(last_leader_epoch: i32, topic_id: &str) -> Plan {
-        plan(BROKER, &[led_in(last_leader_epoch, topic_id)])
+    /// Returns the plan for a replica with this leader epoch. The source has epoch 4.
+    fn plan_for_epoch(last_leader_epoch: i32, topic_id: &str) -> PreparePlan {
+        plan(BROKER, &[dir_with_epoch(last_leader_epoch, topic_id)])
     }
 
-    fn led_in(epoch: i32, topic_id: &str) -> LogDir {
+    fn dir_with_epoch(epoch: i32, topic_id: &str) -> LogDir {
         let metadata = format!("version: 0\ntopic_id: {topic_id}");
-        let mut directory = with_replica(identified("/d"), "audit-0", Some(&metadata));
+        let mut directory = with_replica(formatted_dir("/d"), "audit-0", Some(&metadata));
         directory.replicas[0].last_leader_epoch = Some(LeaderEpoch(epoch));
         directory
     }
 
     #[test]
-    fn a_replica_that_had_a_later_leader_shows_that_the_source_is_out_of_date() {
+    fn later_leader_epoch_blocks_as_stale_source() {
         assert!(!plan_for_epoch(4, AUDIT_ID).is_blocked());
 
         let plan = plan_for_epoch(5, AUDIT_ID);
         assert_eq!(codes(&plan, Severity::Blocker), ["source-out-of-date"]);
-        assert!(!plan.accepting(|code| code == OUT_OF_DATE).is_blocked());
+        assert!(!plan.with_accepted(|code| code == OUT_OF_DATE).is_blocked());
     }
 
     #[test]
-    fn a_broker_that_runs_may_have_had_another_leader_since_the_source_was_read() {
+    fn leader_epoch_is_not_checked_while_broker_runs() {
         let running = LogDir {
             in_use: true,
-            ..led_in(5, AUDIT_ID)
+            ..dir_with_epoch(5, AUDIT_ID)
         };
         assert_eq!(
             codes(&plan(BROKER, &[running]), Severity::Blocker),
@@ -445,10 +457,10 @@ mod tests {
     }
 
     #[test]
-    fn the_leaders_of_another_topic_of_that_name_say_nothing_of_the_source() {
+    fn leader_epoch_is_not_checked_for_another_topic_id() {
         let plan = plan_for_epoch(5, "AAECAwQFBgcICQoLDA0ODw");
 
         assert_eq!(codes(&plan, Severity::Blocker), ["topic-id-differs"]);
-        assert!(plan.accepting(|_| true).is_blocked());
+        assert!(plan.with_accepted(|_| true).is_blocked());
     }
 }

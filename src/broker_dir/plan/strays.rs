@@ -1,12 +1,15 @@
-//! Restores replicas that Kafka renamed to `-stray` because the broker started in KRaft mode without being prepared.
+//! Restores replicas that Kafka renamed to `-stray` because the broker started in KRaft mode without being
+//! prepared.
 //!
 //! ```text
 //! orders-3               empty, created by Kafka   ─▶  orders-3.<id>-delete   Kafka deletes it
 //! orders-3.<id>-stray    all messages, no topic id ─▶  orders-3               with the topic id
 //! ```
 //!
-//! The second rename is the last step, so an interrupted run finds the same stray again. The new cluster's leader epochs
-//! are higher than the stray's, so its log is a valid prefix. Kafka has overwritten its high watermark with 0; that
+//! The second rename is the last step, so an interrupted run finds the same stray again. The new cluster's
+//! leader epochs
+//! are higher than the stray's, so its log is a valid prefix. Kafka has overwritten its high watermark with
+//! 0; that
 //! matters only without leader epochs, where a follower truncates to it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,28 +20,28 @@ use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METAD
 
 use super::replicas::{partition_metadata, topic_id};
 use super::{Findings, epochs, leftovers};
-use crate::broker_dir::expected::{ExpectedTopic, Sync};
-use crate::broker_dir::replica_name::{Form, NAME_BYTES_MAX};
-use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir, Replica};
-use crate::broker_dir::step::{Change, Step};
-use crate::broker_dir::{ASIDE_PREFIX, Expected};
+use crate::broker_dir::expected::{ExpectedTopic, ReplicaSync};
+use crate::broker_dir::replica_name::{NAME_BYTES_MAX, ReplicaKind};
+use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir};
+use crate::broker_dir::step::{FileChange, FileStep};
+use crate::broker_dir::{ASIDE_PREFIX, ExpectedState};
 
 /// A topic's name and a partition.
 type TopicPartition<'a> = (&'a str, PartitionId);
 
 /// A replica directory and the log directory that contains it.
 #[derive(Clone, Copy)]
-struct Located<'a> {
+struct LocatedReplica<'a> {
     log_dir: &'a LogDir,
-    replica: &'a Replica,
+    replica: &'a ReplicaDir,
 }
 
 /// A stray that becomes the replica again.
 struct Restoration<'a> {
     topic: &'a ExpectedTopic,
-    stray: Located<'a>,
+    stray: LocatedReplica<'a>,
     /// The empty replica that it replaces; `None` if there is none.
-    empty: Option<Located<'a>>,
+    empty: Option<LocatedReplica<'a>>,
 }
 
 /// The strays of one broker that are restored.
@@ -47,16 +50,17 @@ pub(super) struct Restorations<'a>(BTreeMap<TopicPartition<'a>, Restoration<'a>>
 impl<'a> Restorations<'a> {
     /// Decides which strays are restored, and reports them and the others.
     pub(super) fn new(
-        expected: &'a Expected,
+        expected: &'a ExpectedState,
         directories: &'a [LogDir],
         findings: &mut Findings,
     ) -> Restorations<'a> {
-        let current: BTreeMap<TopicPartition<'_>, Located<'_>> = located(directories, Form::Current)
-            .map(|at| ((at.replica.name.topic.as_str(), at.replica.name.partition), at))
-            .collect();
+        let current: BTreeMap<TopicPartition<'_>, LocatedReplica<'_>> =
+            located(directories, ReplicaKind::Current)
+                .map(|at| ((at.replica.name.topic.as_str(), at.replica.name.partition), at))
+                .collect();
         let ran = directories.iter().any(has_run_in_kraft_mode);
-        let mut candidates: BTreeMap<TopicPartition<'_>, Vec<Located<'_>>> = BTreeMap::new();
-        for stray in located(directories, Form::Stray) {
+        let mut candidates: BTreeMap<TopicPartition<'_>, Vec<LocatedReplica<'_>>> = BTreeMap::new();
+        for stray in located(directories, ReplicaKind::Stray) {
             let partition = partition_of(expected, stray.replica)
                 .filter(|key| is_same_topic(&expected.topics[key.0], stray, current.get(key), ran));
             match partition {
@@ -64,8 +68,8 @@ impl<'a> Restorations<'a> {
                 None => findings.info(
                     &stray.path(),
                     "stray-left-over",
-                    "an earlier start in KRaft mode did not know this replica and moved it aside",
-                    "stays as it is; Kafka does not serve it",
+                    "an earlier start in KRaft mode did not recognize this replica and renamed it",
+                    "no action needed; Kafka does not serve it",
                 ),
             }
         }
@@ -93,16 +97,16 @@ impl<'a> Restorations<'a> {
     }
 
     /// Returns the steps in one log directory.
-    pub(super) fn steps(&self, directory: &LogDir) -> Vec<Step> {
-        let is_here = |at: &Located<'_>| at.log_dir.path == directory.path;
+    pub(super) fn steps(&self, directory: &LogDir) -> Vec<FileStep> {
+        let is_here = |at: &LocatedReplica<'_>| at.log_dir.path == directory.path;
         let mut steps = Vec::new();
         let mut high_watermarks = BTreeMap::new();
         for (&(name, partition), restoration) in &self.0 {
             let stray = restoration.stray.replica;
             if let Some(empty) = restoration.empty.filter(is_here) {
-                steps.push(Step {
+                steps.push(FileStep {
                     file: empty.replica.directory.clone(),
-                    change: Change::Discard {
+                    change: FileChange::Discard {
                         to: deleted_name(&stray.directory),
                     },
                 });
@@ -112,16 +116,20 @@ impl<'a> Restorations<'a> {
             }
             if stray.metadata.is_none() {
                 let file = format!("{}/{PARTITION_METADATA}", stray.directory);
-                steps.push(Step::write(file, None, partition_metadata(restoration.topic.id)));
+                steps.push(FileStep::write(
+                    file,
+                    None,
+                    partition_metadata(restoration.topic.id),
+                ));
             }
             steps.extend(epochs::step(directory, stray));
             steps.extend(leftovers::untrimmed_indexes(directory, stray));
             if stray.segments.ends_in_old_format() {
                 high_watermarks.insert(format!("{name} {partition}"), restoration.stray.end_offset());
             }
-            steps.push(Step {
+            steps.push(FileStep {
                 file: stray.directory.clone(),
-                change: Change::Restore {
+                change: FileChange::Restore {
                     to: format!("{name}-{partition}"),
                     end_offset: restoration.stray.end_offset().0,
                 },
@@ -133,35 +141,37 @@ impl<'a> Restorations<'a> {
 }
 
 impl Restoration<'_> {
-    /// Reports the restoration. The new cluster counted the empty replicas as in sync, so any of them may be elected.
+    /// Reports the restoration. The new cluster counted the empty replicas as in sync, so any of them may be
+    /// elected.
     fn report(&self, (name, partition): TopicPartition<'_>, findings: &mut Findings) {
         let path = self.stray.path();
         epochs::check_source(self.topic, self.stray.replica, &path, false, findings);
         let problem = format!(
-            "the broker started in KRaft mode without prepare-broker, and Kafka moved {name}-{partition} aside with log \
-             end offset {}",
+            "the broker started in KRaft mode without prepare-broker, and Kafka moved {name}-{partition} \
+             aside with log end offset {}",
             self.stray.end_offset()
         );
-        let was = match self.topic.replicas[&partition].sync {
-            Sync::Only => {
+        let sync_state = match self.topic.replicas[&partition].sync {
+            ReplicaSync::Sole => {
                 let action = "--apply restores it, with the broker stopped";
                 return findings.warning(&path, "stray-restored", problem, action);
             }
-            Sync::Whole => "was in sync",
-            Sync::Behind => "was NOT in sync",
+            ReplicaSync::InSync => "was in sync",
+            ReplicaSync::OutOfSync => "was NOT in sync",
         };
         findings.warning(
             &path,
             "stray-restored",
-            format!("{problem}; this replica {was} when the old cluster stopped"),
-            "--apply restores it. Before any broker starts, run prepare-broker with --check-offsets on each: the new cluster may \
-             elect a shorter replica, and the others would truncate to match it. Without the files of record-offsets, compare the \
-             log end offsets by hand, and replace each shorter replica with a copy of one that was in sync",
+            format!("{problem}; this replica {sync_state} when the old cluster stopped"),
+            "--apply restores it. Before any broker starts, run prepare-broker with --check-offsets on \
+             each: the new cluster may elect a shorter replica, and the others would truncate to match it. \
+             Without the files from record-offsets, compare the log end offsets by hand, and replace each \
+             shorter replica with a copy of one that was in sync",
         );
     }
 }
 
-impl Located<'_> {
+impl LocatedReplica<'_> {
     fn path(&self) -> PathBuf {
         self.log_dir.path.join(&self.replica.directory)
     }
@@ -173,8 +183,8 @@ impl Located<'_> {
     /// Returns true if an earlier `--apply` wrote the replica's topic id.
     fn was_prepared(&self) -> bool {
         let file = format!("{}/{PARTITION_METADATA}", self.replica.directory);
-        let journaled = self.log_dir.journal.as_ref();
-        journaled.is_some_and(|journaled| journaled.journal.changes.contains_key(&file))
+        let state = self.log_dir.journal.as_ref();
+        state.is_some_and(|state| state.journal.changes.contains_key(&file))
     }
 }
 
@@ -186,20 +196,21 @@ fn has_run_in_kraft_mode(directory: &LogDir) -> bool {
         || directory.is_restoring()
 }
 
-fn located(directories: &[LogDir], form: Form) -> impl Iterator<Item = Located<'_>> {
+fn located(directories: &[LogDir], form: ReplicaKind) -> impl Iterator<Item = LocatedReplica<'_>> {
     directories
         .iter()
         .flat_map(|log_dir| {
             log_dir
                 .replicas
                 .iter()
-                .map(move |replica| Located { log_dir, replica })
+                .map(move |replica| LocatedReplica { log_dir, replica })
         })
-        .filter(move |at| at.replica.name.form == form)
+        .filter(move |at| at.replica.name.kind == form)
 }
 
-/// Returns the partition of this broker that a stray is named after. Kafka shortens a topic name that does not fit.
-fn partition_of<'a>(expected: &'a Expected, stray: &Replica) -> Option<TopicPartition<'a>> {
+/// Returns the partition of this broker that a stray is named after. Kafka shortens a topic name that does
+/// not fit.
+fn partition_of<'a>(expected: &'a ExpectedState, stray: &ReplicaDir) -> Option<TopicPartition<'a>> {
     let (prefix, partition) = (&stray.name.topic, stray.name.partition);
     let may_be_shortened = stray.directory.len() == NAME_BYTES_MAX;
     let mut topics = expected
@@ -211,17 +222,19 @@ fn partition_of<'a>(expected: &'a Expected, stray: &Replica) -> Option<TopicPart
     topics.next().is_none().then_some((name, partition))
 }
 
-/// Returns true if the stray and the `current` replica belong to the migrated topic, not to another one of its name.
+/// Returns true if the stray and the `current` replica belong to the migrated topic, not to another one of
+/// its name.
 ///
 /// `ran` is true if the directories show that the broker has run in KRaft mode.
 fn is_same_topic(
     topic: &ExpectedTopic,
-    stray: Located<'_>,
-    current: Option<&Located<'_>>,
+    stray: LocatedReplica<'_>,
+    current: Option<&LocatedReplica<'_>>,
     ran: bool,
 ) -> bool {
-    let has_id = |at: &Located<'_>| Some(topic_id(at.replica.metadata.as_ref()?) == Ok(topic.id));
-    // A replica that was prepared existed in ZooKeeper mode, so a stray beside it is older than the migration.
+    let has_id = |at: &LocatedReplica<'_>| Some(topic_id(at.replica.metadata.as_ref()?) == Ok(topic.id));
+    // A replica that was prepared existed in ZooKeeper mode, so a stray beside it is older than the
+    // migration.
     let is_created_by_kraft = match current {
         Some(current) => has_id(current).unwrap_or(ran) && !current.was_prepared(),
         None => ran,
@@ -229,13 +242,14 @@ fn is_same_topic(
     is_created_by_kraft && has_id(&stray) != Some(false) && stray.replica.segments.end_offset.is_some()
 }
 
-/// Returns the stray of one partition that can be restored, and adds a warning for each with records that cannot.
+/// Returns the stray of one partition that can be restored, and adds a warning for each with records that
+/// cannot.
 fn choose<'a>(
-    strays: &[Located<'a>],
-    current: Option<Located<'_>>,
+    strays: &[LocatedReplica<'a>],
+    current: Option<LocatedReplica<'_>>,
     findings: &mut Findings,
-) -> Option<Located<'a>> {
-    let written: Vec<&Located<'a>> = strays
+) -> Option<LocatedReplica<'a>> {
+    let written: Vec<&LocatedReplica<'a>> = strays
         .iter()
         .filter(|stray| stray.replica.segments.was_written)
         .collect();
@@ -245,16 +259,16 @@ fn choose<'a>(
                 "the new replica has records, up to offset {}",
                 current.end_offset()
             ),
-            "keep this directory: unless the new replica fetched these messages from another broker, it is their only copy. \
-             To give up the new records instead, stop all brokers, move the partition's new directory out of the log \
-             directory on each, and run this again",
+            "keep this directory: unless the new replica fetched these messages from another broker, it is \
+             their only copy. To discard the new records instead, stop all brokers, move the partition's \
+             new directory out of the log directory on each, and run this command again",
         ),
         (_, []) => return strays.first().copied(),
         (_, [only]) => return Some(**only),
         _ => (
             "the partition has several stray directories with records".to_owned(),
-            "keep the one that the broker served last (the newest segment files), move the others out of the log \
-             directories, and run this again before any broker starts",
+            "keep the one that the broker served last (the newest segment files), move the others out of \
+             the log directories, and run this command again before any broker starts",
         ),
     };
     for stray in written {
@@ -279,7 +293,7 @@ fn deleted_name(stray: &str) -> String {
 /// Returns the step that sets these high watermarks, keyed by `topic partition`, unless they are set already.
 ///
 /// The file has its version, the number of entries, and then one `topic partition offset` per line.
-fn raise_high_watermarks(directory: &LogDir, raised: &BTreeMap<String, Offset>) -> Option<Step> {
+fn raise_high_watermarks(directory: &LogDir, raised: &BTreeMap<String, Offset>) -> Option<FileStep> {
     let before = directory.high_watermarks.as_deref();
     let text = String::from_utf8_lossy(before.unwrap_or_default());
     let old: BTreeSet<String> = text.lines().skip(2).map(|entry| format!("{entry}\n")).collect();
@@ -297,6 +311,6 @@ fn raise_high_watermarks(directory: &LogDir, raised: &BTreeMap<String, Offset>) 
             new.len(),
             new.iter().map(String::as_str).collect::<String>()
         );
-        Step::write(HIGH_WATERMARKS, before, content)
+        FileStep::write(HIGH_WATERMARKS, before, content)
     })
 }

@@ -1,4 +1,4 @@
-//! Leader epoch checkpoints beside old message formats.
+//! Leader epoch checkpoints of replicas in old message formats.
 
 use super::*;
 
@@ -34,7 +34,7 @@ fn outdated_source_is_detected_after_the_checkpoint_is_set_aside() {
 }
 
 #[test]
-fn checkpoint_of_the_longest_topic_name_is_set_aside_and_restored() {
+fn checkpoint_round_trips_with_longest_topic_name() {
     let mut broker = Broker::empty();
     let name = "t".repeat(249);
     let topic = broker.expected.topics["audit"].clone();

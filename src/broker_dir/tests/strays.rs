@@ -7,8 +7,9 @@ const OTHER_ID: &str = "AAECAwQFBgcICQoLDA0ODw";
 const CLEAN_SHUTDOWN: &str = r#"{"version":0,"brokerEpoch":9}"#;
 
 impl Broker {
-    /// Returns a broker with a v1 stray in `a`, whose new replica is in `b`, and a replica with a KRaft leader epoch.
-    fn unprepared() -> Broker {
+    /// Returns a broker with a v1 stray in `a`, whose new replica is in `b`, and a replica with a KRaft
+    /// leader epoch.
+    fn started_unprepared() -> Broker {
         let broker = Broker::empty();
         for (directory, id) in [("a", OTHER_ID), ("b", "EREREREREREREREREREREQ")] {
             broker.write(
@@ -57,7 +58,7 @@ impl Broker {
 
 #[test]
 fn stray_replaces_the_empty_replica() {
-    let broker = Broker::unprepared();
+    let broker = Broker::started_unprepared();
     let messages = broker.read(&format!("{STRAY}/00000000000000000000.log"));
     assert!(!broker.plan().is_blocked());
     assert_eq!(codes(&broker.plan(), Severity::Warning), ["stray-restored"]);
@@ -84,7 +85,7 @@ fn stray_replaces_the_empty_replica() {
     }
     assert!(broker.plan().is_empty() && !broker.plan().is_blocked());
     assert!(matches!(
-        Undo::of(BROKER, &broker.scan()),
+        UndoPlan::new(BROKER, &broker.scan()),
         Err(UndoError::RanInKraftMode { .. })
     ));
 }
@@ -110,17 +111,17 @@ fn preallocated_indexes_are_set_aside_after_a_clean_shutdown() {
 }
 
 #[test]
-fn restoration_killed_at_any_step_is_completed() {
-    let whole = Broker::unprepared();
-    whole.apply(&mut Disk).unwrap();
+fn interrupted_restoration_is_completed() {
+    let complete = Broker::started_unprepared();
+    complete.apply(&mut Disk).unwrap();
     for operations in 0.. {
-        let broker = Broker::unprepared();
-        let killed = broker.apply(&mut KilledAfter(operations)).is_err();
+        let broker = Broker::started_unprepared();
+        let killed = broker.apply(&mut CrashingDisk(operations)).is_err();
 
         assert!(!broker.plan().is_blocked(), "after {operations} operations");
         broker.apply(&mut Disk).unwrap();
 
-        assert_eq!(broker.tree(), whole.tree(), "after {operations} operations");
+        assert_eq!(broker.tree(), complete.tree(), "after {operations} operations");
         if !killed {
             return;
         }
@@ -129,8 +130,8 @@ fn restoration_killed_at_any_step_is_completed() {
 
 #[test]
 fn stray_stays_if_restoring_could_lose_or_revive_messages() {
-    type Situation = fn(&mut Broker);
-    let situations: [(Situation, &str); 6] = [
+    type Setup = fn(&mut Broker);
+    let cases: [(Setup, &str); 6] = [
         (|broker| broker.write_log("b/audit-0", 2, 6), "stray-not-restored"),
         (
             |broker| broker.write("b/audit-0/00000000000000000007.log", ""),
@@ -144,9 +145,9 @@ fn stray_stays_if_restoring_could_lose_or_revive_messages() {
         (|broker| broker.write_id("b/audit-0", OTHER_ID), "stray-left-over"),
         (|broker| broker.expected.topics.clear(), "stray-left-over"),
     ];
-    for (index, (situation, code)) in situations.into_iter().enumerate() {
-        let mut broker = Broker::unprepared();
-        situation(&mut broker);
+    for (index, (setup, code)) in cases.into_iter().enumerate() {
+        let mut broker = Broker::started_unprepared();
+        setup(&mut broker);
         let findings = broker.plan().findings;
 
         broker.apply(&mut Disk).unwrap();
@@ -157,7 +158,7 @@ fn stray_stays_if_restoring_could_lose_or_revive_messages() {
 }
 
 #[test]
-fn stray_beside_a_replica_of_zookeeper_mode_stays() {
+fn stray_next_to_a_zookeeper_mode_replica_stays() {
     let broker = Broker::empty();
     broker.write_log(STRAY, 2, 4);
     broker.write("a/audit-0/00000000000000000000.log", "");
@@ -170,7 +171,7 @@ fn stray_beside_a_replica_of_zookeeper_mode_stays() {
 
 #[test]
 fn stray_with_a_later_epoch_than_the_source_blocks() {
-    let broker = Broker::unprepared();
+    let broker = Broker::started_unprepared();
     broker.write_log(STRAY, 2, 5);
 
     assert_eq!(codes(&broker.plan(), Severity::Blocker), ["source-out-of-date"]);
@@ -178,11 +179,11 @@ fn stray_with_a_later_epoch_than_the_source_blocks() {
 
 #[test]
 fn source_is_checked_again_after_the_broker_has_run() {
-    let broker = Broker::unprepared();
+    let broker = Broker::started_unprepared();
     broker.apply(&mut Disk).unwrap();
     for directory in ["a", "b"] {
-        let mark = CLEAN_SHUTDOWN.replace('9', "20");
-        broker.write(&format!("{directory}/.kafka_cleanshutdown"), mark);
+        let marker = CLEAN_SHUTDOWN.replace('9', "20");
+        broker.write(&format!("{directory}/.kafka_cleanshutdown"), marker);
     }
 
     assert_eq!(codes(&broker.plan(), Severity::Blocker), ["source-out-of-date"]);
@@ -190,7 +191,7 @@ fn source_is_checked_again_after_the_broker_has_run() {
 
 #[test]
 fn stray_with_a_shortened_topic_name_is_restored() {
-    let mut broker = Broker::unprepared();
+    let mut broker = Broker::started_unprepared();
     let name = "t".repeat(249);
     let topic = broker.expected.topics["audit"].clone();
     broker.expected.topics.insert(name.clone(), topic);

@@ -1,13 +1,13 @@
 //! The codes of all blockers of `preflight`, `migrate` and `prepare-broker`, and how each can be accepted.
 
-/// Form in which `--accept` takes a blocker.
+/// How `--accept` can override a blocker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Policy {
     /// By its code.
     Anywhere,
-    /// For one znode at a time, because whatever the znode contains is not migrated.
+    /// For one znode at a time, because the znode's content is then not migrated.
     PerZnode,
-    /// Not at all, for this reason.
+    /// Never, for the given reason.
     Never(&'static str),
 }
 

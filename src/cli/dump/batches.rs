@@ -1,4 +1,4 @@
-//! Segments and checkpoints: a line per batch, then one per record.
+//! Dumps segments and snapshots: one line per batch, then one per record.
 
 use std::fmt;
 use std::path::Path;
@@ -7,33 +7,33 @@ use anyhow::Context;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
-use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, Place};
+use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, RecordLocation};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::Lines;
-use super::records::Shown;
+use super::LineWriter;
+use super::records::RedactedRecord;
 
-pub(super) fn dump_segment(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
+pub(super) fn dump_segment(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let mut printer = Printer::new(path, lines);
-    BatchFile::open(path)?.for_each(|place, entry| printer.entry(place, entry))
+    BatchFile::open(path)?.for_each(|location, entry| printer.entry(location, entry))
 }
 
-/// As a segment; a checkpoint without header or footer is damaged.
-pub(super) fn dump_checkpoint(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
+/// Like [`dump_segment`], but fails if the header or footer is missing.
+pub(super) fn dump_snapshot(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let mut printer = Printer::new(path, lines);
-    BatchFile::open(path)?.for_each_of_checkpoint(|place, entry| printer.entry(place, entry))
+    BatchFile::open(path)?.for_each_in_snapshot(|location, entry| printer.entry(location, entry))
 }
 
 pub(super) struct Printer<'a> {
     path: &'a Path,
-    lines: &'a mut Lines,
-    /// Where the batch begins whose line came last.
+    lines: &'a mut LineWriter,
+    /// File position of the last printed batch.
     batch: Option<u64>,
 }
 
 impl<'a> Printer<'a> {
-    pub(super) fn new(path: &'a Path, lines: &'a mut Lines) -> Printer<'a> {
+    pub(super) fn new(path: &'a Path, lines: &'a mut LineWriter) -> Printer<'a> {
         Printer {
             path,
             lines,
@@ -41,32 +41,32 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Shows what was printed until now.
+    /// Flushes the printed lines.
     pub(super) fn flush(&mut self) -> anyhow::Result<()> {
         Ok(self.lines.flush()?)
     }
 
-    pub(super) fn entry(&mut self, place: Place, entry: Entry<'_>) -> anyhow::Result<()> {
-        if self.batch != Some(place.position) {
-            self.batch = Some(place.position);
-            self.lines.line(&BatchLine::new(&place))?;
+    pub(super) fn entry(&mut self, location: RecordLocation, entry: Entry<'_>) -> anyhow::Result<()> {
+        if self.batch != Some(location.position) {
+            self.batch = Some(location.position);
+            self.lines.line(&BatchLine::new(&location))?;
         }
         match entry {
-            Entry::Control(record) => self.control_record(place, &record),
-            Entry::Data(bytes) => self.data_record(place, bytes),
+            Entry::Control(record) => self.control_record(location, &record),
+            Entry::Data(bytes) => self.data_record(location, bytes),
         }
     }
 
-    fn control_record(&mut self, place: Place, record: &ControlRecord) -> anyhow::Result<()> {
-        // One key, the record's name.
+    fn control_record(&mut self, location: RecordLocation, record: &ControlRecord) -> anyhow::Result<()> {
+        // The object has one key: the record's name.
         let Value::Object(named) = serde_json::to_value(record)? else {
-            unreachable!("an enumeration's variant is an object");
+            unreachable!("an enum variant serializes as an object");
         };
         for (name, data) in &named {
             self.lines.line(&RecordLine {
                 kind: "control",
-                offset: place.offset,
-                epoch: place.epoch,
+                offset: location.offset,
+                epoch: location.epoch,
                 name,
                 version: 0,
                 data,
@@ -75,16 +75,16 @@ impl<'a> Printer<'a> {
         Ok(())
     }
 
-    fn data_record(&mut self, place: Place, bytes: &[u8]) -> anyhow::Result<()> {
+    fn data_record(&mut self, location: RecordLocation, bytes: &[u8]) -> anyhow::Result<()> {
         let (record, version) = MetadataRecord::decode(bytes)
-            .with_context(|| format!("{}, offset {}", self.path.display(), place.offset))?;
+            .with_context(|| format!("{}, offset {}", self.path.display(), location.offset))?;
         self.lines.line(&RecordLine {
             kind: "record",
-            offset: place.offset,
-            epoch: place.epoch,
+            offset: location.offset,
+            epoch: location.epoch,
             name: record.name(),
             version,
-            data: &Shown(&record),
+            data: &RedactedRecord(&record),
         })?;
         Ok(())
     }
@@ -105,15 +105,15 @@ struct BatchLine {
 }
 
 impl BatchLine {
-    fn new(place: &Place) -> BatchLine {
-        let batch = &place.batch;
+    fn new(location: &RecordLocation) -> BatchLine {
+        let batch = &location.batch;
         let base_offset = batch.header.base_offset;
         BatchLine {
-            position: place.position,
+            position: location.position,
             length: batch.length,
             base_offset,
             last_offset: Offset(base_offset.0 + i64::from(batch.count) - 1),
-            epoch: place.epoch,
+            epoch: location.epoch,
             timestamp: batch.header.timestamp,
             control: batch.header.control,
             count: batch.count,
@@ -127,7 +127,8 @@ impl fmt::Display for BatchLine {
         let kind = if self.control { "control" } else { "data" };
         write!(
             f,
-            "batch at byte {}: {} bytes, offsets {} to {}, epoch {}, timestamp {}, {} {kind} record{}, crc {}",
+            "batch at byte {}: {} bytes, offsets {} to {}, epoch {}, timestamp {}, {} {kind} record{}, crc \
+             {}",
             self.position,
             self.length,
             self.base_offset,

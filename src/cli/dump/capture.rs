@@ -1,29 +1,33 @@
-//! A capture file: a line per znode, and the summary at its end.
+//! Dumps a capture file: one line per znode, then the summary.
 
 use std::fmt;
 use std::path::Path;
 
-use kraft_bridge_migration::capture::{Capture, CaptureFile, Summary};
+use kraft_bridge_migration::capture::{Capture, CaptureFile, CaptureSummary};
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 use serde::Serialize;
 
-use super::Lines;
+use super::LineWriter;
 use super::payload::{Payload, ZnodeLine};
 use crate::cli::capture::SummaryText;
 use crate::cli::source::passphrase;
 
-pub(super) fn dump(path: &Path, passphrase_file: Option<&Path>, lines: &mut Lines) -> anyhow::Result<()> {
+pub(super) fn dump(
+    path: &Path,
+    passphrase_file: Option<&Path>,
+    lines: &mut LineWriter,
+) -> anyhow::Result<()> {
     let passphrase = passphrase_file.map(passphrase).transpose()?;
     let mut capture = CaptureFile::open(path, passphrase.as_deref())?;
     let summary = capture.read(&mut Printer(lines))?;
     lines.line(&SummaryLine {
-        lacks_secrets: capture.lacks_secrets(),
+        lacks_secrets: capture.is_redacted(),
         summary,
     })?;
     Ok(())
 }
 
-struct Printer<'a>(&'a mut Lines);
+struct Printer<'a>(&'a mut LineWriter);
 
 impl Printer<'_> {
     fn line(&mut self, line: &(impl Serialize + fmt::Display)) -> Result<(), SinkError> {
@@ -41,27 +45,27 @@ impl ZnodeSink for Printer<'_> {
         })
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.line(&Change::Gone { path })
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.line(&StatusLine::Gone { path })
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        self.line(&Change::Unreadable { path, reason })
+        self.line(&StatusLine::Unreadable { path, reason })
     }
 }
 
 #[derive(Serialize)]
 #[serde(tag = "kind", rename_all = "camelCase")]
-enum Change<'a> {
+enum StatusLine<'a> {
     Gone { path: &'a str },
     Unreadable { path: &'a str, reason: &'a str },
 }
 
-impl fmt::Display for Change<'_> {
+impl fmt::Display for StatusLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Change::Gone { path } => write!(f, "{path} gone, with all below it"),
-            Change::Unreadable { path, reason } => write!(f, "{path} unreadable: {reason}"),
+            StatusLine::Gone { path } => write!(f, "{path} deleted, with its children"),
+            StatusLine::Unreadable { path, reason } => write!(f, "{path} unreadable: {reason}"),
         }
     }
 }
@@ -71,14 +75,14 @@ impl fmt::Display for Change<'_> {
 struct SummaryLine {
     lacks_secrets: bool,
     #[serde(flatten)]
-    summary: Summary,
+    summary: CaptureSummary,
 }
 
 impl fmt::Display for SummaryLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         SummaryText(&self.summary).fmt(f)?;
         if self.lacks_secrets {
-            f.write_str("; secrets were left out")?;
+            f.write_str("; secrets were redacted")?;
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! `quorum-state` and `meta.properties`: one line.
+//! Dumps `quorum-state` and `meta.properties` as one line each.
 
 use std::path::Path;
 use std::{fmt, fs};
@@ -6,18 +6,18 @@ use std::{fmt, fs};
 use anyhow::Context;
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
-use kraft_bridge_raft::storage::quorum_state::{Form, QuorumState};
+use kraft_bridge_raft::storage::quorum_state::{QuorumState, QuorumStateFormat};
 use serde::Serialize;
 
-use super::Lines;
+use super::LineWriter;
 
-pub(super) fn dump_quorum_state(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
+pub(super) fn dump_quorum_state(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let name = || path.display().to_string();
     let content = fs::read_to_string(path).with_context(name)?;
     let state = QuorumState::decode(&content).with_context(name)?;
     let (version, current_voters, voted_directory_id) = match state.form {
-        Form::StaticVoters(voters) => (0, Some(voters), None),
-        Form::DynamicVoters { voted_directory } => (1, None, Some(voted_directory)),
+        QuorumStateFormat::StaticVoters(voters) => (0, Some(voters), None),
+        QuorumStateFormat::DynamicVoters { voted_directory } => (1, None, Some(voted_directory)),
     };
     lines.line(&QuorumStateLine {
         data_version: version,
@@ -30,7 +30,7 @@ pub(super) fn dump_quorum_state(path: &Path, lines: &mut Lines) -> anyhow::Resul
     Ok(())
 }
 
-pub(super) fn dump_meta_properties(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
+pub(super) fn dump_meta_properties(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let name = || path.display().to_string();
     let content = fs::read(path).with_context(name)?;
     let identity = MetaProperties::decode(&content).with_context(name)?;

@@ -1,4 +1,4 @@
-//! Which kind of file it is: by what it begins with if that is unmistakable, else by its name, else by a look inside.
+//! Detects the type of a file by its magic bytes, then by its name, then by its content.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -7,25 +7,25 @@ use std::path::Path;
 use anyhow::Context;
 use kraft_bridge_raft::storage::file_names;
 
-/// Bytes from which a kind can be told: the first batch of a checkpoint, which may list voters, fits.
+/// Bytes read for detection: enough for a snapshot's first batch, which may list voters.
 const START_BYTES: u64 = 16 * 1024;
-/// Where a batch has its magic.
+/// Position of the magic byte in a batch.
 const BATCH_MAGIC_AT: usize = 16;
-/// Most names that an error lists.
+/// Maximum number of file names listed in an error.
 const NAMES_MAX: usize = 20;
 
 /// A kind of file that can be dumped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum FileKind {
     /// Segment of a metadata log.
     Segment,
-    /// Checkpoint of a metadata log, or bootstrap checkpoint.
-    Checkpoint,
+    /// Snapshot of a metadata log, or `bootstrap.checkpoint`.
+    Snapshot,
     /// Election state of a node.
     QuorumState,
     /// Identity of a log directory.
     MetaProperties,
-    /// Our own file of znodes.
+    /// A file created by `capture`.
     Capture,
     /// Snapshot of a ZooKeeper server.
     ZookeeperSnapshot,
@@ -33,111 +33,112 @@ pub(super) enum Kind {
     ZookeeperLog,
 }
 
-impl Kind {
-    /// The kind of the file at `path`.
+impl FileKind {
+    /// Detects the kind of the file at `path`.
     ///
     /// # Errors
     ///
-    /// When it cannot be read, is of no kind that is known, or is a directory: then the files in it are named.
-    pub(super) fn of(path: &Path) -> anyhow::Result<Kind> {
+    /// Fails if the file is unreadable or unrecognized. For a directory, the error lists the files that can
+    /// be dumped.
+    pub(super) fn detect(path: &Path) -> anyhow::Result<FileKind> {
         if path.is_dir() {
-            return Err(which_file(path));
+            return Err(directory_error(path));
         }
         let mut start = Vec::new();
         File::open(path)
             .and_then(|file| file.take(START_BYTES).read_to_end(&mut start))
             .with_context(|| path.display().to_string())?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        Kind::by_magic(&start)
-            .or_else(|| Kind::by_name(&name))
-            .or_else(|| Kind::by_content(&start))
+        FileKind::by_magic(&start)
+            .or_else(|| FileKind::by_name(&name))
+            .or_else(|| FileKind::by_content(&start))
             .with_context(|| {
                 format!(
-                    "{}: neither name nor content is that of a metadata log, a checkpoint, quorum-state, \
-                     meta.properties, a capture, or a ZooKeeper snapshot or log",
+                    "{}: unrecognized file; expected a metadata log segment or snapshot, quorum-state, \
+                     meta.properties, a capture, or a ZooKeeper snapshot or transaction log",
                     path.display()
                 )
             })
     }
 
-    fn by_magic(start: &[u8]) -> Option<Kind> {
-        const MAGICS: [(&[u8], Kind); 5] = [
-            (b"KBCAPTUR", Kind::Capture),
-            (b"ZKSN", Kind::ZookeeperSnapshot),
-            (b"ZKLG", Kind::ZookeeperLog),
+    fn by_magic(start: &[u8]) -> Option<FileKind> {
+        const MAGICS: [(&[u8], FileKind); 5] = [
+            (b"KBCAPTUR", FileKind::Capture),
+            (b"ZKSN", FileKind::ZookeeperSnapshot),
+            (b"ZKLG", FileKind::ZookeeperLog),
             // A compressed snapshot: snappy-java's stream, gzip.
-            (b"\x82SNAPPY\0", Kind::ZookeeperSnapshot),
-            (b"\x1f\x8b", Kind::ZookeeperSnapshot),
+            (b"\x82SNAPPY\0", FileKind::ZookeeperSnapshot),
+            (b"\x1f\x8b", FileKind::ZookeeperSnapshot),
         ];
         let found = MAGICS.into_iter().find(|(magic, _)| start.starts_with(magic));
         found.map(|(_, kind)| kind)
     }
 
-    fn by_name(name: &str) -> Option<Kind> {
+    fn by_name(name: &str) -> Option<FileKind> {
         if name == file_names::QUORUM_STATE {
-            Some(Kind::QuorumState)
+            Some(FileKind::QuorumState)
         } else if name == file_names::META_PROPERTIES {
-            Some(Kind::MetaProperties)
+            Some(FileKind::MetaProperties)
         } else if file_names::parse_segment(name).is_some() {
-            Some(Kind::Segment)
-        } else if name == file_names::BOOTSTRAP_CHECKPOINT || file_names::parse_checkpoint(name).is_some() {
-            Some(Kind::Checkpoint)
+            Some(FileKind::Segment)
+        } else if name == file_names::BOOTSTRAP_CHECKPOINT || file_names::parse_snapshot(name).is_some() {
+            Some(FileKind::Snapshot)
         } else if is_named_after_zxid(name, "snapshot.") {
-            Some(Kind::ZookeeperSnapshot)
+            Some(FileKind::ZookeeperSnapshot)
         } else if is_named_after_zxid(name, "log.") {
-            Some(Kind::ZookeeperLog)
+            Some(FileKind::ZookeeperLog)
         } else {
             None
         }
     }
 
-    /// A file that was renamed.
-    fn by_content(start: &[u8]) -> Option<Kind> {
+    /// Detects the kind of a renamed file.
+    fn by_content(start: &[u8]) -> Option<FileKind> {
         if start.get(BATCH_MAGIC_AT) == Some(&2) && start.starts_with(&[0]) {
-            // Only a checkpoint begins with the record type of a snapshot's header.
+            // Only a snapshot starts with a `SnapshotHeaderRecord`.
             let is_header = kraft_bridge_protocol::batch::Batch::decode(start)
                 .ok()
                 .and_then(|(batch, _)| batch.records().next()?.ok()?.key)
                 .is_some_and(|key| key.ends_with(&[0, 3]));
             return Some(if is_header {
-                Kind::Checkpoint
+                FileKind::Snapshot
             } else {
-                Kind::Segment
+                FileKind::Segment
             });
         }
         let text = str::from_utf8(start).ok()?;
         let has_key = |key: &str| text.lines().any(|line| line.trim_start().starts_with(key));
         if text.starts_with('{') && text.contains("\"data_version\"") {
-            Some(Kind::QuorumState)
+            Some(FileKind::QuorumState)
         } else if has_key("node.id=") || has_key("broker.id=") {
-            Some(Kind::MetaProperties)
+            Some(FileKind::MetaProperties)
         } else {
             None
         }
     }
 }
 
-/// `snapshot.1f`, `log.100000001`, `snapshot.1f.gz`
+/// Returns true for names such as `snapshot.1f`, `log.100000001` and `snapshot.1f.gz`.
 fn is_named_after_zxid(name: &str, prefix: &str) -> bool {
     let digits = name.strip_prefix(prefix).and_then(|rest| rest.split('.').next());
     digits.is_some_and(|digits| i64::from_str_radix(digits, 16).is_ok())
 }
 
-/// The error for a directory: which files in it, and in the directories that ours and ZooKeeper's have, to name.
-fn which_file(directory: &Path) -> anyhow::Error {
+/// Returns the error for a directory, listing the dumpable files in it and its known subdirectories.
+fn directory_error(directory: &Path) -> anyhow::Error {
     let mut found = Vec::new();
     for inner in ["", file_names::METADATA_PARTITION, "version-2"] {
         let Ok(entries) = fs::read_dir(directory.join(inner)) else {
             continue;
         };
         let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        let known = names.filter(|name| Kind::by_name(name).is_some());
+        let known = names.filter(|name| FileKind::by_name(name).is_some());
         found.extend(known.map(|name| Path::new(inner).join(name).display().to_string()));
     }
     found.sort();
     let path = directory.display();
     if found.is_empty() {
-        return anyhow::anyhow!("{path} is a directory, and nothing in it can be dumped: name a file");
+        return anyhow::anyhow!("{path} is a directory with no file that can be dumped; specify a file");
     }
     let more = found.len().saturating_sub(NAMES_MAX);
     let others = if more > 0 {
@@ -147,7 +148,7 @@ fn which_file(directory: &Path) -> anyhow::Error {
     };
     found.truncate(NAMES_MAX);
     anyhow::anyhow!(
-        "{path} is a directory: name a file in it, one of {}{others}",
+        "{path} is a directory; specify one of its files: {}{others}",
         found.join(", ")
     )
 }
@@ -157,38 +158,38 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_says_what_a_file_is() {
+    fn kind_is_detected_by_name() {
         for (name, kind) in [
-            ("00000000000000000123.log", Some(Kind::Segment)),
+            ("00000000000000000123.log", Some(FileKind::Segment)),
             (
                 "00000000000000000123-0000000004.checkpoint",
-                Some(Kind::Checkpoint),
+                Some(FileKind::Snapshot),
             ),
-            ("bootstrap.checkpoint", Some(Kind::Checkpoint)),
-            ("quorum-state", Some(Kind::QuorumState)),
-            ("meta.properties", Some(Kind::MetaProperties)),
-            ("snapshot.1f.snappy", Some(Kind::ZookeeperSnapshot)),
-            ("log.100000001", Some(Kind::ZookeeperLog)),
+            ("bootstrap.checkpoint", Some(FileKind::Snapshot)),
+            ("quorum-state", Some(FileKind::QuorumState)),
+            ("meta.properties", Some(FileKind::MetaProperties)),
+            ("snapshot.1f.snappy", Some(FileKind::ZookeeperSnapshot)),
+            ("log.100000001", Some(FileKind::ZookeeperLog)),
             ("log.cleaner", None),
             ("123.log", None),
             ("leader-epoch-checkpoint", None),
         ] {
-            assert_eq!(Kind::by_name(name), kind, "{name}");
+            assert_eq!(FileKind::by_name(name), kind, "{name}");
         }
     }
 
     #[test]
-    fn a_renamed_file_is_known_by_its_content() {
+    fn renamed_file_is_detected_by_content() {
         for (content, kind) in [
-            (&b"KBCAPTUR\0\0\0\x01"[..], Kind::Capture),
-            (b"{\"leaderId\":-1,\"data_version\":1}", Kind::QuorumState),
-            (b"#made up\nversion=1\nnode.id=3\n", Kind::MetaProperties),
+            (&b"KBCAPTUR\0\0\0\x01"[..], FileKind::Capture),
+            (b"{\"leaderId\":-1,\"data_version\":1}", FileKind::QuorumState),
+            (b"#made up\nversion=1\nnode.id=3\n", FileKind::MetaProperties),
         ] {
             assert_eq!(
-                Kind::by_magic(content).or_else(|| Kind::by_content(content)),
+                FileKind::by_magic(content).or_else(|| FileKind::by_content(content)),
                 Some(kind)
             );
         }
-        assert_eq!(Kind::by_content(b"listeners=PLAINTEXT://:9092\n"), None);
+        assert_eq!(FileKind::by_content(b"listeners=PLAINTEXT://:9092\n"), None);
     }
 }

@@ -1,15 +1,15 @@
-//! `kraft-bridge dump`: what a file holds, one line per record, znode or transaction.
+//! `kraft-bridge dump`: prints a file with one line per record, znode or transaction.
 //!
 //! ```text
-//!  segment, checkpoint ── batches ── records ─┐
+//!  segment, snapshot ── batches ── records ───┐
 //!  quorum-state, meta.properties ── identity ─┤
-//!  capture file ── capture ───────────────────┼─▶ Lines: text, or JSON objects with a `kind` each
+//!  capture file ── capture ───────────────────┼─▶ LineWriter: text, or JSON objects with a `kind`
 //!  ZooKeeper snapshot, log ── zookeeper ──────┤
-//!  a quorum that runs ── quorum ── records ───┘
+//!  live quorum ── quorum ── records ──────────┘
 //! ```
 //!
-//! Files are read front to end, and no more of them lies in memory than a batch, a frame or a znode. What comes before
-//! a damage is printed, then the command fails. Secrets print as `[redacted]`.
+//! Files are streamed, with at most one batch, frame or znode in memory. A corrupt file is printed up to the
+//! corruption, and then the command fails. Secrets print as `[redacted]`.
 
 mod batches;
 mod capture;
@@ -23,44 +23,44 @@ mod zookeeper;
 use std::path::PathBuf;
 
 use clap::Args;
-use kind::Kind;
+use kind::FileKind;
 use kraft_bridge_config::ClientConfig;
 
 use super::Outcome;
 use crate::admin::{LiveQuorum, QuorumUri, SCHEME};
-use crate::output::{Lines, Output};
+use crate::output::{LineWriter, Output};
 
-/// What stands in place of a secret.
+/// Placeholder for a secret.
 const REDACTED: &str = "[redacted]";
 
-/// Print what a file of Kafka's metadata holds, or the metadata log of a quorum that runs.
+/// Print a Kafka metadata file, a ZooKeeper file, or the metadata log of a live quorum.
 ///
-/// Knows segments and checkpoints of a metadata log, bootstrap.checkpoint, quorum-state, meta.properties, captures,
-/// and snapshots and transaction logs of ZooKeeper, by name and content. Secrets are not shown. A damaged file is
-/// printed up to the damage; the command then fails. Of a live quorum, what is committed is printed: the newest
-/// checkpoint, then the log from there on; nothing is changed there.
+/// Detects these file types by name and content: metadata log segments and snapshots, bootstrap.checkpoint,
+/// quorum-state, meta.properties, captures, and ZooKeeper snapshots and transaction logs. Secrets are
+/// redacted. A corrupt file is printed up to the corruption, and then the command fails. For a live quorum,
+/// prints the latest snapshot and the committed records after it, and changes nothing.
 #[derive(Debug, Args)]
 pub(crate) struct Dump {
-    /// The file, or listeners of the controllers as kafka://host1:9093,host2:9093.
+    /// The file, or controller listeners as kafka://host1:9093,host2:9093.
     path: PathBuf,
-    /// A client's properties for a live quorum, as Kafka's own tools take them.
+    /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
-    /// Read a live quorum only if it is that of this cluster.
+    /// Fail unless the live quorum has this cluster id.
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     cluster_id: Option<String>,
-    /// Go on with what a live quorum commits later, until interrupted.
+    /// Keep printing the records that a live quorum commits, until interrupted.
     #[arg(long)]
     follow: bool,
-    /// File whose first line is the passphrase of a sealed capture.
+    /// File whose first line is the passphrase of an encrypted capture.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
 
-/// Where it is read from.
+/// The input to dump.
 enum Source<'a> {
     Quorum(&'a str),
-    File(Kind),
+    File(FileKind),
 }
 
 impl Dump {
@@ -68,23 +68,23 @@ impl Dump {
         let uri = self.path.to_str().filter(|text| text.starts_with(SCHEME));
         let source = match uri {
             Some(uri) => Source::Quorum(uri),
-            None => Source::File(Kind::of(&self.path)?),
+            None => Source::File(FileKind::detect(&self.path)?),
         };
         let mut lines = out.lines();
         let dumped = match source {
             Source::Quorum(uri) => self.dump_quorum(uri, &mut lines),
             Source::File(kind) => self.dump(kind, &mut lines),
         };
-        // What was sound is there to read before the error is.
-        let shown = lines.flush();
-        if !lines.are_enough() {
+        // Flush the valid part before reporting an error.
+        let flushed = lines.flush();
+        if !lines.is_closed() {
             dumped?;
-            shown?;
+            flushed?;
         }
         Ok(Outcome::Done)
     }
 
-    fn dump_quorum(&self, uri: &str, lines: &mut Lines) -> anyhow::Result<()> {
+    fn dump_quorum(&self, uri: &str, lines: &mut LineWriter) -> anyhow::Result<()> {
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
         let cluster_id = self.cluster_id.as_deref();
         let uri: QuorumUri = uri.parse()?;
@@ -92,16 +92,16 @@ impl Dump {
         quorum::dump(quorum, &uri, self.follow, lines)
     }
 
-    fn dump(&self, kind: Kind, lines: &mut Lines) -> anyhow::Result<()> {
+    fn dump(&self, kind: FileKind, lines: &mut LineWriter) -> anyhow::Result<()> {
         let path = &self.path;
         match kind {
-            Kind::Segment => batches::dump_segment(path, lines),
-            Kind::Checkpoint => batches::dump_checkpoint(path, lines),
-            Kind::QuorumState => identity::dump_quorum_state(path, lines),
-            Kind::MetaProperties => identity::dump_meta_properties(path, lines),
-            Kind::Capture => capture::dump(path, self.passphrase_file.as_deref(), lines),
-            Kind::ZookeeperSnapshot => zookeeper::dump_snapshot(path, lines),
-            Kind::ZookeeperLog => zookeeper::dump_log(path, lines),
+            FileKind::Segment => batches::dump_segment(path, lines),
+            FileKind::Snapshot => batches::dump_snapshot(path, lines),
+            FileKind::QuorumState => identity::dump_quorum_state(path, lines),
+            FileKind::MetaProperties => identity::dump_meta_properties(path, lines),
+            FileKind::Capture => capture::dump(path, self.passphrase_file.as_deref(), lines),
+            FileKind::ZookeeperSnapshot => zookeeper::dump_snapshot(path, lines),
+            FileKind::ZookeeperLog => zookeeper::dump_log(path, lines),
         }
     }
 }

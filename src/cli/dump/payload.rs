@@ -1,4 +1,4 @@
-//! A znode and its payload as they are shown: without secrets, on one line.
+//! Formats a znode and its payload on one line, with secrets redacted.
 
 use std::fmt;
 
@@ -8,24 +8,24 @@ use serde::Serialize;
 
 use super::REDACTED;
 
-/// A payload without its secrets.
+/// A znode payload with secrets redacted.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Payload {
-    /// Text as it is.
+    /// UTF-8 text.
     #[serde(rename = "data")]
     Text(String),
-    /// Bytes that are no text, as hexadecimal digits.
+    /// Binary data, hex-encoded.
     #[serde(rename = "dataHex")]
     Hex(String),
 }
 
 impl Payload {
-    /// The payload of the znode at `path`, which may stand below any chroot.
+    /// Redacts the payload of the znode at `path`, which may include any chroot.
     pub(super) fn new(path: &str, data: &[u8]) -> Payload {
-        // Kafka's own path begins at the last /config/: entity names have no slash.
+        // The path below the chroot starts at the last /config/, because entity names contain no slash.
         let below_chroot = path.rfind("/config/").map_or(path, |start| &path[start..]);
-        let shown = redact::replace_secrets(below_chroot, data, REDACTED).into_owned();
-        String::from_utf8(shown).map_or_else(
+        let redacted = redact::replace_secrets(below_chroot, data, REDACTED).into_owned();
+        String::from_utf8(redacted).map_or_else(
             |binary| {
                 Payload::Hex(
                     binary
@@ -51,11 +51,11 @@ impl fmt::Display for Payload {
     }
 }
 
-/// The line of a znode.
+/// Output line for a znode.
 #[derive(Debug, Serialize)]
 #[serde(tag = "kind", rename = "znode")]
 pub(super) struct ZnodeLine<'a> {
-    /// Where it begins in the file (a snapshot).
+    /// Byte position in a ZooKeeper snapshot; `None` for a capture.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) position: Option<u64>,
     pub(super) path: &'a str,
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_credential_is_hidden_below_any_chroot() {
+    fn credential_is_redacted_under_any_chroot() {
         let data = br#"{"version":1,"config":{"SCRAM-SHA-256":"salt=x"}}"#;
         for path in [
             "/config/users/alice",
@@ -107,15 +107,15 @@ mod tests {
     }
 
     #[test]
-    fn a_payload_stays_on_its_line() {
+    fn payload_is_formatted_on_one_line() {
         let lines = [
             (&b"a\nb"[..], r#""a\nb""#),
             (b"{\"version\":1}", "{\"version\":1}"),
             (b"\xff\x00", "0xff00"),
             (b"", "(empty)"),
         ];
-        for (data, shown) in lines {
-            assert_eq!(Payload::new("/brokers/topics/orders", data).to_string(), shown);
+        for (data, expected) in lines {
+            assert_eq!(Payload::new("/brokers/topics/orders", data).to_string(), expected);
         }
     }
 }

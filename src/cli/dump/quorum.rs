@@ -1,45 +1,47 @@
-//! A quorum that runs: as a checkpoint and a segment that were read one after the other.
+//! Dumps a live quorum: its latest snapshot, then the log.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::bail;
 use kraft_bridge_network::clock::pause;
-use kraft_bridge_raft::observer::StartOver;
+use kraft_bridge_raft::observer::RestartReason;
 
-use super::Lines;
+use super::LineWriter;
 use super::batches::Printer;
-use crate::admin::{LiveQuorum, QuorumUri, Reading};
+use crate::admin::{LiveQuorum, QuorumUri, ReadOutcome};
 
-/// How often a quorum is asked for what is new.
-const PAUSE: Duration = Duration::from_millis(500);
+/// Interval between polls for new records with `--follow`.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) fn dump(
     mut quorum: LiveQuorum,
     uri: &QuorumUri,
     follow: bool,
-    lines: &mut Lines,
+    lines: &mut LineWriter,
 ) -> anyhow::Result<()> {
     let name = PathBuf::from(uri.to_string());
     let mut printer = Printer::new(&name, lines);
     loop {
-        match quorum.read(|place, entry| printer.entry(place, entry))? {
-            Reading::UpTo(_) if !follow => return Ok(()),
-            Reading::UpTo(_) => {
+        match quorum.read(|location, entry| printer.entry(location, entry))? {
+            ReadOutcome::UpTo(_) if !follow => return Ok(()),
+            ReadOutcome::UpTo(_) => {
                 printer.flush()?;
-                pause(PAUSE);
+                pause(POLL_INTERVAL);
             }
-            Reading::StartOver(reason) => bail!("{uri}: {}", explain(reason)),
+            ReadOutcome::StartOver(reason) => bail!("{uri}: {}", explain(reason)),
         }
     }
 }
 
-fn explain(reason: StartOver) -> &'static str {
+fn explain(reason: RestartReason) -> &'static str {
     match reason {
-        StartOver::LogStartsLater => {
-            "the leader no longer has the records that follow, but a newer checkpoint: dump again"
+        RestartReason::LogStartAdvanced => {
+            "the leader has replaced the following records with a newer snapshot; run dump again"
         }
-        StartOver::Diverged => "the quorum lost records that were printed above: dump again",
-        StartOver::CheckpointGone => "the checkpoint went away, or its leader, while it was read: dump again",
+        RestartReason::Diverged => "the quorum has lost records that were printed above; run dump again",
+        RestartReason::SnapshotGone => {
+            "the snapshot or its leader became unavailable during the read; run dump again"
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! A metadata record as it is shown: without its secrets.
+//! Redacts the secrets in metadata records.
 
 use kraft_bridge_metadata::records::{
     ConfigRecord, ConfigResource, MetadataRecord, ScramMechanism, UserScramCredentialRecord,
@@ -9,24 +9,24 @@ use serde::{Serialize, Serializer};
 use super::REDACTED;
 
 /// Serializes a record's fields with [`REDACTED`] in place of each secret.
-pub(super) struct Shown<'a>(pub(super) &'a MetadataRecord);
+pub(super) struct RedactedRecord<'a>(pub(super) &'a MetadataRecord);
 
-impl Serialize for Shown<'_> {
+impl Serialize for RedactedRecord<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.0 {
             MetadataRecord::UserScramCredential(credential) => {
-                ShownCredential::new(credential).serialize(serializer)
+                RedactedCredential::new(credential).serialize(serializer)
             }
-            MetadataRecord::Config(config) => show_config(config).serialize(serializer),
+            MetadataRecord::Config(config) => redact_config(config).serialize(serializer),
             other => other.serialize_data(serializer),
         }
     }
 }
 
-/// A credential; tags of a newer schema, whatever they are, are not shown.
+/// A redacted SCRAM credential. Unknown tagged fields are omitted, since they may be secret.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct ShownCredential<'a> {
+struct RedactedCredential<'a> {
     name: &'a str,
     mechanism: ScramMechanism,
     salt: &'static str,
@@ -35,9 +35,9 @@ struct ShownCredential<'a> {
     iterations: i32,
 }
 
-impl<'a> ShownCredential<'a> {
-    fn new(credential: &'a UserScramCredentialRecord) -> ShownCredential<'a> {
-        ShownCredential {
+impl<'a> RedactedCredential<'a> {
+    fn new(credential: &'a UserScramCredentialRecord) -> RedactedCredential<'a> {
+        RedactedCredential {
             name: &credential.name,
             mechanism: credential.mechanism,
             salt: REDACTED,
@@ -48,9 +48,9 @@ impl<'a> ShownCredential<'a> {
     }
 }
 
-fn show_config(config: &ConfigRecord) -> ConfigRecord {
+fn redact_config(config: &ConfigRecord) -> ConfigRecord {
     let is_secret = |value: &String| match config.resource_type {
-        ConfigResource::Broker => redact::is_secret_of_broker(&config.name, value),
+        ConfigResource::Broker => redact::is_redacted_broker_config(&config.name, value),
         _ => redact::is_secret_config(&config.name, value),
     };
     ConfigRecord {

@@ -1,4 +1,4 @@
-//! ZooKeeper's own files: a snapshot by its znodes, a log by its transactions.
+//! Dumps ZooKeeper snapshots by znode, and transaction logs by transaction.
 
 use std::fmt;
 use std::path::Path;
@@ -6,10 +6,10 @@ use std::path::Path;
 use kraft_bridge_migration::capture::data_dir::{SnapshotReader, StoredZnode, Txn, TxnHeader, TxnLogReader};
 use serde::Serialize;
 
-use super::Lines;
+use super::LineWriter;
 use super::payload::{Payload, ZnodeLine};
 
-pub(super) fn dump_snapshot(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
+pub(super) fn dump_snapshot(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let mut reader = SnapshotReader::open(path)?;
     let mut znode = StoredZnode::default();
     let mut position = reader.position();
@@ -26,8 +26,8 @@ pub(super) fn dump_snapshot(path: &Path, lines: &mut Lines) -> anyhow::Result<()
     Ok(())
 }
 
-/// A transaction that was being written when the server died ends the log, as for ZooKeeper; a warning tells of it.
-pub(super) fn dump_log(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
+/// Dumps a transaction log. As in ZooKeeper, a torn last transaction ends the log; a warning is logged.
+pub(super) fn dump_log(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let mut reader = TxnLogReader::open(path, u64::MAX)?;
     let mut position = reader.position();
     while let Some((header, txn)) = reader.next_txn()? {
@@ -42,7 +42,7 @@ pub(super) fn dump_log(path: &Path, lines: &mut Lines) -> anyhow::Result<()> {
         tracing::warn!(
             file = %path.display(),
             offset = position,
-            "what follows is no whole transaction: it was being written when the server died"
+            "Transaction log ends with an incomplete transaction from a server crash"
         );
     }
     Ok(())
@@ -54,7 +54,7 @@ struct TransactionLine {
     position: u64,
     #[serde(flatten)]
     header: TxnHeader,
-    changes: Vec<Change>,
+    changes: Vec<TxnOp>,
 }
 
 impl fmt::Display for TransactionLine {
@@ -73,10 +73,10 @@ impl fmt::Display for TransactionLine {
     }
 }
 
-/// One change, as it is shown.
+/// One operation of a transaction.
 #[derive(Serialize)]
 #[serde(tag = "op", rename_all = "camelCase", rename_all_fields = "camelCase")]
-enum Change {
+enum TxnOp {
     Create {
         path: String,
         #[serde(flatten)]
@@ -106,37 +106,37 @@ enum Change {
     },
 }
 
-impl fmt::Display for Change {
+impl fmt::Display for TxnOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Change::Create {
+            TxnOp::Create {
                 path,
                 payload,
                 ephemeral_owner: 0,
             } => write!(f, "create {path} {payload}"),
-            Change::Create {
+            TxnOp::Create {
                 path,
                 payload,
                 ephemeral_owner,
             } => write!(f, "create {path} owner 0x{ephemeral_owner:x} {payload}"),
-            Change::Delete { path } => write!(f, "delete {path}"),
-            Change::SetData {
+            TxnOp::Delete { path } => write!(f, "delete {path}"),
+            TxnOp::SetData {
                 path,
                 payload,
                 version,
             } => write!(f, "set {path} version {version} {payload}"),
-            Change::SetAcl { path, version } => write!(f, "set ACL of {path} version {version}"),
-            Change::CreateSession => f.write_str("session begins"),
-            Change::CloseSession { paths } if paths.is_empty() => f.write_str("session ends"),
-            Change::CloseSession { paths } => write!(f, "session ends, and with it {}", paths.join(", ")),
-            Change::Check => f.write_str("check"),
-            Change::Error { code } => write!(f, "refused with error {code}"),
+            TxnOp::SetAcl { path, version } => write!(f, "set ACL of {path} version {version}"),
+            TxnOp::CreateSession => f.write_str("create session"),
+            TxnOp::CloseSession { paths } if paths.is_empty() => f.write_str("close session"),
+            TxnOp::CloseSession { paths } => write!(f, "close session, deleting {}", paths.join(", ")),
+            TxnOp::Check => f.write_str("check"),
+            TxnOp::Error { code } => write!(f, "failed with error {code}"),
         }
     }
 }
 
-/// What a transaction does, a multi one's parts in order.
-fn changes(txn: Txn<'_>) -> Vec<Change> {
+/// Returns the operations of a transaction, in order.
+fn changes(txn: Txn<'_>) -> Vec<TxnOp> {
     let change = match txn {
         Txn::Multi(txns) => return txns.iter().flat_map(changes).collect(),
         Txn::Create {
@@ -144,29 +144,29 @@ fn changes(txn: Txn<'_>) -> Vec<Change> {
             data,
             ephemeral_owner,
             parent_cversion: _,
-        } => Change::Create {
+        } => TxnOp::Create {
             payload: Payload::new(path, data),
             path: path.to_owned(),
             ephemeral_owner,
         },
-        Txn::Delete { path } => Change::Delete {
+        Txn::Delete { path } => TxnOp::Delete {
             path: path.to_owned(),
         },
-        Txn::SetData { path, data, version } => Change::SetData {
+        Txn::SetData { path, data, version } => TxnOp::SetData {
             payload: Payload::new(path, data),
             path: path.to_owned(),
             version,
         },
-        Txn::SetAcl { path, version } => Change::SetAcl {
+        Txn::SetAcl { path, version } => TxnOp::SetAcl {
             path: path.to_owned(),
             version,
         },
-        Txn::CreateSession => Change::CreateSession,
-        Txn::CloseSession { paths } => Change::CloseSession {
+        Txn::CreateSession => TxnOp::CreateSession,
+        Txn::CloseSession { paths } => TxnOp::CloseSession {
             paths: paths.iter().map(str::to_owned).collect(),
         },
-        Txn::Check => Change::Check,
-        Txn::Error { code } => Change::Error { code },
+        Txn::Check => TxnOp::Check,
+        Txn::Error { code } => TxnOp::Error { code },
     };
     vec![change]
 }

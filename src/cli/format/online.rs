@@ -1,6 +1,7 @@
 //! Cluster id and release of a controller that is formatted for an online migration.
 //!
-//! The id is in ZooKeeper. The brokers' `inter.broker.protocol.version` is not, so the brokers that ZooKeeper lists are queried for it.
+//! The id is in ZooKeeper. The brokers' `inter.broker.protocol.version` is not, so the brokers that ZooKeeper
+//! lists are queried for it.
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
@@ -8,16 +9,17 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::Capture;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::zk::{ConnectOptions, LiveEnsemble};
-use kraft_bridge_network::client::Peers;
+use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use crate::admin::{ConfigValues, config_values};
 
-/// Returns the id and the release of the cluster in `zookeeper`. The given values, from the command line, must agree with them.
+/// Returns the id and release of the cluster in `zookeeper`, and checks the command-line values against them.
 ///
 /// # Errors
 ///
-/// When ZooKeeper cannot be read or contains no cluster, when a given value disagrees, or when the release is neither reported nor given.
+/// Fails if ZooKeeper is unreadable or has no cluster, a given value differs, or the release is neither
+/// reported nor given.
 pub(super) fn identify(
     config: &KafkaConfig,
     zookeeper: ConnectOptions,
@@ -31,16 +33,19 @@ pub(super) fn identify(
     )?;
     let cluster = decoder.cluster();
     let id = cluster.cluster_id.clone().with_context(|| {
-        format!("{source} has no readable /cluster/id; set zookeeper.connect to the brokers' value, including the chroot")
+        format!(
+            "{source} has no readable /cluster/id; set zookeeper.connect to the brokers' value, including \
+             the chroot"
+        )
     })?;
     if let Some(given) = given_id {
         ensure!(
             given == id,
-            "--cluster-id is {given}, but {source} contains cluster {id}; omit --cluster-id, or correct zookeeper.connect if \
-             that is another cluster"
+            "--cluster-id is {given}, but {source} contains cluster {id}; omit --cluster-id, or correct \
+             zookeeper.connect if that is another cluster"
         );
     }
-    let (listener, client) = config.brokers()?;
+    let (listener, client) = config.broker_client()?;
     let brokers = cluster.brokers.iter().map(|(id, broker)| {
         let endpoint = broker.endpoints.get(&listener).map(|endpoint| Endpoint {
             host: endpoint.host.clone(),
@@ -52,22 +57,22 @@ pub(super) fn identify(
         )
     });
     let versions = config_values("inter.broker.protocol.version", brokers, || {
-        Peers::brokers(&client)
+        PeerPool::for_brokers(&client)
     })?;
     Ok((id, choose_release(&versions, given_release)?))
 }
 
 /// Returns the release that the brokers can register with.
 ///
-/// A version before 3.6 contradicts nothing: the operator raises it when the broker is restarted in migration mode.
+/// Versions before 3.6 are ignored: the operator raises them when the broker is restarted in migration mode.
 fn choose_release(versions: &ConfigValues, given: Option<Release>) -> anyhow::Result<Release> {
     let responses = versions.values().flatten();
     let releases: Vec<Release> = responses.filter_map(|version| version.parse().ok()).collect();
     let reported = describe(versions);
     match (given, releases.first()) {
         (Some(given), _) if given.is_at_least_4() => bail!(
-            "--release-version {given} cannot be used for an online migration, because Kafka 4 has no ZooKeeper mode; omit it, \
-             and upgrade after `kraft-bridge finalize`"
+            "--release-version {given} cannot be used for an online migration, because Kafka 4 has no \
+             ZooKeeper mode; omit it, and upgrade after `kraft-bridge finalize`"
         ),
         (Some(given), None) => {
             tracing::warn!(%given, reported, "Could not check --release-version against the brokers' inter.broker.protocol.version");
@@ -75,13 +80,13 @@ fn choose_release(versions: &ConfigValues, given: Option<Release>) -> anyhow::Re
         }
         (Some(given), Some(_)) if releases.contains(&given) => Ok(given),
         (Some(given), Some(_)) => bail!(
-            "--release-version is {given}, but the brokers have another inter.broker.protocol.version ({reported}) and could not \
-             register; omit --release-version, or change the brokers first"
+            "--release-version is {given}, but the brokers have a different inter.broker.protocol.version \
+             ({reported}) and could not register; omit --release-version, or change the brokers first"
         ),
         (None, Some(first)) if releases == vec![*first; versions.len()] => Ok(*first),
         (None, _) => bail!(
-            "the brokers do not all report the same inter.broker.protocol.version from 3.6 to 3.9 ({reported}); pass \
-             --release-version with the version that they will have in migration mode"
+            "the brokers do not all report the same inter.broker.protocol.version from 3.6 to 3.9 \
+             ({reported}); pass --release-version with the version that they will have in migration mode"
         ),
     }
 }

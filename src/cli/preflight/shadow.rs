@@ -1,4 +1,5 @@
-//! Controllers that keep a copy of a cluster in step, and wait to take it over while it runs.
+//! Checks controllers in the shadow phase: they keep a copy of the metadata in sync while ZooKeeper is still
+//! the source of truth.
 
 use std::fmt;
 
@@ -6,77 +7,82 @@ use anyhow::{Context, bail};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::online::status::list;
+use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use serde::Serialize;
 
 use super::standbys::wrong_chroots;
-use crate::admin::{QuorumUri, ask_leader, describe_quorum};
-use crate::verify::{Kraft, Source};
+use crate::admin::{QuorumUri, describe_quorum, send_to_leader};
+use crate::verify::{KraftMetadata, LogSource};
 
-/// What they say.
+/// Status of the controllers in the shadow phase.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Shadow {
-    /// Whose records their log takes.
+pub(super) struct ShadowStatus {
+    /// Release of their metadata log.
     #[serde(skip)]
     pub(super) release: Release,
-    /// Whether they keep it in step, and wait for nothing but brokers.
+    /// True if the copy is in sync and the controllers wait only for the brokers.
     pub(super) is_ready: bool,
     waits_for: Vec<String>,
 }
 
-impl Shadow {
-    /// Asks them.
+impl ShadowStatus {
+    /// Queries the controllers.
     ///
     /// # Errors
     ///
-    /// When they cannot be asked, are of another cluster, or wait for no migration.
-    pub(super) fn ask(
+    /// Fails if they are unreachable, belong to another cluster, or are not in the shadow phase.
+    pub(super) fn query(
         quorum: &QuorumUri,
         config: &ClientConfig,
         cluster: &LegacyCluster,
-    ) -> anyhow::Result<Shadow> {
+    ) -> anyhow::Result<ShadowStatus> {
         let cluster_id = cluster.cluster_id.as_deref();
-        let log = Kraft::open(Source::quorum(quorum, config, cluster_id)?, cluster_id)?;
+        let log = KraftMetadata::open(LogSource::quorum(quorum, config, cluster_id)?, cluster_id)?;
         let status = describe_quorum(quorum, config)?;
-        let told = ask_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
-        if let Some(reason) = wrong_phase(told.phase) {
+        let response = send_to_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
+        if let Some(reason) = wrong_phase(response.phase) {
             bail!(
-                "preflight --with does not apply to {quorum} (state {}): {reason}; run `kraft-bridge status {quorum}`",
-                told.phase.name()
+                "preflight --target does not apply to {quorum} (state {}): {reason}; run `kraft-bridge \
+                 status {quorum}`",
+                response.phase.name()
             );
         }
         let level = log.wanted().replay.image().features.metadata_version();
-        let release = level.and_then(Release::of_level);
+        let release = level.and_then(Release::for_metadata_version);
         let in_source: Vec<NodeId> = cluster.brokers.keys().copied().collect();
-        let mismatch = mismatch(&in_source, &told.live_zookeeper_brokers).filter(|_| told.shadows);
+        let mismatch =
+            mismatch(&in_source, &response.live_zookeeper_brokers).filter(|_| response.is_shadowing);
         let mut problems = wrong_chroots(&status, config)?;
         problems.extend(mismatch);
-        Ok(Shadow {
-            release: release
-                .with_context(|| format!("the log of {quorum} names no release yet: ask again"))?,
-            is_ready: told.shadows && problems.is_empty(),
-            waits_for: problems.into_iter().chain(told.obstacles).collect(),
+        Ok(ShadowStatus {
+            release: release.with_context(|| {
+                format!("the metadata log of {quorum} has no metadata.version yet; try again")
+            })?,
+            is_ready: response.is_shadowing && problems.is_empty(),
+            waits_for: problems.into_iter().chain(response.blockers).collect(),
         })
     }
 
-    /// Says what they wait for, and what is next with so many blockers.
-    pub(super) fn conclude(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
-        for awaited in &self.waits_for {
-            writeln!(f, "the controllers wait: {awaited}")?;
+    /// Writes what the controllers are waiting for, and the next step given the number of `blockers`.
+    pub(super) fn write_conclusion(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
+        for reason in &self.waits_for {
+            writeln!(f, "controllers are waiting: {reason}")?;
         }
         let conclusion = match (blockers, self.is_ready) {
             (0, true) => {
-                "nothing but the brokers is waited for; next: verify, then restart them in migration mode"
+                "the controllers are waiting only for the brokers; next: run verify, then restart the \
+                 brokers in migration mode"
             }
             (0, false) if self.waits_for.is_empty() => {
-                "the controllers are still reading ZooKeeper; next: preflight again"
+                "the controllers are still reading ZooKeeper; next: run preflight again"
             }
             _ => {
-                "the controllers cannot take the cluster over as it is; next: mend that, then preflight again"
+                "the controllers cannot start the migration; next: fix the problems above, then run \
+                 preflight again"
             }
         };
         writeln!(f, "{conclusion}")
@@ -90,22 +96,24 @@ const fn wrong_phase(phase: MigrationPhase) -> Option<&'static str> {
         MigrationPhase::None => Some("these controllers are not running an online migration"),
         MigrationPhase::Migration => Some("the migration has already started"),
         MigrationPhase::PostMigration => Some("the migration is already finalized"),
-        MigrationPhase::GoingBack => Some("the migration is being rolled back"),
-        MigrationPhase::GoneBack => Some("the migration was rolled back"),
+        MigrationPhase::RollingBack => Some("the migration is being rolled back"),
+        MigrationPhase::RolledBack => Some("the migration was rolled back"),
     }
 }
 
-/// Describes a difference between the live brokers in the source and those that the active controller finds in its ZooKeeper.
+/// Describes a difference between the live brokers in the source and those that the active controller finds
+/// in its ZooKeeper.
 ///
-/// A copy of the cluster's znodes, in another chroot or ensemble, has the right cluster id, but no broker registers there.
+/// A copy of the cluster's znodes, in another chroot or ensemble, has the right cluster id, but no broker
+/// registers there.
 fn mismatch(in_source: &[NodeId], at_controller: &[NodeId]) -> Option<String> {
     (in_source != at_controller).then(|| {
         format!(
-            "the live brokers in --from ({}) are not those in the active controller's ZooKeeper ({}); unless a broker has just \
-             started or stopped, set zookeeper.connect in the controllers' configuration files to the brokers' value, including \
-             the chroot",
-            list(in_source),
-            list(at_controller)
+            "the live brokers in --from ({}) are not those in the active controller's ZooKeeper ({}); \
+             unless a broker has just started or stopped, set zookeeper.connect in the controllers' \
+             configuration files to the brokers' value, including the chroot",
+            format_ids(in_source),
+            format_ids(at_controller)
         )
     })
 }

@@ -1,28 +1,30 @@
-//! The `zookeeper.connect` of the standby controllers. Only the active controller reads ZooKeeper, so a wrong chroot on another one
+//! The `zookeeper.connect` of the standby controllers. Only the active controller reads ZooKeeper, so a wrong
+//! chroot on another one
 //! would otherwise stay unnoticed until that one is elected.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::zk::{EnsembleUri, SCHEME};
-use kraft_bridge_network::client::Peers;
+use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use crate::admin::{ConfigValues, QuorumStatus, Replica, config_values};
+use crate::admin::{ConfigValues, QuorumStatus, ReplicaStatus, config_values};
 
-/// Returns a message for each voter whose chroot differs from the active controller's. Logs a warning for a voter that cannot be compared.
+/// Returns a message for each voter whose chroot differs from the active controller's. Logs a warning for a
+/// voter that cannot be compared.
 ///
 /// # Errors
 ///
-/// When a key store or trust store of `config` is unusable.
+/// Fails if a key store or trust store of `config` is unusable.
 pub(super) fn wrong_chroots(quorum: &QuorumStatus, config: &ClientConfig) -> anyhow::Result<Vec<String>> {
     let voters = quorum.voters.iter().map(|voter| (voter.node_id, endpoint(voter)));
-    let values = config_values("zookeeper.connect", voters, || Ok(Peers::new(config)?.0))?;
+    let values = config_values("zookeeper.connect", voters, || Ok(PeerPool::new(config)?.0))?;
     Ok(compare(values, quorum.leader_id))
 }
 
-fn endpoint(voter: &Replica) -> Result<Endpoint, String> {
+fn endpoint(voter: &ReplicaStatus) -> Result<Endpoint, String> {
     let first = voter
         .endpoints
         .first()
@@ -49,14 +51,14 @@ fn compare(values: ConfigValues, leader: NodeId) -> Vec<String> {
         let reason = match (uri, &active) {
             (Ok(uri), Ok(active)) if uri.chroot != active.chroot => {
                 wrong.push(format!(
-                    "controller {id} has the chroot {} in zookeeper.connect, but the active controller {leader} has {}; set it to the \
-                     brokers' value on all controllers, and restart them",
+                    "controller {id} has the chroot {} in zookeeper.connect, but the active controller \
+                     {leader} has {}; set it to the brokers' value on all controllers, and restart them",
                     uri.chroot, active.chroot
                 ));
                 continue;
             }
             (Ok(uri), Ok(active)) if uri.servers == active.servers => continue,
-            (Ok(_), Ok(_)) => "it names other servers than the active controller",
+            (Ok(_), Ok(_)) => "it lists different servers than the active controller",
             (Err(reason), _) | (_, Err(reason)) => reason,
         };
         tracing::warn!(controller = %id, reason, "Could not check zookeeper.connect of a standby controller");

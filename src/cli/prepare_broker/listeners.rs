@@ -1,21 +1,21 @@
-//! Configs that a listener was given while the broker ran.
+//! Checks dynamic listener configs against the new configuration file.
 //!
-//! In KRaft mode a broker opens its listeners by its file alone and applies its dynamic configs later, all of them
-//! together. Of a listener that is open it changes limits, and a certificate by another one, but gives it none if it has
-//! none. If anything else about one differs from the file, it refuses them all as soon as one of them is about listeners,
-//! such as `max.connections`, and every later one.
+//! In KRaft mode a broker opens its listeners from the file alone and applies all dynamic configs later, as
+//! one update. On an open listener it can change limits and replace a certificate, but not add the first one.
+//! If any other listener config differs from the file, it rejects the whole update, and every later one, as
+//! soon as the update contains a listener-related key such as `max.connections`.
 
 use kraft_bridge_config::{KafkaConfig, listener_prefix};
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-/// What brokers change of a listener that is open, whatever it was before.
+/// Configs that a broker can always change on an open listener.
 const LIMITS: [&str; 3] = [
     "max.connection.creation.rate",
     "max.connections",
     "num.network.threads",
 ];
-/// What a listener shows and trusts. Brokers replace it by another, but it must have some from the beginning.
+/// Key store and trust store configs. A broker can replace them, but they must be set at startup.
 const CERTIFICATES: [&str; 10] = [
     "ssl.key.password",
     "ssl.keystore.certificate.chain",
@@ -29,14 +29,17 @@ const CERTIFICATES: [&str; 10] = [
     "ssl.truststore.type",
 ];
 
-/// The configs of listeners without which the broker would open them otherwise than in ZooKeeper mode.
+/// Returns a blocker if the file would open a listener with other settings than the dynamic configs.
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
     let broker = Some(config.node_id);
     let configs = cluster.broker_configs.get(&broker).into_iter().flatten();
-    let opened = configs.map(|(key, value)| (key, Some(value.trim())));
-    let unopened = cluster.unopened_passwords.keys().filter(|(of, _)| *of == broker);
-    let differing: Vec<&str> = opened
-        .chain(unopened.map(|(_, key)| (key, None)))
+    let plain = configs.map(|(key, value)| (key, Some(value.trim())));
+    let encrypted = cluster
+        .undecrypted_passwords
+        .keys()
+        .filter(|(scope, _)| *scope == broker);
+    let differing: Vec<&str> = plain
+        .chain(encrypted.map(|(_, key)| (key, None)))
         .filter(|(key, value)| differs(config, key, *value))
         .map(|(key, _)| key.as_str())
         .collect();
@@ -45,15 +48,15 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
         path: config.properties.path().display().to_string(),
         code: "dynamic-listener-configs",
         problem: format!(
-            "the broker's dynamic configs have other values than this file for {}: it opens its listeners by the file \
-             alone, and may refuse all of its dynamic configs",
+            "the broker's dynamic configs differ from this file in {}; it opens its listeners from the file \
+             alone and may reject all of its dynamic configs",
             differing.join(", ")
         ),
-        action: "write the same values into this file".to_owned(),
+        action: "set the same values in this file".to_owned(),
     })
 }
 
-/// Whether a listener is opened so that the broker refuses this dynamic config; `None` is a value that cannot be read.
+/// Returns true if the broker would reject this dynamic config. `value` is `None` if it cannot be decrypted.
 fn differs(config: &KafkaConfig, key: &str, value: Option<&str>) -> bool {
     let file = &config.properties;
     config.listeners.listeners.iter().any(|listener| {
@@ -61,11 +64,11 @@ fn differs(config: &KafkaConfig, key: &str, value: Option<&str>) -> bool {
             return false;
         };
         if CERTIFICATES.contains(&name) {
-            // What the file gives all listeners is as good.
-            return file.of_listener(&listener.name).get(name).is_none();
+            // A value that is set for all listeners is sufficient.
+            return file.for_listener(&listener.name).get(name).is_none();
         }
-        let is_other = |at_first| value.is_some_and(|value| value != at_first);
-        !LIMITS.contains(&name) && file.get(key).is_none_or(is_other)
+        let is_different = |initial| value.is_some_and(|value| value != initial);
+        !LIMITS.contains(&name) && file.get(key).is_none_or(is_different)
     })
 }
 
@@ -83,7 +86,7 @@ mod tests {
                         listener.security.protocol.map=CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT\n";
     const MECHANISMS: &str = "listener.name.sasl_plaintext.sasl.enabled.mechanisms";
 
-    fn refused(key: &str, value: &str, file: &str) -> bool {
+    fn is_rejected(key: &str, value: &str, file: &str) -> bool {
         let text = format!("{FILE}{file}\n");
         let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
         let configs = [(key.to_owned(), value.to_owned())].into();
@@ -95,43 +98,43 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_that_is_open_takes_no_other_logins() {
-        assert!(refused(MECHANISMS, "PLAIN", ""));
-        assert!(refused(MECHANISMS, "PLAIN", &format!("{MECHANISMS}=GSSAPI")));
-        assert!(!refused(MECHANISMS, "PLAIN", &format!("{MECHANISMS}=PLAIN")));
+    fn sasl_config_must_match_the_file() {
+        assert!(is_rejected(MECHANISMS, "PLAIN", ""));
+        assert!(is_rejected(MECHANISMS, "PLAIN", &format!("{MECHANISMS}=GSSAPI")));
+        assert!(!is_rejected(MECHANISMS, "PLAIN", &format!("{MECHANISMS}=PLAIN")));
     }
 
     #[test]
-    fn it_takes_limits_and_what_is_of_a_listener_that_is_gone() {
+    fn limits_and_configs_of_removed_listeners_pass() {
         for key in [
             "listener.name.sasl_plaintext.max.connections",
             "listener.name.gone.sasl.enabled.mechanisms",
             "max.connections",
         ] {
-            assert!(!refused(key, "7", ""), "{key}");
+            assert!(!is_rejected(key, "7", ""), "{key}");
         }
     }
 
     #[test]
-    fn it_takes_another_certificate_but_not_its_first() {
+    fn certificate_can_be_replaced_but_not_added() {
         let (key, store) = ("listener.name.sasl_plaintext.ssl.keystore.location", "/new.jks");
-        assert!(refused(key, store, ""));
-        assert!(!refused(key, store, "ssl.keystore.location=/old.jks"));
-        assert!(!refused(key, store, &format!("{key}=/old.jks")));
+        assert!(is_rejected(key, store, ""));
+        assert!(!is_rejected(key, store, "ssl.keystore.location=/old.jks"));
+        assert!(!is_rejected(key, store, &format!("{key}=/old.jks")));
     }
 
     #[test]
-    fn a_login_that_cannot_be_opened_must_stand_in_the_file_whatever_it_is() {
+    fn encrypted_jaas_config_must_be_set_in_the_file() {
         let key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
-        let unopened = |file: &str| {
+        let is_blocked = |file: &str| {
             let properties = Properties::decode(Path::new("server.properties"), file.as_bytes()).unwrap();
             let cluster = LegacyCluster {
-                unopened_passwords: [((Some(NodeId(1)), key.to_owned()), Secret(String::new()))].into(),
+                undecrypted_passwords: [((Some(NodeId(1)), key.to_owned()), Secret(String::new()))].into(),
                 ..LegacyCluster::default()
             };
             finding(&KafkaConfig::decode(properties).unwrap(), &cluster).is_some()
         };
-        assert!(unopened(FILE));
-        assert!(!unopened(&format!("{FILE}{key}=a login\n")));
+        assert!(is_blocked(FILE));
+        assert!(!is_blocked(&format!("{FILE}{key}=a login\n")));
     }
 }

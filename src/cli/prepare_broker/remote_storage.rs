@@ -1,4 +1,4 @@
-//! Tiered storage (KIP-405) that the new broker file does not enable.
+//! Detects tiered storage (KIP-405) that the new broker configuration does not enable.
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Finding, Severity};
@@ -20,9 +20,9 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
         path: config.properties.path().display().to_string(),
         code: "remote-storage-disabled",
         problem: format!(
-            "topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true, so the broker \
-             could not serve its tiered messages"
+            "topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true, \
+             so the broker could not serve its tiered messages"
         ),
-        action: "copy the remote.*, rsm.* and rlmm.* keys from the old file".to_owned(),
+        action: "copy the remote.*, rsm.* and rlmm.* keys from the old configuration".to_owned(),
     })
 }

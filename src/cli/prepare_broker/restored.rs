@@ -1,6 +1,8 @@
-//! `--check-offsets`: whether a stopped broker's replicas contain every record that was committed at the shutdown.
+//! `--check-offsets`: whether a stopped broker's replicas contain every record that was committed at the
+//! shutdown.
 //!
-//! After a start with empty replicas, the new cluster counts all of them as in sync. It may then elect a restored replica
+//! After a start with empty replicas, the new cluster counts all of them as in sync. It may then elect a
+//! restored replica
 //! that had fallen behind, and the complete ones would truncate to match it.
 
 use std::fmt;
@@ -57,11 +59,11 @@ pub(super) fn check(
         output.replicas += 1;
         output.findings.extend(finding(path, end_offset, expected));
     }
-    out.answer(&output)?;
+    out.print(&output)?;
     Ok(if output.findings.is_empty() {
         Outcome::Done
     } else {
-        Outcome::Found
+        Outcome::ProblemsFound
     })
 }
 
@@ -71,11 +73,13 @@ fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> O
         _ if end_offset < committed => (
             "replica-incomplete",
             format!(
-                "the records from before the migration end at offset {end_offset} here, but {committed} was committed"
+                "the pre-migration records of this replica end at offset {end_offset}, but {committed} was \
+                 committed"
             ),
             format!(
-                "before any broker starts, move this directory out of the log directory, and copy the partition's directory \
-                 from a broker on which it passes this check. The ISR at shutdown was {isr}"
+                "before any broker starts, move this directory out of the log directory, and copy the \
+                 partition's directory from a broker on which it passes this check. The ISR at shutdown was \
+                 {isr}"
             ),
         ),
         Some(gap) => (

@@ -1,4 +1,4 @@
-//! Retention settings of the new broker file that would delete data which the old broker kept.
+//! Retention settings in the new broker configuration that would delete data which the old broker kept.
 //!
 //! ZooKeeper does not store a broker's static defaults, so they are lost unless the new file repeats them.
 
@@ -13,7 +13,8 @@ const WEEK: i64 = 7 * 24 * 60 * MINUTE;
 
 /// A limit above which a broker deletes data.
 struct Limit {
-    /// Keys in order of precedence, each with its size in the unit of the first. Only the first can be dynamic.
+    /// Keys in order of precedence, each with its size in the unit of the first. Only the first can be
+    /// dynamic.
     keys: &'static [(&'static str, i64)],
     /// Kafka's default; `i64::MAX` for no limit.
     default: i64,

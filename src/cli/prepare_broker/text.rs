@@ -1,14 +1,14 @@
-//! The answers of `prepare-broker` for people: counts where there are thousands.
+//! Text output of `prepare-broker`. Per-replica steps are summarized as counts.
 
 use std::fmt;
 
 use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
 
-use super::{PlanAnswer, UndoAnswer};
-use crate::broker_dir::{ASIDE_PREFIX, Change, DirectoryPlan, HIGH_WATERMARKS, Step};
-use crate::cli::findings::{FindingsText, blockers};
+use super::{PrepareOutput, UndoOutput};
+use crate::broker_dir::{ASIDE_PREFIX, DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
+use crate::cli::findings::{FindingsText, count_blockers};
 
-impl fmt::Display for PlanAnswer {
+impl fmt::Display for PrepareOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "broker {} of cluster {}", self.node_id, self.cluster_id)?;
         for directory in &self.plan.directories {
@@ -16,31 +16,31 @@ impl fmt::Display for PlanAnswer {
         }
         writeln!(f)?;
         write!(f, "{}", FindingsText(&self.plan.findings))?;
-        let blockers = blockers(&self.plan.findings);
+        let blockers = count_blockers(&self.plan.findings);
         match () {
-            () if blockers > 0 => writeln!(f, "{blockers} blockers: nothing was changed"),
+            () if blockers > 0 => writeln!(f, "{blockers} blockers; nothing was changed"),
             () if self.dual_write => writeln!(
                 f,
-                "the online migration has reached dual write, so --apply is not needed; start the broker with this file \
-                 unless it already uses it"
+                "the online migration has reached dual write, so --apply is not needed; start the broker \
+                 with this file unless it already uses it"
             ),
             () if self.cluster_is_running => writeln!(
                 f,
-                "preview of a running cluster: nothing was changed; --apply needs the broker stopped"
+                "preview of a live cluster; nothing was changed. --apply requires the broker to be stopped"
             ),
             () if self.plan.is_empty() => writeln!(f, "nothing to do"),
             () if self.applied && self.plan.restores_strays => writeln!(
                 f,
-                "done; keep the controllers as they are. Before any broker starts, run this on every other broker, and then \
-                 prepare-broker --check-offsets on all of them"
+                "done; leave the controllers unchanged. Before starting any broker, run this command on \
+                 every other broker, then run prepare-broker --check-offsets on all of them"
             ),
-            () if self.applied => writeln!(f, "done; --undo restores what was there"),
-            () => writeln!(f, "nothing was changed yet: --apply does it"),
+            () if self.applied => writeln!(f, "done; use --undo to revert the changes"),
+            () => writeln!(f, "nothing was changed; use --apply to make these changes"),
         }
     }
 }
 
-impl fmt::Display for UndoAnswer {
+impl fmt::Display for UndoOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "broker {}", self.node_id)?;
         for directory in &self.undone.directories {
@@ -51,14 +51,15 @@ impl fmt::Display for UndoAnswer {
                 directory.steps.len()
             )?;
         }
-        for left in &self.undone.left {
+        for kept in &self.undone.left {
             writeln!(
                 f,
-                "{}: `migrate` wrote it; remove it, and bootstrap.checkpoint beside it, before the old Kafka starts",
-                left.display()
+                "{}: written by `migrate`; remove it and the bootstrap.checkpoint next to it before \
+                 starting the old Kafka",
+                kept.display()
             )?;
         }
-        writeln!(f, "everything is as it was before --apply")
+        writeln!(f, "all changes of --apply were reverted")
     }
 }
 
@@ -74,27 +75,29 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
         return writeln!(f, "  nothing to do");
     }
     let (mut ids, mut set_aside, mut epochs, mut indexes, mut discarded) = (0, 0, 0, 0, 0);
-    for Step { file, change } in &directory.steps {
+    for FileStep { file, change } in &directory.steps {
         match change {
-            Change::Write { .. } if file.ends_with(PARTITION_METADATA) => ids += 1,
-            Change::Write { .. } if file == HIGH_WATERMARKS => {
+            FileChange::Write { .. } if file.ends_with(PARTITION_METADATA) => ids += 1,
+            FileChange::Write { .. } if file == HIGH_WATERMARKS => {
                 writeln!(f, "  write {file}: high watermarks of restored replicas")?;
             }
-            Change::Write { after, .. } => writeln!(f, "  write {file}: {after}")?,
-            Change::SetAside { .. } if is_in_replica(file) && file.ends_with(LEADER_EPOCHS) => epochs += 1,
-            Change::SetAside { .. } if is_in_replica(file) => indexes += 1,
-            Change::SetAside { .. } => set_aside += 1,
-            Change::Discard { .. } => discarded += 1,
-            Change::Restore { to, end_offset } => {
+            FileChange::Write { after, .. } => writeln!(f, "  write {file}: {after}")?,
+            FileChange::SetAside { .. } if is_in_replica(file) && file.ends_with(LEADER_EPOCHS) => {
+                epochs += 1
+            }
+            FileChange::SetAside { .. } if is_in_replica(file) => indexes += 1,
+            FileChange::SetAside { .. } => set_aside += 1,
+            FileChange::Discard { .. } => discarded += 1,
+            FileChange::Restore { to, end_offset } => {
                 writeln!(f, "  restore {to} with log end offset {end_offset} from {file}")?;
             }
-            Change::RemoveDirectory => writeln!(f, "  remove {file} when its files are set aside")?,
+            FileChange::RemoveDirectory => writeln!(f, "  remove {file} after moving its files aside")?,
         }
     }
     if set_aside > 0 {
         writeln!(
             f,
-            "  set aside {set_aside} files of an earlier start in KRaft mode: {ASIDE_PREFIX}…"
+            "  move {set_aside} files from an earlier start in KRaft mode aside, to {ASIDE_PREFIX}…"
         )?;
     }
     if discarded > 0 {
@@ -106,19 +109,20 @@ fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt
     if indexes > 0 {
         writeln!(
             f,
-            "  set aside preallocated indexes, which Kafka rebuilds (files: {indexes})"
+            "  move aside preallocated indexes, which Kafka rebuilds (files: {indexes})"
         )?;
     }
     if epochs > 0 {
         writeln!(
             f,
-            "  set aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 (replicas: {epochs})"
+            "  move aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 (replicas: \
+             {epochs})"
         )?;
     }
     if ids > 0 {
         writeln!(
             f,
-            "  write {PARTITION_METADATA} with the topic's id into {ids} replicas"
+            "  write {PARTITION_METADATA} with the topic id to {ids} replicas"
         )?;
     }
     Ok(())

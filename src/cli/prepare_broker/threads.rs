@@ -1,7 +1,8 @@
-//! Thread counts that were changed while the broker ran.
+//! Checks dynamic thread counts against the new configuration file.
 //!
-//! In KRaft mode a broker begins with its file alone and applies its dynamic configs later, all of them together. It
-//! refuses them if one would more than double or halve a number of threads; in ZooKeeper mode it began with both.
+//! In KRaft mode a broker starts from the file alone and applies all dynamic configs later, as one update. It
+//! rejects the update if a thread count would more than double or halve. In ZooKeeper mode it read both at
+//! startup.
 
 use std::path::Path;
 
@@ -9,64 +10,67 @@ use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-/// Each listener has these for itself, and their number can be set for one listener alone.
-const OF_LISTENERS: (&str, i32) = ("num.network.threads", 3);
-/// What a broker counts its threads by, and how many it has if nobody says anything.
+/// The thread count that can be set per listener, with its default.
+const NETWORK_THREADS: (&str, i32) = ("num.network.threads", 3);
+/// Thread count configs and their defaults.
 const THREADS: [(&str, i32); 6] = [
     ("background.threads", 10),
     ("log.cleaner.threads", 1),
     ("num.io.threads", 8),
-    OF_LISTENERS,
+    NETWORK_THREADS,
     ("num.recovery.threads.per.data.dir", 1),
     ("num.replica.fetchers", 1),
 ];
 
-/// The dynamic counts that the broker would refuse, with all its other dynamic configs.
+/// Returns a blocker if a dynamic thread count would make the broker reject all its dynamic configs.
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
     let dynamic = |key: &str| -> Option<i32> {
-        let places = [Some(config.node_id), None];
-        let mut values = places
+        let scopes = [Some(config.node_id), None];
+        let mut values = scopes
             .iter()
-            .filter_map(|of| cluster.broker_configs.get(of)?.get(key));
+            .filter_map(|scope| cluster.broker_configs.get(scope)?.get(key));
         values.next()?.trim().parse().ok()
     };
-    let of_broker = THREADS
-        .iter()
-        .map(|(key, default)| ((*key).to_owned(), at_first(&config.properties, key, *default)));
-    let of_listeners = config.listeners.listeners.iter().map(|listener| {
-        let (key, default) = OF_LISTENERS;
-        let properties = config.properties.of_listener(&listener.name);
+    let per_broker = THREADS.iter().map(|(key, default)| {
         (
-            format!("{}{key}", listener_prefix(&listener.name)),
-            at_first(&properties, key, default),
+            (*key).to_owned(),
+            initial_count(&config.properties, key, *default),
         )
     });
-    let refused = of_broker.chain(of_listeners).filter_map(|(key, at_first)| {
-        let (count, at_first) = (dynamic(&key)?, at_first?);
-        let is_taken = (at_first / 2..=at_first.saturating_mul(2)).contains(&count);
-        (!is_taken).then(|| format!("{key}={count}"))
+    let per_listener = config.listeners.listeners.iter().map(|listener| {
+        let (key, default) = NETWORK_THREADS;
+        let properties = config.properties.for_listener(&listener.name);
+        (
+            format!("{}{key}", listener_prefix(&listener.name)),
+            initial_count(&properties, key, default),
+        )
     });
-    let refused: Vec<String> = refused.collect();
-    (!refused.is_empty()).then(|| of_file(config.properties.path(), &refused.join(", ")))
+    let rejected = per_broker.chain(per_listener).filter_map(|(key, initial)| {
+        let (count, initial) = (dynamic(&key)?, initial?);
+        let is_accepted = (initial / 2..=initial.saturating_mul(2)).contains(&count);
+        (!is_accepted).then(|| format!("{key}={count}"))
+    });
+    let rejected: Vec<String> = rejected.collect();
+    (!rejected.is_empty()).then(|| thread_blocker(config.properties.path(), &rejected.join(", ")))
 }
 
-/// How many threads the file gives; `None` if that is no number.
-fn at_first(properties: &Properties, key: &str, default: i32) -> Option<i32> {
+/// Returns the thread count at startup; `None` if the value in the file is not a number.
+fn initial_count(properties: &Properties, key: &str, default: i32) -> Option<i32> {
     properties
         .get(key)
         .map_or(Some(default), |text| text.parse().ok())
 }
 
-fn of_file(path: &Path, refused: &str) -> Finding {
+fn thread_blocker(path: &Path, rejected: &str) -> Finding {
     Finding {
         severity: Severity::Blocker,
         path: path.display().to_string(),
         code: "dynamic-threads",
         problem: format!(
-            "the broker's dynamic configs have {refused}, more than twice or less than half of what this file gives \
-             it: it would refuse all of its dynamic configs"
+            "the broker's dynamic configs set {rejected}, which is more than double or less than half the \
+             value from this file; it would reject all of its dynamic configs"
         ),
-        action: "write the same numbers into this file".to_owned(),
+        action: "set the same values in this file".to_owned(),
     }
 }
 
@@ -79,36 +83,36 @@ mod tests {
     const FILE: &str = "node.id=1\nprocess.roles=broker\ncontroller.listener.names=CONTROLLER\n\
                         controller.quorum.voters=3000@c1:9093\nlisteners=PLAINTEXT://b1:9092\n";
 
-    fn refused(of: Option<i32>, dynamic: (&str, &str), file: &str) -> bool {
+    fn is_rejected(scope: Option<i32>, dynamic: (&str, &str), file: &str) -> bool {
         let text = format!("{FILE}{file}\n");
         let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
         let configs = [(dynamic.0.to_owned(), dynamic.1.to_owned())].into();
         let cluster = LegacyCluster {
-            broker_configs: [(of.map(NodeId), configs)].into(),
+            broker_configs: [(scope.map(NodeId), configs)].into(),
             ..LegacyCluster::default()
         };
         finding(&KafkaConfig::decode(properties).unwrap(), &cluster).is_some()
     }
 
     #[test]
-    fn a_broker_takes_up_to_twice_and_down_to_half_the_threads_that_it_begins_with() {
+    fn thread_count_may_at_most_double_or_halve() {
         let fetchers = |count| ("num.replica.fetchers", count);
-        assert!(!refused(None, fetchers("2"), ""));
-        assert!(refused(None, fetchers("4"), ""));
-        assert!(refused(Some(1), fetchers("4"), ""));
-        assert!(!refused(Some(1), fetchers("4"), "num.replica.fetchers=4"));
-        assert!(refused(None, ("num.io.threads", "3"), ""));
-        assert!(!refused(None, ("num.io.threads", "4"), ""));
+        assert!(!is_rejected(None, fetchers("2"), ""));
+        assert!(is_rejected(None, fetchers("4"), ""));
+        assert!(is_rejected(Some(1), fetchers("4"), ""));
+        assert!(!is_rejected(Some(1), fetchers("4"), "num.replica.fetchers=4"));
+        assert!(is_rejected(None, ("num.io.threads", "3"), ""));
+        assert!(!is_rejected(None, ("num.io.threads", "4"), ""));
     }
 
     #[test]
-    fn each_listener_has_threads_of_its_own() {
+    fn network_threads_are_checked_per_listener() {
         let threads = "listener.name.plaintext.num.network.threads";
-        assert!(!refused(None, (threads, "6"), ""));
-        assert!(refused(Some(1), (threads, "8"), ""));
-        assert!(!refused(Some(1), (threads, "8"), "num.network.threads=4"));
-        assert!(!refused(Some(1), (threads, "8"), &format!("{threads}=8")));
-        assert!(!refused(
+        assert!(!is_rejected(None, (threads, "6"), ""));
+        assert!(is_rejected(Some(1), (threads, "8"), ""));
+        assert!(!is_rejected(Some(1), (threads, "8"), "num.network.threads=4"));
+        assert!(!is_rejected(Some(1), (threads, "8"), &format!("{threads}=8")));
+        assert!(!is_rejected(
             Some(1),
             ("listener.name.gone.num.network.threads", "8"),
             ""
@@ -116,8 +120,8 @@ mod tests {
     }
 
     #[test]
-    fn other_brokers_and_other_configs_do_not_matter() {
-        assert!(!refused(Some(2), ("num.replica.fetchers", "4"), ""));
-        assert!(!refused(None, ("max.connections", "4"), ""));
+    fn other_brokers_and_configs_are_ignored() {
+        assert!(!is_rejected(Some(2), ("num.replica.fetchers", "4"), ""));
+        assert!(!is_rejected(None, ("max.connections", "4"), ""));
     }
 }

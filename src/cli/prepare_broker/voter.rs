@@ -8,7 +8,8 @@ use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use crate::broker_dir::LogDir;
 use crate::offline::ListedVoters;
 
-/// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter record to check against.
+/// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter
+/// record to check against.
 pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::Result<Option<Finding>> {
     let is_dynamic_voter = config.roles.controller && config.quorum.is_dynamic();
     let mut directories = directories.iter_mut();
@@ -37,8 +38,8 @@ pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::
             config.node_id
         ),
         action: format!(
-            "if the node is one of the first voters, run `migrate` with its --config, or copy {METADATA_PARTITION} and \
-             bootstrap.checkpoint from the host where `migrate` ran. Then run prepare-broker again"
+            "if the node is an initial voter, run `migrate` with its --config, or copy {METADATA_PARTITION} \
+             and bootstrap.checkpoint from the host where `migrate` ran. Then run prepare-broker again"
         ),
     }))
 }

@@ -1,10 +1,12 @@
-//! `verify --watch`: pass after pass, a line for each, and the whole report whenever what differs has changed.
+//! `verify --watch`: prints one line per pass, and the full report whenever the differences change.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use std::{fmt, io};
 
-use kraft_bridge_migration::parity::{Belief, Notice, Place, Standing, Terms, Verdict, Verification};
+use kraft_bridge_migration::parity::{
+    CompareOptions, ConfirmedDifferences, DifferenceKey, Notice, ParitySummary, Verdict, Verification,
+};
 use kraft_bridge_migration::znode::{Zxid, rfc3339};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::Offset;
@@ -14,17 +16,17 @@ use super::{Verify, outcome};
 use crate::cli::Outcome;
 use crate::clock;
 use crate::output::Output;
-use crate::report::Delivery;
-use crate::verify::Kraft;
+use crate::report::ReportWriter;
+use crate::verify::KraftMetadata;
 
-/// How often, and how many times.
+/// Schedule of the passes.
 pub(super) struct Watch {
-    pub(super) every: Duration,
-    /// No end if `None`.
+    pub(super) interval: Duration,
+    /// Number of passes; `None` for no limit.
     pub(super) passes: Option<u64>,
 }
 
-/// What one pass found.
+/// Output line for a completed pass.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase", tag = "kind", rename = "pass")]
 struct PassLine {
@@ -34,12 +36,12 @@ struct PassLine {
     end_offset: Offset,
     differences: u64,
     settled: u64,
-    /// Seconds since the last pass that was clean; absent until there was one.
+    /// Seconds since the last clean pass; `None` if there has been none.
     #[serde(skip_serializing_if = "Option::is_none")]
     clean_seconds_ago: Option<u64>,
 }
 
-/// A pass that could not be made.
+/// Output line for a failed pass.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase", tag = "kind", rename = "failed")]
 struct FailedLine {
@@ -48,84 +50,90 @@ struct FailedLine {
     clean_seconds_ago: Option<u64>,
 }
 
-/// What is known from pass to pass.
+/// State kept between passes.
 #[derive(Default)]
-struct State {
+struct WatchState {
     last_clean: Option<Instant>,
-    /// Where it differed, and what could not be compared, when the whole report was given last.
-    reported: Option<(BTreeSet<Place>, Vec<Notice>)>,
+    /// The differences and uncompared items in the last full report.
+    reported: Option<(BTreeSet<DifferenceKey>, Vec<Notice>)>,
 }
 
 impl Watch {
-    /// Goes on until the passes are through, or nobody reads any more (`verify --watch | head`); the last one decides how the
-    /// command ends.
+    /// Runs passes until the limit is reached or stdout is closed (`verify --watch | head`). The last pass
+    /// determines the outcome.
     ///
     /// # Errors
     ///
-    /// When the last pass could not be made, or the first one could not even begin.
+    /// Fails if the last pass fails, or if ZooKeeper or KRaft cannot be read initially.
     pub(super) fn run(
         self,
         verify: &Verify,
-        mut terms: Terms,
-        delivery: &Delivery,
+        mut options: CompareOptions,
+        writer: &ReportWriter,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
-        let mut state = State::default();
+        let mut state = WatchState::default();
         let mut verification = Some(verify.open()?);
-        let changes_unseen = verify.source.is_data_directory()?;
+        let must_reopen = verify.source.is_data_directory()?;
         let mut pass = 0;
         loop {
             pass += 1;
-            terms.now = clock::report_time()?;
-            let ended = state.pass(verify, &mut verification, &terms, delivery, out);
+            options.now = clock::report_time()?;
+            let result = state.pass(verify, &mut verification, &options, writer, out);
             let is_last = self.passes == Some(pass);
-            let is_read = match &ended {
-                Ok((line, _)) => one_line(out, line)?,
+            let has_reader = match &result {
+                Ok((line, _)) => print_line(out, line)?,
                 Err(_) if is_last => true,
-                Err(error) => one_line(out, &state.failed(error))?,
+                Err(error) => print_line(out, &state.failed(error))?,
             };
-            if is_last || !is_read {
+            if is_last || !has_reader {
                 verification.into_iter().for_each(Verification::close);
-                let (_, standing) = ended?;
-                return outcome(standing.verdict, &standing.not_compared);
+                let (_, summary) = result?;
+                return outcome(summary.verdict, &summary.not_compared);
             }
-            // What failed in the middle is read anew, from the start; and so is what tells no changes.
-            if ended.is_err() {
+            // Reopen after a failure, and always for a data directory, which does not report changes.
+            if result.is_err() {
                 verification = None;
-            } else if changes_unseen {
+            } else if must_reopen {
                 verification.take().into_iter().for_each(Verification::close);
             }
-            pause(self.every);
+            pause(self.interval);
         }
     }
 }
 
-impl State {
+impl WatchState {
     fn pass(
         &mut self,
         verify: &Verify,
-        verification: &mut Option<Verification<Kraft>>,
-        terms: &Terms,
-        delivery: &Delivery,
+        verification: &mut Option<Verification<KraftMetadata>>,
+        options: &CompareOptions,
+        writer: &ReportWriter,
         out: &mut Output,
-    ) -> anyhow::Result<(PassLine, Standing)> {
+    ) -> anyhow::Result<(PassLine, ParitySummary)> {
         let verification = match verification {
             Some(verification) => verification,
             None => verification.insert(verify.open()?),
         };
-        let belief = verification.pass(terms)?;
-        let standing = verification.standing(terms, &belief);
-        if standing.verdict == Verdict::Equal {
+        let confirmed = verification.pass(options)?;
+        let summary = verification.summary(options, &confirmed);
+        if summary.verdict == Verdict::Equal {
             self.last_clean = Some(now());
         }
-        let line = PassLine::new(verification, terms, &belief, &standing, self.clean_seconds_ago());
-        // A report takes a walk through both sides; what has not changed need not be told again.
-        let found = (belief.places.clone(), standing.not_compared.clone());
-        if self.reported.as_ref() != Some(&found) {
-            delivery.deliver(&verification.report(terms, &belief), out)?;
-            self.reported = Some(found);
+        let line = PassLine::new(
+            verification,
+            options,
+            &confirmed,
+            &summary,
+            self.clean_seconds_ago(),
+        );
+        // A report traverses all metadata, so print it only when the result changes.
+        let current = (confirmed.keys.clone(), summary.not_compared.clone());
+        if self.reported.as_ref() != Some(&current) {
+            writer.write(&verification.report(options, &confirmed), out)?;
+            self.reported = Some(current);
         }
-        Ok((line, standing))
+        Ok((line, summary))
     }
 
     fn failed(&self, error: &anyhow::Error) -> FailedLine {
@@ -142,20 +150,20 @@ impl State {
 
 impl PassLine {
     fn new(
-        verification: &Verification<Kraft>,
-        terms: &Terms,
-        belief: &Belief,
-        standing: &Standing,
+        verification: &Verification<KraftMetadata>,
+        options: &CompareOptions,
+        confirmed: &ConfirmedDifferences,
+        summary: &ParitySummary,
         clean_seconds_ago: Option<u64>,
     ) -> PassLine {
-        let (last_zxid, end_offset) = verification.seen();
+        let (last_zxid, end_offset) = verification.positions();
         PassLine {
-            time: rfc3339(terms.now),
-            verdict: standing.verdict,
+            time: rfc3339(options.now),
+            verdict: summary.verdict,
             last_zxid,
             end_offset,
-            differences: belief.places.len() as u64,
-            settled: belief.settling.settled,
+            differences: confirmed.keys.len() as u64,
+            settled: confirmed.settling.settled,
             clean_seconds_ago,
         }
     }
@@ -200,25 +208,25 @@ struct Age(Option<u64>);
 impl fmt::Display for Age {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            Some(seconds) => write!(f, "last clean {seconds} s ago"),
-            None => f.write_str("never clean so far"),
+            Some(seconds) => write!(f, "last clean pass {seconds} s ago"),
+            None => f.write_str("no clean pass yet"),
         }
     }
 }
 
-/// Returns whether somebody reads on.
-fn one_line(out: &mut Output, line: &(impl Serialize + fmt::Display)) -> io::Result<bool> {
+/// Prints a line. Returns false if the reader has closed stdout.
+fn print_line(out: &mut Output, line: &(impl Serialize + fmt::Display)) -> io::Result<bool> {
     let mut lines = out.lines();
-    let shown = lines.line(line).and_then(|()| lines.flush());
-    match lines.are_enough() {
+    let written = lines.line(line).and_then(|()| lines.flush());
+    match lines.is_closed() {
         true => Ok(false),
-        false => shown.map(|()| true),
+        false => written.map(|()| true),
     }
 }
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "the age of a result is told in real time"
+    reason = "the age of a result is measured in real time"
 )]
 fn now() -> Instant {
     Instant::now()

@@ -2,7 +2,7 @@
 
 use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig, super_users};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
-use kraft_bridge_migration::config::{ALLOW_EVERYONE, LegacyBroker};
+use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
@@ -10,9 +10,13 @@ use super::FileFindings;
 
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
-/// Returns the evidence that the cluster restricts access; `None` if there is none. An authorizer may keep its rules outside
+/// Returns the evidence that the cluster restricts access; `None` if there is none. An authorizer may keep
+/// its rules outside
 /// ZooKeeper, or have only super users.
-pub(crate) fn guard(cluster: &LegacyCluster, old: Option<&LegacyBroker>) -> Option<String> {
+pub(crate) fn access_control_evidence(
+    cluster: &LegacyCluster,
+    old: Option<&ZkBrokerConfig>,
+) -> Option<String> {
     if !cluster.acls.is_empty() {
         return Some("the cluster has ACLs".to_owned());
     }
@@ -23,17 +27,17 @@ pub(crate) fn guard(cluster: &LegacyCluster, old: Option<&LegacyBroker>) -> Opti
 pub(super) fn check(
     config: &KafkaConfig,
     cluster: &LegacyCluster,
-    old: Option<&LegacyBroker>,
+    old: Option<&ZkBrokerConfig>,
     findings: &mut FileFindings,
 ) {
-    let guard = guard(cluster, old);
-    match (config.properties.get(AUTHORIZER_CLASS), &guard) {
+    let evidence = access_control_evidence(cluster, old);
+    match (config.properties.get(AUTHORIZER_CLASS), &evidence) {
         // An empty value is the operator's explicit choice.
         (Some(""), _) | (None, None) => {}
-        (None, Some(guard)) => missing(config, guard, findings),
+        (None, Some(evidence)) => report_missing(config, evidence, findings),
         (Some(name), _) => {
-            class(name, findings);
-            if guard.is_some() {
+            check_class(name, findings);
+            if evidence.is_some() {
                 allow_everyone(config, old, findings);
             }
             added_super_users(config, old, findings);
@@ -41,12 +45,12 @@ pub(super) fn check(
     }
 }
 
-fn missing(config: &KafkaConfig, guard: &str, findings: &mut FileFindings) {
+fn report_missing(config: &KafkaConfig, evidence: &str, findings: &mut FileFindings) {
     let problem =
-        format!("{guard}, but {AUTHORIZER_CLASS} is not set, so this node would allow every request");
+        format!("{evidence}, but {AUTHORIZER_CLASS} is not set, so this node would allow every request");
     let action = format!(
-        "set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER} and super.users, or set {AUTHORIZER_CLASS} to an empty value to run \
-         without an authorizer"
+        "set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER} and super.users, or set {AUTHORIZER_CLASS} to an \
+         empty value to run without an authorizer"
     );
     if config.roles.controller {
         findings.blocker("controller-without-authorizer", problem, &action);
@@ -55,23 +59,26 @@ fn missing(config: &KafkaConfig, guard: &str, findings: &mut FileFindings) {
     }
 }
 
-fn class(name: &str, findings: &mut FileFindings) {
+fn check_class(name: &str, findings: &mut FileFindings) {
     if ZOOKEEPER_AUTHORIZERS.contains(&name) {
         findings.blocker(
             "zookeeper-authorizer",
             format!("the authorizer {name} requires ZooKeeper and cannot be used in KRaft mode"),
-            &format!("set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER}. Do not remove the line: no ACL would be enforced"),
+            &format!(
+                "set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER}. Do not remove the line: no ACL would be \
+                 enforced"
+            ),
         );
     } else if name != STANDARD_AUTHORIZER {
         findings.warning(
             "authorizer-not-checked",
             format!("the authorizer {name} is not part of Apache Kafka, and its decisions were not checked"),
-            "make sure that the class is installed, supports KRaft mode and enforces the same rules",
+            "check that the class is installed, supports KRaft mode and enforces the same rules",
         );
     }
 }
 
-fn allow_everyone(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &mut FileFindings) {
+fn allow_everyone(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
     let value = config.properties.get(ALLOW_EVERYONE);
     if !value.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
         return;
@@ -92,7 +99,7 @@ fn allow_everyone(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &m
     }
 }
 
-fn added_super_users(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &mut FileFindings) {
+fn added_super_users(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
     let mut added = super_users(config.properties.get("super.users").unwrap_or_default());
     let is_anonymous = added.remove(ANONYMOUS);
     let before = old
@@ -108,10 +115,11 @@ fn added_super_users(config: &KafkaConfig, old: Option<&LegacyBroker>, findings:
         findings.warning(
             "super-users-added",
             format!(
-                "super.users has principals that the old file does not have: {}",
+                "super.users contains principals that are not in the old configuration: {}",
                 added.join("; ")
             ),
-            "no ACL applies to them: keep only those of brokers, controllers and administrators",
+            "ACLs do not apply to super users; keep only the principals of brokers, controllers and \
+             administrators",
         );
     }
 }
@@ -120,7 +128,8 @@ fn anonymous(config: &KafkaConfig, is_new: bool, findings: &mut FileFindings) {
     let problem = format!(
         "super.users contains {ANONYMOUS}: every client of a listener without authentication is a super user"
     );
-    let action = "make the controller listener authenticate brokers and controllers, and list their principals instead";
+    let action = "make the controller listener authenticate brokers and controllers, and list their principals \
+         instead";
     let is_open_to_clients = config.protected_listeners().iter().any(|listener| {
         !listener.protection.authenticates && !config.listeners.is_controller_listener(&listener.name)
     });

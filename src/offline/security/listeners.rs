@@ -1,24 +1,24 @@
 //! Listeners that lose their authentication or encryption.
 
 use kraft_bridge_config::{KafkaConfig, Properties, ProtectedListener, Protection, legacy_listeners};
-use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_migration::config::ZkBrokerConfig;
 
 use super::FileFindings;
 
 const REMEDY: &str =
     "restore the old protocol in listeners and listener.security.protocol.map, and the old ssl.client.auth";
 
-pub(super) fn check(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: &mut FileFindings) {
-    let (of_controllers, of_brokers): (Vec<_>, Vec<_>) = config
+pub(super) fn check(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
+    let (controller_listeners, broker_listeners): (Vec<_>, Vec<_>) = config
         .protected_listeners()
         .into_iter()
         .partition(|listener| config.listeners.is_controller_listener(&listener.name));
     let Some((old, before)) = old.and_then(|old| Some((old, legacy_listeners(&old.properties)?))) else {
-        return of_brokers
+        return broker_listeners
             .iter()
-            .for_each(|listener| against_name(listener, findings));
+            .for_each(|listener| check_against_name(listener, findings));
     };
-    for listener in &of_brokers {
+    for listener in &broker_listeners {
         if let Some(lost) = lost(predecessors(listener, &before), listener.protection) {
             let problem = format!(
                 "listener {} on port {} has no {lost}, unlike in {}",
@@ -29,17 +29,21 @@ pub(super) fn check(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: 
             findings.blocker("listener-security-weakened", problem, REMEDY);
         }
     }
-    for listener in &of_controllers {
+    for listener in &controller_listeners {
         if let Some(lost) = lost(&before, listener.protection) {
             findings.warning(
                 "controller-listener-unprotected",
-                format!("controller listener {} has no {lost}, unlike every listener of the old broker", listener.name),
-                "it serves the metadata log with all credentials: secure it in listener.security.protocol.map",
+                format!(
+                    "controller listener {} has no {lost}, unlike every listener of the old broker",
+                    listener.name
+                ),
+                "it serves the metadata log with all credentials: secure it in \
+                 listener.security.protocol.map",
             );
         }
     }
     let was = inter_broker(&old.properties, &before);
-    if let Some(now) = inter_broker(&config.properties, &of_brokers)
+    if let Some(now) = inter_broker(&config.properties, &broker_listeners)
         && was.is_some_and(|was| was.name != now.name)
         && let Some(lost) = lost(was, now.protection)
     {
@@ -49,13 +53,13 @@ pub(super) fn check(config: &KafkaConfig, old: Option<&LegacyBroker>, findings: 
                 "brokers would replicate over listener {}, without the {lost} that they had",
                 now.name
             ),
-            "set inter.broker.listener.name or security.inter.broker.protocol as in the old file",
+            "set inter.broker.listener.name or security.inter.broker.protocol as in the old configuration",
         );
     }
 }
 
 /// Checks a listener whose old protocol is not known, but is implied by a name such as `SASL_SSL`.
-fn against_name(listener: &ProtectedListener, findings: &mut FileFindings) {
+fn check_against_name(listener: &ProtectedListener, findings: &mut FileFindings) {
     let implied = Protection::implied_by_name(&listener.name).map(|protection| ProtectedListener {
         protection,
         ..listener.clone()
@@ -69,14 +73,15 @@ fn against_name(listener: &ProtectedListener, findings: &mut FileFindings) {
     }
 }
 
-/// Returns the old listeners that a new one replaces: the one with its name, else with its port, else all of them.
+/// Returns the old listeners that a new one replaces: the one with its name, else with its port, else all of
+/// them.
 fn predecessors<'a>(new: &ProtectedListener, old: &'a [ProtectedListener]) -> &'a [ProtectedListener] {
     let by_name = old.iter().find(|old| old.name == new.name);
     let same = by_name.or_else(|| old.iter().find(|old| old.port == new.port));
     same.map_or(old, std::slice::from_ref)
 }
 
-/// Returns what all old listeners have and the new one lacks; `None` if nothing, or if there is no old listener.
+/// Returns the protection that all old listeners have and the new one does not; `None` if there is none.
 fn lost<'a>(old: impl IntoIterator<Item = &'a ProtectedListener>, new: Protection) -> Option<&'static str> {
     let old = old.into_iter().map(|listener| listener.protection);
     let common = old.reduce(|a, b| Protection {

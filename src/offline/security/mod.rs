@@ -1,6 +1,7 @@
 //! Ways in which the configuration file of a KRaft node is less secure than the ZooKeeper-mode cluster.
 //!
-//! `migrate` checks the controllers' files and `prepare-broker` the broker's. Most checks need the old broker's file.
+//! `migrate` checks the controllers' files and `prepare-broker` the broker's. Most checks need the old
+//! broker's file.
 
 mod authorizer;
 mod listeners;
@@ -8,17 +9,17 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-pub(super) use authorizer::guard;
+pub(super) use authorizer::access_control_evidence;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::config::LegacyBroker;
+use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-/// Returns a finding for each protection of the old cluster that a node with this file would lack.
+/// Returns a finding for each protection of the old cluster that this configuration drops.
 pub(crate) fn weakened_security(
     config: &KafkaConfig,
     cluster: &LegacyCluster,
-    old: Option<&LegacyBroker>,
+    old: Option<&ZkBrokerConfig>,
 ) -> Vec<Finding> {
     let mut findings = FileFindings {
         path: config.properties.path().display().to_string(),

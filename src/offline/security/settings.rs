@@ -1,4 +1,4 @@
-//! Security settings of the old file that the new file drops or changes.
+//! Security settings of the old configuration that the new one drops or changes.
 
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
 
@@ -7,7 +7,7 @@ use super::FileFindings;
 /// Role of a setting, which decides how it is checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// Decides who a client is. Dropping it from a broker's file is a blocker.
+    /// Determines a client's principal. Dropping it from a broker's configuration is a blocker.
     Identity,
     /// Restricts the connections of a broker.
     Connection,
@@ -63,10 +63,11 @@ pub(super) fn check(config: &KafkaConfig, old: &Properties, findings: &mut FileF
             findings.blocker(
                 "authentication-setting-dropped",
                 format!(
-                    "{key} is set in {}, but not here: other credentials may be accepted, or principals may no longer match their ACLs",
+                    "{key} is set in {}, but not here: other credentials may be accepted, or principals may \
+                     no longer match their ACLs",
                     old.path().display()
                 ),
-                "copy the line from the old file",
+                "copy the line from the old configuration",
             );
         } else {
             changed.push(key);
@@ -85,15 +86,16 @@ pub(super) fn check(config: &KafkaConfig, old: &Properties, findings: &mut FileF
     }
 }
 
-/// Returns the setting that a key of the old file sets, if it applies to this node and to a listener that it still has.
+/// Returns the setting that a key of the old file sets, if it applies to this node and to a listener that it
+/// still has.
 fn setting(config: &KafkaConfig, key: &str) -> Option<(&'static str, Kind, &'static str)> {
     let mut listeners = config.listeners.listeners.iter();
-    let is_of_listener = listeners.any(|listener| key.starts_with(&listener_prefix(&listener.name)));
+    let is_per_listener = listeners.any(|listener| key.starts_with(&listener_prefix(&listener.name)));
     SETTINGS.into_iter().find(|(name, kind, _)| {
         let applies = match kind {
             Policy => config.roles.controller,
             Identity | Connection => config.roles.broker,
         };
-        applies && (key == *name || is_of_listener && key.ends_with(name))
+        applies && (key == *name || is_per_listener && key.ends_with(name))
     })
 }

@@ -19,7 +19,7 @@ fn properties(text: &str) -> Properties {
 /// Returns the findings for a new file with these lines, in a cluster without ACLs.
 fn codes(old: Option<&str>, new: &str) -> Vec<(Severity, &'static str)> {
     let old =
-        old.map(|old| LegacyBroker::decode(&properties(&format!("zookeeper.connect=z\n{old}"))).unwrap());
+        old.map(|old| ZkBrokerConfig::decode(&properties(&format!("zookeeper.connect=z\n{old}"))).unwrap());
     let config = KafkaConfig::decode(properties(&format!("{BROKER}{new}"))).unwrap();
     let findings = weakened_security(&config, &LegacyCluster::default(), old.as_ref());
     findings
@@ -128,7 +128,7 @@ fn listener_that_loses_protection_is_a_blocker() {
 }
 
 #[test]
-fn listener_name_implies_the_old_protocol_without_the_old_file() {
+fn listener_name_implies_protocol_without_old_config() {
     let mapped = |protocol: &str| {
         let map = format!("listener.security.protocol.map=C:PLAINTEXT,PLAINTEXTSASL:{protocol}");
         codes(None, &format!("listeners=PLAINTEXTSASL://:6667\n{map}"))
@@ -138,7 +138,7 @@ fn listener_name_implies_the_old_protocol_without_the_old_file() {
 }
 
 #[test]
-fn plaintext_controller_listener_of_a_secured_cluster_is_a_warning() {
+fn plaintext_controller_listener_warns_in_secured_cluster() {
     let found = codes(Some("listeners=SASL_SSL://:9092"), CONTROLLER);
     assert_eq!(found, [(Warning, "controller-listener-unprotected")]);
 }
@@ -169,7 +169,7 @@ fn dropped_authentication_setting_is_a_blocker() {
 }
 
 #[test]
-fn changed_setting_is_a_warning_for_the_role_that_enforces_it() {
+fn changed_setting_warns_for_the_enforcing_role() {
     let changed = [(Warning, "security-settings-changed")];
     let policy = Some("create.topic.policy.class.name=org.example.Policy");
     assert_eq!(codes(policy, CONTROLLER), changed);

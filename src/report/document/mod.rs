@@ -1,102 +1,102 @@
-//! The report as a file: JSON, alone or in an envelope with its signature, or inside the page that shows it.
+//! The report file: plain JSON, a signed JSON envelope, or either one embedded in an HTML page.
 //!
 //! ```text
 //! verify --json                 {"schemaVersion": 1, …}
 //! verify --json --sign KEY      {"report": {"schemaVersion": 1, …}, "signature": {…}}
-//! verify --html PAGE            either of them, as the element that `html::DATA_BEGIN` opens
+//! verify --html PAGE            either of them, in the element that starts with `html::DATA_BEGIN`
 //! ```
 //!
-//! `docs/parity-report.md` describes it for its readers, `docs/parity-report.schema.json` for their programs.
+//! The format is documented in `docs/parity-report.md` and `docs/parity-report.schema.json`.
 
 use std::fmt;
 
-use kraft_bridge_migration::parity::{Report, SCHEMA_VERSION};
+use kraft_bridge_migration::parity::{ParityReport, SCHEMA_VERSION};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::canonical::canonical;
-use super::signature::{Broken, PrivateKey, PublicKey, Signature};
+use super::signature::{PrivateKey, PublicKey, Signature, SignatureError};
 use super::text::ReportText;
 
-/// A report on its way out, as JSON or as text.
+/// A report, optionally signed, to be written as JSON or text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub(crate) enum Document<'a> {
-    /// The report alone.
-    Plain(&'a Report),
-    /// The report with the signature of whoever made it.
+pub(crate) enum ReportDocument<'a> {
+    /// An unsigned report.
+    Plain(&'a ParityReport),
+    /// A report with its signature.
     Signed {
-        report: &'a Report,
+        report: &'a ParityReport,
         signature: Signature,
     },
 }
 
-impl<'a> Document<'a> {
-    /// Signs the report, if there is a key to sign with.
+impl<'a> ReportDocument<'a> {
+    /// Wraps `report`, and signs it if `key` is given.
     ///
     /// # Errors
     ///
-    /// When it has no form as JSON.
+    /// Fails if the report cannot be serialized as JSON.
     pub(super) fn new(
-        report: &'a Report,
+        report: &'a ParityReport,
         key: Option<&PrivateKey>,
-    ) -> Result<Document<'a>, serde_json::Error> {
+    ) -> Result<ReportDocument<'a>, serde_json::Error> {
         Ok(match key {
-            None => Document::Plain(report),
-            Some(key) => Document::Signed {
+            None => ReportDocument::Plain(report),
+            Some(key) => ReportDocument::Signed {
                 report,
                 signature: key.sign(&canonical(&serde_json::to_string(report)?)?),
             },
         })
     }
 
-    /// Its report.
-    pub(super) fn report(&self) -> &'a Report {
+    /// Returns the report.
+    pub(super) fn report(&self) -> &'a ParityReport {
         match self {
-            Document::Plain(report) | Document::Signed { report, .. } => report,
+            ReportDocument::Plain(report) | ReportDocument::Signed { report, .. } => report,
         }
     }
 
-    /// Its signature.
+    /// Returns the signature, if any.
     pub(super) fn signature(&self) -> Option<&Signature> {
         match self {
-            Document::Plain(_) => None,
-            Document::Signed { signature, .. } => Some(signature),
+            ReportDocument::Plain(_) => None,
+            ReportDocument::Signed { signature, .. } => Some(signature),
         }
     }
 }
 
-impl fmt::Display for Document<'_> {
+impl fmt::Display for ReportDocument<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         ReportText(self.report()).fmt(f)
     }
 }
 
-/// Why a text is no report.
+/// Failure to parse a report.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ReadError {
-    /// It is no JSON, or not that of a report.
-    #[error("is no parity report: {0}")]
+pub(crate) enum ParseReportError {
+    /// The text is not JSON, or does not match the report schema.
+    #[error("not a parity report: {0}")]
     Json(#[from] serde_json::Error),
-    /// It follows another schema.
+    /// The report has an unsupported schema version.
     #[error(
-        "follows version {version} of the schema, and this kraft-bridge reads version {SCHEMA_VERSION}: take \
+        "the report has schema version {version}, but this kraft-bridge reads version {SCHEMA_VERSION}; use \
          kraft-bridge {tool_version}, which wrote it"
     )]
     Schema { version: u64, tool_version: String },
 }
 
-/// A report that was read.
+/// A report parsed from JSON.
 #[derive(Debug)]
-pub(crate) struct Read {
-    /// What it says.
-    pub(crate) report: Report,
-    /// The signature beside it.
+pub(crate) struct ParsedReport {
+    /// The report.
+    pub(crate) report: ParityReport,
+    /// The signature; `None` if the report is unsigned.
     pub(crate) signature: Option<Signature>,
     canonical: String,
 }
 
-/// What tells an envelope from a bare report.
+/// The field that distinguishes a signed envelope from a plain report.
 #[derive(Deserialize)]
 struct Outline<'a> {
     #[serde(borrow)]
@@ -111,7 +111,7 @@ struct Envelope<'a> {
     signature: Signature,
 }
 
-/// What every version of the schema has.
+/// The fields that every schema version has.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Version {
@@ -120,13 +120,13 @@ struct Version {
     tool_version: String,
 }
 
-impl Read {
-    /// Reads the JSON of a report, alone or in an envelope.
+impl ParsedReport {
+    /// Parses a plain report or a signed envelope.
     ///
     /// # Errors
     ///
-    /// [`ReadError`].
-    pub(crate) fn from_json(json: &str) -> Result<Read, ReadError> {
+    /// [`ParseReportError`] if the JSON is not a report of the supported version.
+    pub(crate) fn from_json(json: &str) -> Result<ParsedReport, ParseReportError> {
         let outline: Outline<'_> = serde_json::from_str(json)?;
         let (report, signature) = if outline.report.is_some() {
             let envelope: Envelope<'_> = serde_json::from_str(json)?;
@@ -136,33 +136,33 @@ impl Read {
         };
         let version: Version = serde_json::from_str(report)?;
         if version.schema_version != u64::from(SCHEMA_VERSION) {
-            return Err(ReadError::Schema {
+            return Err(ParseReportError::Schema {
                 version: version.schema_version,
                 tool_version: version.tool_version,
             });
         }
-        Ok(Read {
+        Ok(ParsedReport {
             report: serde_json::from_str(report)?,
             signature,
             canonical: canonical(report)?,
         })
     }
 
-    /// Checks the signature, if there is one, and returns who signed.
+    /// Verifies the signature and returns the signer's key; `None` if the report is unsigned.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if it does not hold.
-    pub(crate) fn signer(&self) -> Result<Option<PublicKey>, Broken> {
-        let checked = self.signature.as_ref().map(|it| it.check(&self.canonical));
+    /// [`SignatureError`] if the signature is invalid.
+    pub(crate) fn signer(&self) -> Result<Option<PublicKey>, SignatureError> {
+        let checked = self.signature.as_ref().map(|it| it.verify(&self.canonical));
         checked.transpose()
     }
 
-    /// The report on its way out again.
-    pub(crate) fn document(&self) -> Document<'_> {
+    /// Returns the report as a document that can be written again.
+    pub(crate) fn document(&self) -> ReportDocument<'_> {
         match &self.signature {
-            None => Document::Plain(&self.report),
-            Some(signature) => Document::Signed {
+            None => ReportDocument::Plain(&self.report),
+            Some(signature) => ReportDocument::Signed {
                 report: &self.report,
                 signature: signature.clone(),
             },

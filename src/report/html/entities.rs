@@ -1,22 +1,22 @@
-//! The differences as the page shows them without script: by entity, each with its fields.
+//! The list of differences as rendered without JavaScript: grouped by entity, with their fields.
 //!
-//! `page.js` draws the same elements.
+//! `page.js` renders the same elements.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_migration::diff::Difference;
-use kraft_bridge_migration::parity::Report;
-use kraft_bridge_protocol::text::{Visible, grouped};
+use kraft_bridge_migration::parity::ParityReport;
+use kraft_bridge_protocol::text::{Escaped, grouped};
 use maud::{Markup, html};
 
-use super::what_words;
+use super::difference_label;
 use crate::report::next::step;
 
-/// Differences that stand in the page as markup.
+/// Maximum number of differences rendered as static markup.
 const SHOWN_MAX: usize = 200;
 
-/// The list of entities that differ, and the controls that filter it.
-pub(super) fn list(report: &Report) -> Markup {
+/// Renders the list of differing entities and its filter controls.
+pub(super) fn list(report: &ParityReport) -> Markup {
     let known = report.explained.len() + report.ignored.len();
     if report.differences.is_empty() && known == 0 {
         return html! {};
@@ -36,7 +36,7 @@ pub(super) fn list(report: &Report) -> Markup {
     }
 }
 
-/// Hidden until the script can answer them.
+/// Renders the filter controls, which are hidden until the script enables them.
 fn controls() -> Markup {
     html! {
         form #controls hidden {
@@ -54,53 +54,53 @@ fn controls() -> Markup {
                     option value="only-in-kraft" { "only in KRaft" }
                 }
             }
-            label .toggle { input #known type="checkbox"; span { "also explained and ignored" } }
+            label .toggle { input #known type="checkbox"; span { "include explained and ignored" } }
         }
     }
 }
 
-fn shown(report: &Report) -> String {
+fn shown(report: &ParityReport) -> String {
     let count = |many: usize| grouped(u64::try_from(many).unwrap_or(u64::MAX));
     let all = report.differences.len();
     match all {
-        0 => "No metadata difference needs an operator.".to_owned(),
-        _ if all <= SHOWN_MAX => format!("All {} differences that need an operator.", count(all)),
+        0 => "No metadata differences need attention.".to_owned(),
+        _ if all <= SHOWN_MAX => format!("All {} differences that need attention.", count(all)),
         _ => format!(
-            "The first {} of {} differences; the rest shows with scripts allowed.",
+            "The first {} of {} differences; enable JavaScript to see the rest.",
             count(SHOWN_MAX),
             count(all)
         ),
     }
 }
 
-/// Differences of one entity that say the same of it, in the order of the first of each.
+/// Groups differences by entity and difference type, in order of first occurrence.
 fn entities(differences: &[Difference]) -> Vec<Vec<&Difference>> {
     let mut entities: Vec<Vec<&Difference>> = Vec::new();
-    let mut places = BTreeMap::new();
+    let mut indexes = BTreeMap::new();
     for difference in differences {
         let key = (difference.kind, difference.what, difference.entity.as_str());
-        let place = *places.entry(key).or_insert(entities.len());
-        if place == entities.len() {
+        let index = *indexes.entry(key).or_insert(entities.len());
+        if index == entities.len() {
             entities.push(Vec::new());
         }
-        entities[place].push(difference);
+        entities[index].push(difference);
     }
     entities
 }
 
-fn entity_markup(fields: &[&Difference], report: &Report) -> Markup {
+fn entity_markup(fields: &[&Difference], report: &ParityReport) -> Markup {
     let Some(first) = fields.first() else {
         return html! {};
     };
     html! {
         details .entity {
             summary {
-                span class={ "what " (first.what) } { (what_words(first.what)) }
+                span class={ "what " (first.what) } { (difference_label(first.what)) }
                 span .kind { (first.kind.title()) }
-                bdi .name { (Visible(&first.entity)) }
+                bdi .name { (Escaped(&first.entity)) }
                 span .fields-count {
                     @let names: Vec<_> = fields.iter().filter_map(|it| it.field.as_deref()).collect();
-                    (Visible(&names.join(", ")))
+                    (Escaped(&names.join(", ")))
                 }
             }
             div .body {
@@ -108,7 +108,7 @@ fn entity_markup(fields: &[&Difference], report: &Report) -> Markup {
                     thead { tr { th scope="col" { "Field" } th scope="col" { "ZooKeeper" } th scope="col" { "KRaft" } } }
                     tbody { @for difference in fields { (field_markup(difference)) } }
                 }
-                p .path { "ZooKeeper keeps it at " code { (Visible(&first.path)) } }
+                p .path { "ZooKeeper path: " code { (Escaped(&first.path)) } }
                 p .step { strong { "Next: " } (step(report, first.kind, first.what)) }
             }
         }
@@ -117,12 +117,12 @@ fn entity_markup(fields: &[&Difference], report: &Report) -> Markup {
 
 fn field_markup(difference: &Difference) -> Markup {
     let value = |value: &Option<String>| match value {
-        Some(value) => html! { code { (Visible(value)) } },
+        Some(value) => html! { code { (Escaped(value)) } },
         None => html! { span .nothing { "nothing" } },
     };
     html! {
         tr {
-            th scope="row" { (Visible(difference.field.as_deref().unwrap_or("the whole"))) }
+            th scope="row" { (Escaped(difference.field.as_deref().unwrap_or("entire entity"))) }
             td data-side="ZooKeeper" { (value(&difference.zookeeper)) }
             td data-side="KRaft" { (value(&difference.kraft)) }
         }

@@ -1,73 +1,73 @@
-//! The report as one HTML page that loads nothing: style, script and data stand inside.
+//! The report as a self-contained HTML page, with style, script and data inline.
 //!
 //! ```text
 //! head          title, content security policy, page.css
 //! body
-//! ├─ header     verdict, next step, what was compared
-//! ├─ data check its scope and problems, if one was made
+//! ├─ header     verdict, next step, compared sources
+//! ├─ data check its scope and problems, if it was run
 //! ├─ kinds      totals per kind
-//! ├─ list       the first differences, by entity: what shows without script
+//! ├─ list       the first differences by entity, visible without JavaScript
 //! ├─ the rest   explained by rule, not compared, notices, evidence
-//! ├─ data       the report's JSON, once, for the script and for `verify-report`
-//! └─ page.js    draws the list anew from the data, all of it, in portions, filtered
+//! ├─ data       the report's JSON, for the script and for `verify-report`
+//! └─ page.js    renders the full list from the data, with paging and filters
 //! ```
 //!
-//! The same document gives the same bytes, so that a page can be checked by making it anew.
+//! Rendering is deterministic, so a page can be checked by rendering its data again.
 
 mod entities;
 mod sections;
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::diff::{Kind, What};
-use kraft_bridge_migration::parity::Report;
-use kraft_bridge_server::Page;
+use kraft_bridge_migration::diff::{DifferenceKind, Kind};
+use kraft_bridge_migration::parity::ParityReport;
+use kraft_bridge_server::HtmlPage;
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
 
-use super::Document;
+use super::ReportDocument;
 use super::next::step;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
-/// What the element with the data begins with, once in each page.
+/// Opening tag of the data element; occurs once per page.
 const DATA_BEGIN: &str = r#"<script type="application/json" id="report">"#;
 const DATA_END: &str = "</script>";
 
-/// Words that the script needs and the report does not have.
+/// Display strings that the script needs and the report does not contain.
 #[derive(Serialize)]
-struct Words {
+struct Labels {
     /// Titles by kind.
     kinds: BTreeMap<&'static str, &'static str>,
-    /// Next steps by kind and what.
+    /// Next steps by entity kind and difference type.
     steps: BTreeMap<String, String>,
 }
 
-/// Makes the page of a document.
+/// Renders a document as an HTML page.
 ///
 /// # Errors
 ///
-/// When it has no form as JSON.
-pub(crate) fn page(document: &Document<'_>) -> Result<String, serde_json::Error> {
+/// Fails if the document cannot be serialized as JSON.
+pub(crate) fn page(document: &ReportDocument<'_>) -> Result<String, serde_json::Error> {
     let report = document.report();
-    let data = harmless(&serde_json::to_string(document)?);
-    let words = harmless(&serde_json::to_string(&words(report))?);
+    let data = escape_for_script(&serde_json::to_string(document)?);
+    let labels_json = escape_for_script(&serde_json::to_string(&labels(report))?);
     let title = format!("Parity report: {}", report.verdict);
-    let page = Page {
+    let page = HtmlPage {
         title: &title,
         style: STYLE,
         script: SCRIPT,
-        asks_its_server: false,
+        allows_fetch: false,
     };
-    Ok(page.around(&html! {
+    Ok(page.render(&html! {
         (body(document))
         (PreEscaped(DATA_BEGIN)) (PreEscaped(data)) (PreEscaped(DATA_END))
-        script type="application/json" id="words" { (PreEscaped(words)) }
+        script type="application/json" id="words" { (PreEscaped(labels_json)) }
     }))
 }
 
-/// What is seen without style and script.
-fn body(document: &Document<'_>) -> Markup {
+/// Renders the visible content, without style and script.
+fn body(document: &ReportDocument<'_>) -> Markup {
     let report = document.report();
     html! {
         (sections::header(report))
@@ -77,34 +77,34 @@ fn body(document: &Document<'_>) -> Markup {
             (entities::list(report))
             (sections::explained(report))
             (sections::notices("Not compared", "not-compared", &report.not_compared))
-            (sections::notices("Worth knowing", "notices", &report.notices))
+            (sections::notices("Notes", "notices", &report.notices))
         }
         (sections::evidence(document))
     }
 }
 
-/// Whether a file is a page rather than JSON.
+/// Returns true if `text` is HTML rather than JSON.
 pub(crate) fn is_page(text: &str) -> bool {
     text.trim_start()
         .get(..9)
         .is_some_and(|start| start.eq_ignore_ascii_case("<!doctype"))
 }
 
-/// The JSON inside a page; `None` if it is no page of ours.
-pub(crate) fn data_of_page(page: &str) -> Option<&str> {
+/// Returns the JSON embedded in a page; `None` if it is not a report page.
+pub(crate) fn embedded_json(page: &str) -> Option<&str> {
     let (_, data) = page.split_once(DATA_BEGIN)?;
     data.split_once(DATA_END).map(|(data, _)| data)
 }
 
-/// JSON that no HTML parser can take for the end of its element: `<` occurs in strings only, and can be escaped there.
-fn harmless(json: &str) -> String {
+/// Escapes `<`, which occurs only in JSON strings, so that the JSON cannot close its script element.
+fn escape_for_script(json: &str) -> String {
     json.replace('<', "\\u003c")
 }
 
-fn words(report: &Report) -> Words {
+fn labels(report: &ParityReport) -> Labels {
     let lists = [&report.differences, &report.explained, &report.ignored];
     let differences = lists.into_iter().flatten();
-    Words {
+    Labels {
         kinds: Kind::ALL.iter().map(|kind| (kind.name(), kind.title())).collect(),
         steps: differences
             .map(|it| (format!("{} {}", it.kind, it.what), step(report, it.kind, it.what)))
@@ -112,56 +112,56 @@ fn words(report: &Report) -> Words {
     }
 }
 
-/// What differs, in words.
-const fn what_words(what: What) -> &'static str {
+/// Returns the display label of a difference type.
+const fn difference_label(what: DifferenceKind) -> &'static str {
     match what {
-        What::MissingInKraft => "missing in KRaft",
-        What::Different => "different",
-        What::OnlyInKraft => "only in KRaft",
+        DifferenceKind::MissingInKraft => "missing in KRaft",
+        DifferenceKind::Different => "different",
+        DifferenceKind::OnlyInKraft => "only in KRaft",
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::{Read, sample};
+    use crate::report::{ParsedReport, sample};
 
     #[test]
-    fn the_body_of_a_page_is_what_it_was() {
+    fn page_body_matches_fixture() {
         for (name, report) in [("small.html", sample::small()), ("empty.html", sample::empty())] {
-            // One element a line, so that a difference can be found.
-            let body = body(&Document::Plain(&report))
+            // One element per line, for readable diffs.
+            let body = body(&ReportDocument::Plain(&report))
                 .into_string()
                 .replace("><", ">\n<");
-            sample::expect(name, &(body + "\n"));
+            sample::assert_fixture(name, &(body + "\n"));
         }
     }
 
     #[test]
-    fn no_name_becomes_markup_or_ends_the_data() {
+    fn hostile_name_cannot_inject_markup() {
         let report = sample::small();
-        let page = page(&Document::Plain(&report)).unwrap();
+        let page = page(&ReportDocument::Plain(&report)).unwrap();
         let (markup, _) = page.split_once(DATA_BEGIN).unwrap();
         assert!(!page.contains("<img"));
         assert!(!markup.contains(['\u{1b}', '\u{202e}']), "{markup}");
         assert_eq!(page.matches("</script>").count(), 3);
-        let read = Read::from_json(data_of_page(&page).unwrap()).unwrap();
-        assert_eq!(read.report, report);
+        let parsed = ParsedReport::from_json(embedded_json(&page).unwrap()).unwrap();
+        assert_eq!(parsed.report, report);
     }
 
     #[test]
-    fn a_page_made_anew_from_its_own_data_is_the_same() {
+    fn page_rerenders_identically_from_its_data() {
         let report = sample::small();
-        let first = page(&Document::Plain(&report)).unwrap();
-        let read = Read::from_json(data_of_page(&first).unwrap()).unwrap();
+        let first = page(&ReportDocument::Plain(&report)).unwrap();
+        let parsed = ParsedReport::from_json(embedded_json(&first).unwrap()).unwrap();
         assert!(is_page(&first));
-        assert_eq!(page(&read.document()).unwrap(), first);
+        assert_eq!(page(&parsed.document()).unwrap(), first);
     }
 
     #[test]
-    fn nothing_in_it_is_forbidden_by_its_policy() {
-        let page = page(&Document::Plain(&sample::small())).unwrap();
-        // A style attribute would be forbidden, and so would a handler.
+    fn page_complies_with_its_content_security_policy() {
+        let page = page(&ReportDocument::Plain(&sample::small())).unwrap();
+        // The policy forbids style attributes and inline event handlers.
         assert!(!page.contains(" style=") && !page.contains(" onclick="));
     }
 }

@@ -1,46 +1,46 @@
-//! The sections of the page around the list: header, totals, explanations, notices and evidence.
+//! The page's sections other than the list: header, totals, explanations, notices and evidence.
 
 use kraft_bridge_migration::diff::{Kind, Relation};
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::parity::summary::verdict;
-use kraft_bridge_migration::parity::{DataCheck, Notice, Report, Totals, Verdict, summary};
-use kraft_bridge_protocol::text::{Visible, counted, grouped};
+use kraft_bridge_migration::parity::{DataCheck, Notice, ParityReport, Totals, Verdict, summary};
+use kraft_bridge_protocol::text::{Escaped, counted, grouped};
 use maud::{Markup, html};
 
-use crate::report::Document;
+use crate::report::ReportDocument;
 use crate::report::age::age;
 use crate::report::next::next;
 use crate::report::text::by_rule;
 
-/// Width of a bar, in units of its own.
-const BAR: u64 = 1000;
-/// Notices that the page shows; the data has all.
+/// Width of a bar in SVG units.
+const BAR_WIDTH: u64 = 1000;
+/// Maximum number of notices rendered. The embedded data contains all.
 const NOTICES_MAX: usize = 200;
 
-/// Verdict, next step, and what was compared.
-pub(super) fn header(report: &Report) -> Markup {
+/// Renders the verdict, the next step and the compared sources.
+pub(super) fn header(report: &ParityReport) -> Markup {
     let (class, headline) = match report.verdict {
-        Verdict::Equal => ("equal", "ZooKeeper and KRaft hold the same metadata"),
-        Verdict::NotEstablished => ("not-established", "Parity was not established"),
+        Verdict::Equal => ("equal", "ZooKeeper and KRaft have the same metadata"),
+        Verdict::NotEstablished => ("not-established", "The comparison is inconclusive"),
         Verdict::Different if report.differences.is_empty() => ("different", "The data check found problems"),
         Verdict::Different => ("different", "ZooKeeper and KRaft differ"),
     };
     let relation = match report.relation {
-        Relation::Copied => "KRaft was made from ZooKeeper once and goes on alone",
+        Relation::Copied => "the metadata was copied from ZooKeeper, and KRaft now runs independently",
         Relation::Shadow => "ZooKeeper is the source of truth, and the metadata log contains a copy",
-        Relation::DualWrite => "a migrating controller writes every change to both",
+        Relation::DualWrite => "dual write; the active controller writes every change to ZooKeeper and KRaft",
     };
     html! {
         header class=(class) {
-            p .eyebrow { "Parity report · " time { (Visible(&report.time)) } }
+            p .eyebrow { "Parity report · " time { (Escaped(&report.time)) } }
             h1 { (headline) }
             p .verdict { (verdict(report)) "." }
             p .next { strong { "Next: " } (next(report)) }
             div .sides { (zookeeper(report)) (kraft(report)) }
             p .fine {
-                "How they stand to each other: " (relation) "."
+                "Migration phase: " (relation) "."
                 @if report.settling.rounds > 0 {
-                    " What differed was read again " (counted(u64::from(report.settling.rounds), "time", "times")) ", and "
+                    " Differences were reread " (counted(u64::from(report.settling.rounds), "time", "times")) ", and "
                     (counted(report.settling.settled, "difference", "differences")) " settled."
                 }
             }
@@ -48,19 +48,19 @@ pub(super) fn header(report: &Report) -> Markup {
     }
 }
 
-fn zookeeper(report: &Report) -> Markup {
+fn zookeeper(report: &ParityReport) -> Markup {
     let side = &report.zookeeper;
     html! {
         section .side aria-label="ZooKeeper" {
             h2 { "ZooKeeper" }
-            p .source { code { (Visible(&side.source)) } }
+            p .source { code { (Escaped(&side.source)) } }
             dl {
                 (fact("Cluster id", side.cluster_id.as_deref().unwrap_or("none")))
                 (fact("Transactions", &format!("{} to {}", side.first_zxid, side.last_zxid)))
                 (fact("Znodes", &grouped(side.znodes)))
-                @if let Some(youngest) = &side.youngest {
-                    (fact("Youngest znode", youngest))
-                    @if let Some(age) = age(youngest, &report.time) { (fact("Its age", &age)) }
+                @if let Some(last_modified) = &side.youngest {
+                    (fact("Last modified", last_modified))
+                    @if let Some(age) = age(last_modified, &report.time) { (fact("Znode age", &age)) }
                 }
                 @if let Some(migration) = &side.migration {
                     (fact("Migrated up to", &format!(
@@ -73,12 +73,12 @@ fn zookeeper(report: &Report) -> Markup {
     }
 }
 
-fn kraft(report: &Report) -> Markup {
+fn kraft(report: &ParityReport) -> Markup {
     let side = &report.kraft;
     html! {
         section .side aria-label="KRaft" {
             h2 { "KRaft" }
-            p .source { code { (Visible(&side.target)) } }
+            p .source { code { (Escaped(&side.target)) } }
             dl {
                 (fact("Cluster id", side.cluster_id.as_deref().unwrap_or("none")))
                 (fact("Log", &format!("end offset {}, epoch {}", side.end_offset, side.epoch)))
@@ -92,7 +92,7 @@ fn kraft(report: &Report) -> Markup {
 }
 
 fn fact(name: &str, value: &str) -> Markup {
-    html! { div { dt { (name) } dd { (Visible(value)) } } }
+    html! { div { dt { (name) } dd { (Escaped(value)) } } }
 }
 
 /// Renders the scope and the problems of the data check.
@@ -107,17 +107,17 @@ pub(super) fn data(check: &DataCheck) -> Markup {
                 }
             }
         }
-        (notices("Problems with the data", "data-problems", &check.problems))
+        (notices("Data problems", "data-problems", &check.problems))
         (notices("Ignored in the data check", "data-ignored", &check.ignored))
     }
 }
 
-/// Totals per kind, each with a bar of what differs.
-pub(super) fn kinds(report: &Report) -> Markup {
-    let most = report.totals.values().map(differing).max().unwrap_or(0);
+/// Renders the totals per kind, each with a bar for its differences.
+pub(super) fn kinds(report: &ParityReport) -> Markup {
+    let max = report.totals.values().map(differing).max().unwrap_or(0);
     html! {
         section #kinds aria-labelledby="kinds-heading" {
-            h2 #kinds-heading { "What was compared" }
+            h2 #kinds-heading { "Compared metadata" }
             @if report.totals.is_empty() {
                 p { "Nothing." }
             } @else {
@@ -128,18 +128,18 @@ pub(super) fn kinds(report: &Report) -> Markup {
                         th scope="col" { "Missing" } th scope="col" { "Different" } th scope="col" { "Only in KRaft" }
                         th scope="col" { "Explained" } th scope="col" { "Ignored" }
                     } }
-                    tbody { @for (&kind, totals) in &report.totals { (kind_row(kind, totals, most)) } }
+                    tbody { @for (&kind, totals) in &report.totals { (kind_row(kind, totals, max)) } }
                 }
             }
             @if !report.left_out.is_empty() {
-                p .fine { "Left out with --only: "
+                p .fine { "Excluded by --only: "
                     (report.left_out.iter().copied().map(Kind::title).collect::<Vec<_>>().join(", ")) "." }
             }
         }
     }
 }
 
-fn kind_row(kind: Kind, totals: &Totals, most: u64) -> Markup {
+fn kind_row(kind: Kind, totals: &Totals, max: u64) -> Markup {
     let count = |heading: &str, count: u64| {
         html! { td data-heading=(heading) class=[(count == 0).then_some("zero")] {
             @if count == 0 { "–" } @else { (grouped(count)) }
@@ -150,7 +150,7 @@ fn kind_row(kind: Kind, totals: &Totals, most: u64) -> Markup {
             th scope="row" { a href="#differences" data-kind=(kind) { (kind.title()) } }
             (count("ZooKeeper", totals.zookeeper))
             (count("KRaft", totals.kraft))
-            td .bar { (bar(totals, most)) }
+            td .bar { (bar(totals, max)) }
             (count("Missing", totals.missing_in_kraft))
             (count("Different", totals.different))
             (count("Only in KRaft", totals.only_in_kraft))
@@ -160,29 +160,29 @@ fn kind_row(kind: Kind, totals: &Totals, most: u64) -> Markup {
     }
 }
 
-/// All that differs, needing an operator or not.
+/// Returns the number of differences, including explained and ignored ones.
 fn differing(totals: &Totals) -> u64 {
     totals.unexplained() + totals.explained + totals.ignored
 }
 
-/// A bar as long as its share of the kind with the most differences.
-fn bar(totals: &Totals, most: u64) -> Markup {
+/// Renders a bar, scaled to the kind with the most differences.
+fn bar(totals: &Totals, max: u64) -> Markup {
     let parts = [
         ("missing-in-kraft", totals.missing_in_kraft),
         ("different", totals.different),
         ("only-in-kraft", totals.only_in_kraft),
         ("known", totals.explained + totals.ignored),
     ];
-    let width = |count: u64| u128::from(count) * u128::from(BAR) / u128::from(most.max(1));
+    let width = |count: u64| u128::from(count) * u128::from(BAR_WIDTH) / u128::from(max.max(1));
     let rects = parts.iter().scan(0, |end, &(class, count)| {
         let begin = *end;
         *end += width(count);
-        // Even one of a million is seen.
+        // Use a minimum width, so that any non-zero count is visible.
         Some((class, begin, if count == 0 { 0 } else { width(count).max(4) }))
     });
     html! {
-        svg viewBox={ "0 0 " (BAR) " 8" } preserveAspectRatio="none" aria-hidden="true" {
-            rect .track width=(BAR) height="8" {}
+        svg viewBox={ "0 0 " (BAR_WIDTH) " 8" } preserveAspectRatio="none" aria-hidden="true" {
+            rect .track width=(BAR_WIDTH) height="8" {}
             @for (class, x, width) in rects {
                 @if width > 0 { rect class=(class) x=(x) width=(width) height="8" {} }
             }
@@ -190,23 +190,23 @@ fn bar(totals: &Totals, most: u64) -> Markup {
     }
 }
 
-/// What each rule explains, with one example.
-pub(super) fn explained(report: &Report) -> Markup {
+/// Renders each rule that explains differences, with one example.
+pub(super) fn explained(report: &ParityReport) -> Markup {
     if report.explained.is_empty() {
         return html! {};
     }
     html! {
         section #explained aria-labelledby="explained-heading" {
             h2 #explained-heading { "Explained" }
-            p { "These differ for a known reason and need no one." }
+            p { "These differences have a known cause and need no action." }
             dl .rules {
                 @for (rule, differences) in by_rule(&report.explained) {
                     div {
-                        dt { code { (Visible(rule)) } " " @if let Some(rule) = report.rules.get(rule) { span .count { (grouped(rule.differences)) } } }
+                        dt { code { (Escaped(rule)) } " " @if let Some(rule) = report.rules.get(rule) { span .count { (grouped(rule.differences)) } } }
                         dd {
-                            @if let Some(rule) = report.rules.get(rule) { p { (Visible(&rule.text)) } }
+                            @if let Some(rule) = report.rules.get(rule) { p { (Escaped(&rule.text)) } }
                             @if let Some(example) = differences.first() {
-                                p .fine { "Such as " (Visible(&example.to_string()).shortened(400)) }
+                                p .fine { "Example: " (Escaped(&example.to_string()).truncated(400)) }
                             }
                         }
                     }
@@ -216,7 +216,7 @@ pub(super) fn explained(report: &Report) -> Markup {
     }
 }
 
-/// A list of notices under a heading; nothing if there are none.
+/// Renders a list of notices under a heading; nothing if there are none.
 pub(super) fn notices(heading: &str, id: &str, notices: &[Notice]) -> Markup {
     if notices.is_empty() {
         return html! {};
@@ -227,9 +227,9 @@ pub(super) fn notices(heading: &str, id: &str, notices: &[Notice]) -> Markup {
             ul .notices {
                 @for notice in notices.iter().take(NOTICES_MAX) {
                     li class=(severity(notice.severity)) {
-                        p { code { (Visible(&notice.path)) } " " span .count { (Visible(&notice.code)) } }
-                        p { (Visible(&notice.problem)) }
-                        p .fine { (Visible(&notice.action)) }
+                        p { code { (Escaped(&notice.path)) } " " span .count { (Escaped(&notice.code)) } }
+                        p { (Escaped(&notice.problem)) }
+                        p .fine { (Escaped(&notice.action)) }
                     }
                 }
             }
@@ -248,8 +248,8 @@ const fn severity(severity: Severity) -> &'static str {
     }
 }
 
-/// Who made the report, and how to check that it is still what it was.
-pub(super) fn evidence(document: &Document<'_>) -> Markup {
+/// Renders the signer, and how to verify the report.
+pub(super) fn evidence(document: &ReportDocument<'_>) -> Markup {
     let report = document.report();
     html! {
         footer {
@@ -259,11 +259,11 @@ pub(super) fn evidence(document: &Document<'_>) -> Markup {
                     p { "Signed with Ed25519. To check this file: " code { "kraft-bridge verify-report FILE --key PUBLIC.pem" } }
                     dl { (fact("Fingerprint of the key (SHA-256)", &signer.fingerprint())) }
                 }
-                Some(Err(broken)) => p { (broken.to_string()) }
-                None => p { "Not signed: nothing proves that this page is what was written." }
+                Some(Err(error)) => p { (error.to_string()) }
+                None => p { "Not signed: the integrity of this page cannot be verified." }
             }
             p .fine {
-                "kraft-bridge " (Visible(&report.tool_version)) ", schema version " (report.schema_version) ". Secrets were "
+                "kraft-bridge " (Escaped(&report.tool_version)) ", schema version " (report.schema_version) ". Secrets were "
                 "compared and are not shown."
             }
         }

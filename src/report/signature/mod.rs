@@ -1,9 +1,9 @@
-//! Ed25519 signatures of reports, with the keys that `openssl genpkey -algorithm ed25519` makes.
+//! Ed25519 signatures of reports, with keys from `openssl genpkey -algorithm ed25519`.
 //!
 //! ```text
 //! signed bytes   "kraft-bridge parity report 1" LF, then the report's canonical JSON (see `canonical`)
-//! publicKey      Base64 of the DER SubjectPublicKeyInfo: what stands between the lines of a PUBLIC KEY file
-//! value          Base64 of the 64 bytes
+//! publicKey      Base64 of the DER SubjectPublicKeyInfo: the body of a PEM PUBLIC KEY file
+//! value          Base64 of the 64-byte signature
 //! fingerprint    SHA-256 of the DER SubjectPublicKeyInfo, hexadecimal
 //! ```
 //!
@@ -19,12 +19,12 @@ use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-/// Stands before the report in the signed bytes, so that no other signature of the same key can pass for one.
+/// Domain separation prefix, so that no other signature by the same key is valid for a report.
 const CONTEXT: &str = "kraft-bridge parity report 1\n";
-/// The only algorithm.
+/// The only supported algorithm.
 const ALGORITHM: &str = "Ed25519";
 
-/// A signature as it stands beside its report.
+/// The signature in a signed envelope.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct Signature {
@@ -33,48 +33,50 @@ pub(crate) struct Signature {
     value: String,
 }
 
-/// A key file that is of no use.
+/// Failure to load a key file.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum KeyError {
-    /// It cannot be read.
-    #[error("{}: cannot be read: {source}", path.display())]
+    /// The file cannot be read.
+    #[error("cannot read {}: {source}", path.display())]
     Read { path: PathBuf, source: io::Error },
-    /// It is protected by a passphrase.
+    /// The key is protected by a passphrase.
     #[error(
-        "{}: the key is encrypted, and no passphrase can be given: write it in the clear, for the time of signing, \
-         with `openssl pkey -in {} -out KEY`",
+        "{}: encrypted keys are not supported; write a temporary decrypted copy with `openssl pkey -in {} \
+         -out KEY`",
         path.display(), path.display()
     )]
     Encrypted { path: PathBuf },
-    /// It is no private key of Ed25519.
+    /// The file is not an Ed25519 private key.
     #[error(
-        "{}: is no Ed25519 private key in PKCS#8 PEM: make one with `openssl genpkey -algorithm ed25519 -out KEY`",
+        "{}: not an Ed25519 private key in PKCS#8 PEM format; create one with `openssl genpkey -algorithm \
+         ed25519 -out KEY`",
         path.display()
     )]
     NotPrivate { path: PathBuf },
-    /// It is no public key of Ed25519.
+    /// The file is not an Ed25519 public key.
     #[error(
-        "{}: is no Ed25519 public key in PEM: get it from the private one with `openssl pkey -in KEY -pubout`",
+        "{}: not an Ed25519 public key in PEM format; derive it from the private key with `openssl pkey -in \
+         KEY -pubout`",
         path.display()
     )]
     NotPublic { path: PathBuf },
 }
 
-/// Why a signature does not hold.
+/// Reason why a signature is invalid.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Broken {
-    /// Made in a way that is not known here.
-    #[error("the signature's algorithm is {0:?}, and only Ed25519 is known")]
+pub(crate) enum SignatureError {
+    /// The algorithm is not supported.
+    #[error("unsupported signature algorithm {0:?}; only Ed25519 is supported")]
     Algorithm(String),
-    /// It holds no key or no signature.
-    #[error("the signature's {0} is damaged")]
-    Damaged(&'static str),
-    /// It is not the signature of this report.
-    #[error("the signature does not match: the report, or the signature, was changed after signing")]
+    /// The public key or the signature value is malformed.
+    #[error("the signature's {0} is malformed")]
+    Malformed(&'static str),
+    /// The signature does not match the report.
+    #[error("the signature does not match; the report or the signature was modified after signing")]
     Mismatch,
 }
 
-/// A private key that signs.
+/// An Ed25519 signing key.
 pub(crate) struct PrivateKey(SigningKey);
 
 impl std::fmt::Debug for PrivateKey {
@@ -88,7 +90,7 @@ impl PrivateKey {
     ///
     /// # Errors
     ///
-    /// [`KeyError`].
+    /// [`KeyError`] if the file is unreadable, encrypted or not an Ed25519 private key.
     pub(crate) fn read(path: &Path) -> Result<PrivateKey, KeyError> {
         let pem = read_text(path)?;
         if pem.contains("ENCRYPTED") {
@@ -114,7 +116,7 @@ impl PrivateKey {
     }
 }
 
-/// A public key that tells who signed.
+/// An Ed25519 public key that identifies a signer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PublicKey(VerifyingKey);
 
@@ -123,7 +125,7 @@ impl PublicKey {
     ///
     /// # Errors
     ///
-    /// [`KeyError`].
+    /// [`KeyError`] if the file is unreadable or not an Ed25519 public key.
     pub(crate) fn read(path: &Path) -> Result<PublicKey, KeyError> {
         let key = VerifyingKey::from_public_key_pem(&read_text(path)?);
         let key = key.map_err(|_| KeyError::NotPublic {
@@ -132,7 +134,8 @@ impl PublicKey {
         Ok(PublicKey(key))
     }
 
-    /// SHA-256 of its SubjectPublicKeyInfo, hexadecimal: what `openssl pkey -pubout -outform DER | sha256sum` says.
+    /// Returns the hex SHA-256 of the SubjectPublicKeyInfo, like `openssl pkey -pubout -outform DER |
+    /// sha256sum`.
     pub(crate) fn fingerprint(&self) -> String {
         let digest = Sha256::digest(self.der());
         digest.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -140,38 +143,39 @@ impl PublicKey {
 
     fn der(&self) -> Vec<u8> {
         let der = self.0.to_public_key_der();
-        der.expect("44 bytes of a fixed form").into_vec()
+        der.expect("an Ed25519 public key has a fixed 44-byte encoding")
+            .into_vec()
     }
 }
 
 impl Signature {
-    /// The key that it says it was made with.
+    /// Returns the public key in the signature, without verifying anything.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if there is none.
-    pub(crate) fn signer(&self) -> Result<PublicKey, Broken> {
+    /// [`SignatureError`] if the algorithm is unsupported or the key is malformed.
+    pub(crate) fn signer(&self) -> Result<PublicKey, SignatureError> {
         if self.algorithm != ALGORITHM {
-            return Err(Broken::Algorithm(self.algorithm.clone()));
+            return Err(SignatureError::Algorithm(self.algorithm.clone()));
         }
         let der = STANDARD.decode(&self.public_key).ok();
         let key = der.and_then(|der| VerifyingKey::from_public_key_der(&der).ok());
-        key.map(PublicKey).ok_or(Broken::Damaged("public key"))
+        key.map(PublicKey).ok_or(SignatureError::Malformed("public key"))
     }
 
-    /// Checks it against the canonical text of the report and returns who signed.
+    /// Verifies the signature against a report's canonical text and returns the signer's key.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if it does not hold.
-    pub(super) fn check(&self, canonical: &str) -> Result<PublicKey, Broken> {
+    /// [`SignatureError`] if the signature is invalid.
+    pub(super) fn verify(&self, canonical: &str) -> Result<PublicKey, SignatureError> {
         let signer = self.signer()?;
         let value = STANDARD.decode(&self.value).ok();
         let value = value.and_then(|value| ed25519_dalek::Signature::from_slice(&value).ok());
-        let value = value.ok_or(Broken::Damaged("value"))?;
-        // The strict check leaves no second signature or key that would pass for the same.
+        let value = value.ok_or(SignatureError::Malformed("value"))?;
+        // Strict verification rejects malleable signatures and weak keys.
         let checked = signer.0.verify_strict(&signed_bytes(canonical), &value);
-        checked.map(|()| signer).map_err(|_| Broken::Mismatch)
+        checked.map(|()| signer).map_err(|_| SignatureError::Mismatch)
     }
 }
 

@@ -1,9 +1,9 @@
-//! Signatures hold for what was signed alone, and OpenSSL agrees.
+//! Signatures detect every modification and interoperate with OpenSSL.
 
 use std::process::Command;
 
 use super::*;
-use crate::report::document::{Document, Read};
+use crate::report::document::{ParsedReport, ReportDocument};
 use crate::report::sample;
 
 fn fixture(name: &str) -> PathBuf {
@@ -18,14 +18,14 @@ fn key() -> PrivateKey {
 
 fn signed() -> String {
     let report = sample::small();
-    let document = Document::new(&report, Some(&key())).unwrap();
+    let document = ReportDocument::new(&report, Some(&key())).unwrap();
     serde_json::to_string_pretty(&document).unwrap() + "\n"
 }
 
-/// Runs OpenSSL, which must be there, and returns what it wrote.
+/// Runs OpenSSL, which must be installed, and returns its stdout.
 fn openssl(dir: &Path, arguments: &[&str]) -> Vec<u8> {
     let output = Command::new("openssl").args(arguments).current_dir(dir).output();
-    let output = output.expect("openssl is needed: apt-get install openssl");
+    let output = output.expect("openssl is required: apt-get install openssl");
     assert!(
         output.status.success(),
         "{}",
@@ -35,16 +35,16 @@ fn openssl(dir: &Path, arguments: &[&str]) -> Vec<u8> {
 }
 
 #[test]
-fn a_signed_report_is_the_report_and_who_signed_it() {
-    sample::expect("small.signed.json", &signed());
-    let read = Read::from_json(&signed()).unwrap();
-    assert_eq!(read.report, sample::small());
+fn signed_report_yields_report_and_signer() {
+    sample::assert_fixture("small.signed.json", &signed());
+    let parsed = ParsedReport::from_json(&signed()).unwrap();
+    assert_eq!(parsed.report, sample::small());
     let public = PublicKey::read(&fixture("signer.pub.pem")).unwrap();
-    assert_eq!(read.signer().unwrap(), Some(public));
+    assert_eq!(parsed.signer().unwrap(), Some(public));
 }
 
 #[test]
-fn openssl_makes_the_same_signature_finds_it_sound_and_knows_the_same_key() {
+fn signature_and_fingerprint_match_openssl() {
     let dir = tempfile::tempdir().unwrap();
     let report: serde_json::Value = serde_json::from_str(&signed()).unwrap();
     let value = STANDARD
@@ -63,15 +63,15 @@ fn openssl_makes_the_same_signature_finds_it_sound_and_knows_the_same_key() {
 
     let by_openssl = "pkeyutl -sign -rawin -inkey signer.pem -in signed";
     let by_openssl = openssl(dir.path(), &by_openssl.split(' ').collect::<Vec<_>>());
-    let sound = "pkeyutl -verify -rawin -pubin -inkey signer.pub.pem -in signed -sigfile value";
-    let sound = openssl(dir.path(), &sound.split(' ').collect::<Vec<_>>());
+    let verified = "pkeyutl -verify -rawin -pubin -inkey signer.pub.pem -in signed -sigfile value";
+    let verified = openssl(dir.path(), &verified.split(' ').collect::<Vec<_>>());
     let der = openssl(
         dir.path(),
         &["pkey", "-in", "signer.pem", "-pubout", "-outform", "DER"],
     );
 
     assert_eq!(by_openssl, value);
-    assert!(String::from_utf8_lossy(&sound).contains("Signature Verified Successfully"));
+    assert!(String::from_utf8_lossy(&verified).contains("Signature Verified Successfully"));
     let digest: String = Sha256::digest(&der)
         .iter()
         .map(|byte| format!("{byte:02x}"))
@@ -83,20 +83,26 @@ fn openssl_makes_the_same_signature_finds_it_sound_and_knows_the_same_key() {
 }
 
 #[test]
-fn indenting_a_signed_file_anew_leaves_its_signature_sound() {
+fn reformatting_keeps_the_signature_valid() {
     let compact = sample::small();
-    let compact = serde_json::to_string(&Document::new(&compact, Some(&key())).unwrap()).unwrap();
+    let compact = serde_json::to_string(&ReportDocument::new(&compact, Some(&key())).unwrap()).unwrap();
     for text in [
         compact.clone(),
         signed().replace("\n", "\r\n\t"),
         compact.replace('<', "\\u003c"),
     ] {
-        assert!(Read::from_json(&text).unwrap().signer().unwrap().is_some());
+        assert!(
+            ParsedReport::from_json(&text)
+                .unwrap()
+                .signer()
+                .unwrap()
+                .is_some()
+        );
     }
 }
 
 #[test]
-fn whatever_is_changed_after_signing_breaks_the_signature() {
+fn modification_invalidates_the_signature() {
     for (from, to) in [
         ("\"verdict\": \"different\"", "\"verdict\": \"equal\""),
         ("\"endOffset\": 8121", "\"endOffset\": 8122"),
@@ -108,28 +114,29 @@ fn whatever_is_changed_after_signing_breaks_the_signature() {
     ] {
         let text = signed();
         assert!(text.contains(from), "{from}");
-        // What is no report any more is refused before its signature is looked at.
-        if let Ok(read) = Read::from_json(&text.replacen(from, to, 1)) {
-            assert_eq!(read.signer(), Err(Broken::Mismatch), "{from} → {to}");
+        // Some modifications already fail to parse.
+        if let Ok(parsed) = ParsedReport::from_json(&text.replacen(from, to, 1)) {
+            assert_eq!(parsed.signer(), Err(SignatureError::Mismatch), "{from} → {to}");
         }
     }
 }
 
 #[test]
-fn every_changed_character_of_report_and_signature_is_noticed() {
-    let text = serde_json::to_string(&Document::new(&sample::empty(), Some(&key())).unwrap()).unwrap();
+fn every_single_character_change_is_detected() {
+    let text = serde_json::to_string(&ReportDocument::new(&sample::empty(), Some(&key())).unwrap()).unwrap();
     for at in 0..text.len() {
         let mut bytes = text.clone().into_bytes();
         bytes[at] = if bytes[at] == b'0' { b'1' } else { b'0' };
         let changed = String::from_utf8(bytes).unwrap();
-        let sound = Read::from_json(&changed).is_ok_and(|read| read.signer().is_ok_and(|it| it.is_some()));
-        assert!(!sound, "{changed}");
+        let is_valid = ParsedReport::from_json(&changed)
+            .is_ok_and(|parsed| parsed.signer().is_ok_and(|it| it.is_some()));
+        assert!(!is_valid, "{changed}");
     }
 }
 
 #[test]
-fn a_signature_of_another_key_or_of_no_known_kind_does_not_hold() {
-    let signature = Document::new(&sample::empty(), Some(&key()))
+fn wrong_key_or_malformed_signature_is_rejected() {
+    let signature = ReportDocument::new(&sample::empty(), Some(&key()))
         .unwrap()
         .signature()
         .unwrap()
@@ -139,28 +146,31 @@ fn a_signature_of_another_key_or_of_no_known_kind_does_not_hold() {
     let with = |change: fn(&mut Signature)| {
         let mut changed = signature.clone();
         change(&mut changed);
-        changed.check(&report)
+        changed.verify(&report)
     };
 
-    assert!(signature.check(&report).is_ok());
-    let others_key = Signature {
+    assert!(signature.verify(&report).is_ok());
+    let with_other_key = Signature {
         public_key: other.public_key,
         ..signature.clone()
     };
-    assert_eq!(others_key.check(&report), Err(Broken::Mismatch));
+    assert_eq!(with_other_key.verify(&report), Err(SignatureError::Mismatch));
     assert_eq!(
         with(|it| it.algorithm = "none".to_owned()),
-        Err(Broken::Algorithm("none".to_owned()))
+        Err(SignatureError::Algorithm("none".to_owned()))
     );
-    assert_eq!(with(|it| it.value.clear()), Err(Broken::Damaged("value")));
+    assert_eq!(
+        with(|it| it.value.clear()),
+        Err(SignatureError::Malformed("value"))
+    );
     assert_eq!(
         with(|it| it.public_key = "AAAA".to_owned()),
-        Err(Broken::Damaged("public key"))
+        Err(SignatureError::Malformed("public key"))
     );
 }
 
 #[test]
-fn a_key_of_no_use_says_how_to_get_a_good_one() {
+fn key_errors_name_the_fix() {
     let dir = tempfile::tempdir().unwrap();
     let file = |content: &str| {
         let path = dir.path().join("key");
@@ -170,7 +180,7 @@ fn a_key_of_no_use_says_how_to_get_a_good_one() {
     let message = |error: KeyError| error.to_string();
 
     let missing = message(PrivateKey::read(&dir.path().join("missing")).unwrap_err());
-    assert!(missing.contains("missing: cannot be read"), "{missing}");
+    assert!(missing.contains("cannot read "), "{missing}");
     let encrypted = message(PrivateKey::read(&file("-----BEGIN ENCRYPTED PRIVATE KEY-----")).unwrap_err());
     assert!(encrypted.contains("openssl pkey -in"), "{encrypted}");
     let other = message(PrivateKey::read(&fixture("signer.pub.pem")).unwrap_err());

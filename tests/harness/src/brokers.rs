@@ -1,6 +1,4 @@
-//! The brokers of a cluster: what stays the same when it moves from ZooKeeper to KRaft.
-//!
-//! Identities, ports, data directories, and the settings that both modes share.
+//! Broker identities, ports, data directories and settings that are the same in ZooKeeper and KRaft mode.
 
 use std::path::{Path, PathBuf};
 
@@ -11,12 +9,12 @@ use crate::tools::{Tools, WITNESS};
 
 /// The key that signs delegation tokens.
 pub const TOKEN_KEY: &str = "made-up-token-key";
-/// The password of the keystore that brokers are started with.
+/// Password of the keystore that brokers start with.
 pub const STATIC_PASSWORD: &str = "static-keystore-password";
-/// The password of the keystore that a dynamic config names later.
+/// Password of the keystore that is set later by a dynamic config.
 pub const DYNAMIC_PASSWORD: &str = "dynamic-keystore-password";
 
-/// One broker.
+/// A broker's id, ports and log directories.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broker {
     /// `broker.id`, later `node.id`.
@@ -29,25 +27,25 @@ pub struct Broker {
     pub log_dirs: Vec<PathBuf>,
 }
 
-/// Three brokers below one directory.
+/// Three brokers that share a root directory.
 #[derive(Clone, Debug)]
 pub struct Brokers {
-    /// Where everything of the cluster lies.
+    /// Root directory of the cluster's files.
     pub dir: PathBuf,
-    /// Kafka's version in ZooKeeper mode.
+    /// Kafka version in ZooKeeper mode.
     pub version: String,
-    /// In the order of their ids: 1, 2, 3.
+    /// Brokers 1, 2 and 3, in order.
     pub members: Vec<Broker>,
-    /// Whether they log in to ZooKeeper.
-    pub log_in: bool,
+    /// Whether the brokers authenticate to ZooKeeper.
+    pub zk_sasl: bool,
 }
 
 impl Brokers {
-    /// Chooses ports and makes keystores and the files that clients need.
+    /// Allocates ports and creates the keystores and client configuration files.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written or keytool is missing.
+    /// Fails if a file cannot be written or `keytool` is missing.
     pub fn new(dir: &Path, version: &str) -> anyhow::Result<Brokers> {
         let members = (1..=3)
             .map(|id| {
@@ -66,11 +64,11 @@ impl Brokers {
             dir: dir.to_owned(),
             version: version.to_owned(),
             members,
-            log_in: false,
+            zk_sasl: false,
         };
-        keystore::make(&dir.join("static.p12"), STATIC_PASSWORD)?;
-        keystore::make(&dir.join("dynamic.p12"), DYNAMIC_PASSWORD)?;
-        keystore::trust(&dir.join("trust.p12"), &dir.join("dynamic.p12"), DYNAMIC_PASSWORD)?;
+        keystore::create(&dir.join("static.p12"), STATIC_PASSWORD)?;
+        keystore::create(&dir.join("dynamic.p12"), DYNAMIC_PASSWORD)?;
+        keystore::create_truststore(&dir.join("trust.p12"), &dir.join("dynamic.p12"), DYNAMIC_PASSWORD)?;
         std::fs::write(brokers.jaas_file(), jaas("broker", "KafkaServer"))?;
         for user in ["admin", "alice"] {
             brokers
@@ -81,26 +79,27 @@ impl Brokers {
         Ok(brokers)
     }
 
-    /// Whether the release of the ZooKeeper-mode cluster is this one or newer.
+    /// Returns true if the ZooKeeper-mode version is at least `major.minor`.
     pub fn at_least(&self, major: u32, minor: u32) -> bool {
         let mut numbers = self.version.split('.').map_while(|number| number.parse().ok());
         (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
     }
 
-    /// The tools that administer the cluster: its own, but for 3.x, where each release keeps them in other places.
+    /// Returns the cluster's own admin tools, or [`WITNESS`]'s for 3.x, where tool classes move between
+    /// releases.
     ///
     /// # Errors
     ///
-    /// As [`Tools::of`].
+    /// See [`Tools::new`].
     pub fn tools(&self) -> anyhow::Result<Tools> {
-        Tools::of(if self.version.starts_with("3.") {
+        Tools::new(if self.version.starts_with("3.") {
             WITNESS
         } else {
             &self.version
         })
     }
 
-    /// `host:port` of every SASL listener.
+    /// Returns the comma-separated `host:port` of the SASL listeners.
     pub fn bootstrap_servers(&self) -> String {
         let addresses: Vec<_> = self
             .members
@@ -110,12 +109,12 @@ impl Brokers {
         addresses.join(",")
     }
 
-    /// The properties file of a client that logs in as this user (`admin`, `alice`, `token`), or by TLS (`tls`).
+    /// Returns the properties file of a SASL client (`admin`, `alice`, `token`) or the TLS client (`tls`).
     pub fn client_file(&self, user: &str) -> PathBuf {
         self.dir.join(format!("client-{user}.properties"))
     }
 
-    /// The arguments with which a tool reaches the brokers as `admin`.
+    /// Returns the tool arguments for connecting to the brokers as `admin`.
     pub fn connection(&self) -> String {
         format!(
             "--bootstrap-server {} --command-config {}",
@@ -124,16 +123,16 @@ impl Brokers {
         )
     }
 
-    /// Settings of a client that logs in with SCRAM; `options` go into the JAAS entry.
+    /// Returns the settings of a SCRAM client. `options` is appended to the JAAS entry.
     pub fn client(&self, password: &str, user: &str, options: &str) -> Properties {
         Properties::new()
             .with("bootstrap.servers", self.bootstrap_servers())
             .with("security.protocol", "SASL_PLAINTEXT")
             .with("sasl.mechanism", "SCRAM-SHA-512")
-            .with("sasl.jaas.config", login(user, password, options))
+            .with("sasl.jaas.config", scram_jaas_entry(user, password, options))
     }
 
-    /// Settings of a client that trusts only the certificate of the keystore that was set dynamically.
+    /// Returns the settings of a client that trusts only the dynamically configured certificate.
     fn tls_client(&self) -> Properties {
         Properties::new()
             .with(
@@ -146,20 +145,20 @@ impl Brokers {
             .with("ssl.truststore.password", DYNAMIC_PASSWORD)
     }
 
-    /// Their logins, in the form of JAAS: to each other, and to ZooKeeper if it wants one.
+    /// Returns the JAAS file for inter-broker and, if enabled, ZooKeeper authentication.
     pub fn jaas_file(&self) -> PathBuf {
         self.dir.join("jaas.conf")
     }
 
-    /// What the JVM of each node needs to know.
+    /// Returns the JVM arguments of every node.
     pub fn jvm_arguments(&self) -> Vec<String> {
         vec![
             format!("-Djava.security.auth.login.config={}", self.jaas_file().display()),
-            format!("-Dzookeeper.sasl.client={}", self.log_in),
+            format!("-Dzookeeper.sasl.client={}", self.zk_sasl),
         ]
     }
 
-    /// The settings that a broker keeps in KRaft mode.
+    /// Returns the settings that a broker has in both modes.
     pub fn settings(&self, broker: &Broker) -> Properties {
         let log_dirs: Vec<_> = broker
             .log_dirs
@@ -173,7 +172,7 @@ impl Brokers {
             .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512")
             .with("super.users", "User:admin;User:broker;User:ANONYMOUS")
             .with("auto.create.topics.enable", false)
-            // A throttle lets whole fetches pass: small ones keep a reassignment under way for minutes.
+            // Throttling applies per fetch, so small fetches keep a reassignment in progress for minutes.
             .with("replica.fetch.max.bytes", 65536)
             .with("group.initial.rebalance.delay.ms", 0)
             .with("offsets.topic.num.partitions", 10)
@@ -203,25 +202,25 @@ impl Brokers {
     }
 }
 
-/// The first two numbers of a version: `3.9`.
+/// Returns the major and minor version, such as `3.9`.
 pub fn release(version: &str) -> String {
     let numbers: Vec<&str> = version.split('.').take(2).collect();
     numbers.join(".")
 }
 
-/// A name for each log directory of a broker: several, but for releases that take only one in migration mode.
+/// Names a broker's log directories: two, except for releases without JBOD support in migration mode.
 fn disks(version: &str) -> &'static [&'static str] {
     match ["3.4.", "3.5.", "3.6."]
         .iter()
-        .any(|one| version.starts_with(one))
+        .any(|prefix| version.starts_with(prefix))
     {
         true => &["a"],
         false => &["a", "b"],
     }
 }
 
-/// The JAAS entry of a SCRAM login.
-pub(crate) fn login(user: &str, password: &str, options: &str) -> String {
+/// Returns the JAAS entry for SCRAM authentication.
+pub(crate) fn scram_jaas_entry(user: &str, password: &str, options: &str) -> String {
     let module = "org.apache.kafka.common.security.scram.ScramLoginModule";
     format!("{module} required username=\"{user}\" password=\"{password}\"{options};")
 }
@@ -229,6 +228,6 @@ pub(crate) fn login(user: &str, password: &str, options: &str) -> String {
 fn jaas(user: &str, section: &str) -> String {
     format!(
         "{section} {{\n  {}\n}};\n",
-        login(user, &format!("{user}-password"), "")
+        scram_jaas_entry(user, &format!("{user}-password"), "")
     )
 }

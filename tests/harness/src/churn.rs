@@ -1,7 +1,7 @@
-//! Changes of every kind to a running cluster, by Kafka's own clients and tools.
+//! Metadata changes of every kind on a live cluster, made with Kafka's own clients and tools.
 //!
-//! `java/Churn.java` makes many of them with the admin client; [`by_command_line`] makes one of each kind with the
-//! stock tools, as an operator does.
+//! `java/Churn.java` makes many changes with the admin client. [`with_cli_tools`] makes one of each kind with
+//! the command-line tools.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -10,42 +10,42 @@ use std::time::Duration;
 use crate::brokers::Brokers;
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
-/// The client id that [`lose_a_quota`] leaves behind in ZooKeeper.
-pub const LEAVER: &str = "leaver";
+/// Client id whose quota [`set_and_remove_quota`] leaves in ZooKeeper.
+pub const STALE_QUOTA_CLIENT: &str = "leaver";
 
-/// Changes one after the other for a while.
+/// A timed sequence of metadata changes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Churn {
-    /// How long.
+    /// How long to make changes.
     pub duration: Duration,
-    /// How many there are at least, however long a busy machine takes for them.
+    /// Minimum number of changes, even if they take longer than `duration`.
     pub changes_min: usize,
-    /// Decides which changes come in which order; each run on one cluster needs its own.
+    /// Seed of the sequence. Each run on the same cluster needs a different one.
     pub seed: u64,
-    /// Whether nodes die meanwhile: a change whose outcome is not known is told as `uncertain THING` then, and what was
-    /// acknowledged and is so no more in the end, or is there though nobody asked for it, as `wrong THING`.
+    /// Whether nodes are killed during the run. If so, a change with an unknown outcome is reported as
+    /// `uncertain THING`, and a lost or unrequested change as `wrong THING`.
     pub faults: bool,
 }
 
 impl Churn {
-    /// Makes the changes and returns those that the cluster acknowledged, in their order, one a line.
+    /// Makes the changes and returns the acknowledged ones in order.
     ///
-    /// Left out is what Kafka's own dual write is known to lose: see [`lose_a_quota`].
+    /// Omits changes that Kafka's own dual write is known to lose; see [`set_and_remove_quota`].
     ///
     /// # Errors
     ///
-    /// When the cluster refuses one.
+    /// Fails if the cluster rejects a change.
     pub fn run(&self, brokers: &Brokers) -> anyhow::Result<Vec<String>> {
         let ids: Vec<i32> = brokers.members.iter().map(|member| member.id).collect();
-        self.run_by(&brokers.client_file("admin"), &ids)
+        self.run_with(&brokers.client_file("admin"), &ids)
     }
 
-    /// As [`Churn::run`], by a client with these properties, to a cluster of these brokers.
+    /// Like [`Churn::run`], but with the given client properties file and broker ids.
     ///
     /// # Errors
     ///
-    /// As [`Churn::run`].
-    pub fn run_by(&self, client: &Path, brokers: &[i32]) -> anyhow::Result<Vec<String>> {
+    /// See [`Churn::run`].
+    pub fn run_with(&self, client: &Path, brokers: &[i32]) -> anyhow::Result<Vec<String>> {
         let brokers: Vec<String> = brokers.iter().map(i32::to_string).collect();
         let arguments = format!(
             "{} {} {} {} {}{}",
@@ -56,13 +56,13 @@ impl Churn {
             brokers.join(","),
             if self.faults { " faults" } else { "" }
         );
-        let printed = Tools::of(WITNESS)?.call(Tool::Churn, &arguments)?;
+        let printed = Tools::new(WITNESS)?.call(Tool::Churn, &arguments)?;
         let changes = printed.lines().filter(|line| !line.is_empty());
         Ok(changes.map(str::to_owned).collect())
     }
 }
 
-/// How many of the changes the cluster acknowledged, and not only may have made.
+/// Counts the acknowledged changes, excluding `uncertain` and `wrong` lines.
 pub fn acknowledged(changes: &[String]) -> usize {
     changes
         .iter()
@@ -70,9 +70,9 @@ pub fn acknowledged(changes: &[String]) -> usize {
         .count()
 }
 
-/// How a cluster that lists these topics contradicts the changes that it acknowledged, but for those of unknown outcome.
+/// Lists contradictions between the acknowledged changes and a topic listing. Ignores uncertain topics.
 pub fn contradictions(changes: &[String], listed: &str) -> Vec<String> {
-    let (mut there, mut gone, mut unknown) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut created, mut deleted, mut unknown) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for change in changes {
         let words: Vec<&str> = change.split_whitespace().collect();
         match words[..] {
@@ -80,35 +80,35 @@ pub fn contradictions(changes: &[String], listed: &str) -> Vec<String> {
                 unknown.insert(topic);
             }
             ["delete", "topic", topic] => {
-                there.remove(topic);
-                gone.insert(topic);
+                created.remove(topic);
+                deleted.insert(topic);
             }
             ["create", topic, ..] if topic.starts_with("(name=") => {
-                there.insert(topic.trim_start_matches("(name=").trim_end_matches(','));
+                created.insert(topic.trim_start_matches("(name=").trim_end_matches(','));
             }
             _ => {}
         }
     }
     let listed: BTreeSet<&str> = listed.lines().map(str::trim).collect();
-    let lost = there
+    let lost = created
         .difference(&listed)
         .filter(|topic| !unknown.contains(*topic));
-    let back = gone
+    let reappeared = deleted
         .intersection(&listed)
         .filter(|topic| !unknown.contains(*topic));
-    let told = changes.iter().filter(|change| change.starts_with("wrong"));
+    let reported = changes.iter().filter(|change| change.starts_with("wrong"));
     lost.map(|topic| format!("{topic} is lost"))
-        .chain(back.map(|topic| format!("{topic} is back again")))
-        .chain(told.cloned())
+        .chain(reappeared.map(|topic| format!("{topic} reappeared after deletion")))
+        .chain(reported.cloned())
         .collect()
 }
 
-/// Makes one change of each kind with the stock command line tools.
+/// Makes one change of each kind with Kafka's command-line tools.
 ///
 /// # Errors
 ///
-/// When a tool fails.
-pub fn by_command_line(brokers: &Brokers) -> anyhow::Result<()> {
+/// Fails if a tool fails.
+pub fn with_cli_tools(brokers: &Brokers) -> anyhow::Result<()> {
     let calls = [
         (
             Tool::Topics,
@@ -136,13 +136,14 @@ pub fn by_command_line(brokers: &Brokers) -> anyhow::Result<()> {
         ),
         (
             Tool::Acls,
-            "--add --deny-principal User:by-hand --operation Write --topic by- --resource-pattern-type prefixed",
+            "--add --deny-principal User:by-hand --operation Write --topic by- --resource-pattern-type \
+             prefixed",
         ),
         (
             Tool::Acls,
             "--remove --force --allow-principal User:by-hand --operation Read --topic by-hand",
         ),
-        // By now every broker that a tool may ask has heard of the topic.
+        // By now the topic has reached every broker that a tool may contact.
         (Tool::Topics, "--alter --topic by-hand --partitions 3"),
         (
             Tool::Configs,
@@ -156,14 +157,14 @@ pub fn by_command_line(brokers: &Brokers) -> anyhow::Result<()> {
     call_all(brokers, &calls)
 }
 
-/// Sets a quota of a client id and takes it away again, which Kafka's own dual write loses: it stays in force in
+/// Sets and removes a client quota. Kafka's own dual write loses the removal, so the quota stays in
 /// ZooKeeper.
 ///
 /// # Errors
 ///
-/// When a tool fails.
-pub fn lose_a_quota(brokers: &Brokers) -> anyhow::Result<()> {
-    let alter = format!("--alter --entity-type clients --entity-name {LEAVER}");
+/// Fails if a tool fails.
+pub fn set_and_remove_quota(brokers: &Brokers) -> anyhow::Result<()> {
+    let alter = format!("--alter --entity-type clients --entity-name {STALE_QUOTA_CLIENT}");
     let set = format!("{alter} --add-config producer_byte_rate=1024");
     let remove = format!("{alter} --delete-config producer_byte_rate");
     call_all(

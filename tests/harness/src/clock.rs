@@ -1,22 +1,22 @@
-//! The one place where the tests and benchmarks read the time: real processes take it.
+//! The only module in which tests and benchmarks access the real clock.
 
 use std::time::{Duration, Instant};
 
-/// The time.
+/// Returns the current monotonic time.
 #[expect(clippy::disallowed_methods, reason = "real processes take real time")]
 pub fn now() -> Instant {
     Instant::now()
 }
 
-/// Does nothing for a while, where nobody tells when another process is ready.
+/// Sleeps. Used where another process gives no readiness signal.
 #[expect(clippy::disallowed_methods, reason = "real processes take real time")]
 pub fn pause(duration: Duration) {
     std::thread::sleep(duration);
 }
 
-/// What comes of it, and how long it took.
+/// Runs `act` and returns its result and the elapsed time.
 pub fn timed<T>(act: impl FnOnce() -> T) -> (T, Duration) {
-    let begun = now();
-    let done = act();
-    (done, begun.elapsed())
+    let start = now();
+    let result = act();
+    (result, start.elapsed())
 }

@@ -1,8 +1,8 @@
-//! What Kafka's own tools print about a cluster, as facts that can be compared.
+//! Normalizes the output of Kafka's tools into comparable facts about a cluster.
 //!
-//! The tools of 3.9.2 describe every cluster that they can speak to, so that a difference is the cluster's. What old
-//! brokers cannot tell over the network (topic configs, users, quotas before 2.8) their own `kafka-configs` reads from
-//! ZooKeeper. Left out is what changes by itself: leaders, and the order of what has none.
+//! The 3.9.2 tools describe every cluster they can connect to, so that differences come from the cluster.
+//! Before 2.8, topic configs, users and quotas are read from ZooKeeper with the release's own
+//! `kafka-configs`. Leaders and insignificant ordering are omitted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,23 +10,23 @@ use std::fmt;
 use crate::brokers::Brokers;
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
-/// Facts, one a line: what tool, which entity, what about it.
+/// A set of facts, one per line: kind, entity and value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Description(BTreeSet<String>);
 
 impl Description {
-    /// Facts that only one of them has: `- …` is missing from `after`, `+ …` is new there.
+    /// Lists the facts that differ: `- …` is missing from `after`, `+ …` is new in it.
     pub fn differences(&self, after: &Description) -> Vec<String> {
         let missing = self.0.difference(&after.0).map(|fact| format!("- {fact}"));
         let new = after.0.difference(&self.0).map(|fact| format!("+ {fact}"));
         missing.chain(new).collect()
     }
 
-    /// How many facts of a tool there are: `topic`, `acl`, `quota`, …
-    pub fn count(&self, what: &str) -> usize {
+    /// Counts the facts of one kind: `topic`, `acl`, `quota`, …
+    pub fn count(&self, kind: &str) -> usize {
         self.0
             .iter()
-            .filter(|fact| fact.starts_with(&format!("{what} ")))
+            .filter(|fact| fact.starts_with(&format!("{kind} ")))
             .count()
     }
 }
@@ -37,54 +37,57 @@ impl fmt::Display for Description {
     }
 }
 
-/// What can be asked, and how the answer is read.
-type Question = (Call, fn(&str) -> Vec<String>);
+/// A tool call and the parser for its output.
+type Query = (Call, fn(&str) -> Vec<String>);
 
-/// Describes a running cluster; `zookeeper` is the connect string while it is in ZooKeeper mode.
+/// Describes a live cluster. `zookeeper` is the connect string while it is in ZooKeeper mode.
 ///
 /// # Errors
 ///
-/// When a tool fails.
+/// Fails if a tool fails.
 pub fn describe(brokers: &Brokers, zookeeper: Option<&str>) -> anyhow::Result<Description> {
-    let mut questions = everybody_tells(brokers);
+    let mut queries = common_queries(brokers);
     let old = zookeeper.filter(|_| !brokers.at_least(2, 8));
     if old.is_none() {
-        questions.extend(newer_brokers_tell(brokers));
+        queries.extend(newer_broker_queries(brokers));
     }
-    let mut facts = ask(&Tools::of(WITNESS)?, &questions)?;
+    let mut facts = run_queries(&Tools::new(WITNESS)?, &queries)?;
     if let Some(connect) = old {
-        facts.extend(ask(&Tools::of(&brokers.version)?, &zookeeper_tells(connect))?);
+        facts.extend(run_queries(
+            &Tools::new(&brokers.version)?,
+            &zookeeper_queries(connect),
+        )?);
     }
     Ok(Description(facts))
 }
 
-fn ask(tools: &Tools, questions: &[Question]) -> anyhow::Result<BTreeSet<String>> {
-    let calls: Vec<Call> = questions.iter().map(|(call, _)| call.clone()).collect();
-    let answers = tools.run(&calls)?;
-    Ok(questions
+fn run_queries(tools: &Tools, queries: &[Query]) -> anyhow::Result<BTreeSet<String>> {
+    let calls: Vec<Call> = queries.iter().map(|(call, _)| call.clone()).collect();
+    let outputs = tools.run(&calls)?;
+    Ok(queries
         .iter()
-        .zip(&answers)
-        .flat_map(|((_, facts), answer)| facts(answer))
+        .zip(&outputs)
+        .flat_map(|((_, facts), output)| facts(output))
         .collect())
 }
 
-fn question(brokers: &Brokers, tool: Tool, arguments: &str, facts: fn(&str) -> Vec<String>) -> Question {
+fn query(brokers: &Brokers, tool: Tool, arguments: &str, facts: fn(&str) -> Vec<String>) -> Query {
     (
         Call::new(tool, &format!("{} {arguments}", brokers.connection())),
         facts,
     )
 }
 
-fn everybody_tells(brokers: &Brokers) -> Vec<Question> {
-    let mut questions = vec![
-        question(brokers, Tool::Topics, "--describe", partitions),
-        question(brokers, Tool::Acls, "--list", acls),
-        question(brokers, Tool::Groups, "--describe --all-groups", groups),
+fn common_queries(brokers: &Brokers) -> Vec<Query> {
+    let mut queries = vec![
+        query(brokers, Tool::Topics, "--describe", partitions),
+        query(brokers, Tool::Acls, "--list", acls),
+        query(brokers, Tool::Groups, "--describe --all-groups", groups),
     ];
     if brokers.at_least(1, 1) {
         let owner = "--describe --owner-principal User:admin";
-        questions.push(question(brokers, Tool::Tokens, owner, tokens));
-        questions.push(question(
+        queries.push(query(brokers, Tool::Tokens, owner, tokens));
+        queries.push(query(
             brokers,
             Tool::Configs,
             "--describe --entity-type brokers --entity-default",
@@ -92,27 +95,27 @@ fn everybody_tells(brokers: &Brokers) -> Vec<Question> {
         ));
         for broker in &brokers.members {
             let arguments = format!("--describe --entity-type brokers --entity-name {}", broker.id);
-            questions.push(question(brokers, Tool::Configs, &arguments, configs));
+            queries.push(query(brokers, Tool::Configs, &arguments, configs));
         }
     }
-    questions
+    queries
 }
 
-fn newer_brokers_tell(brokers: &Brokers) -> Vec<Question> {
+fn newer_broker_queries(brokers: &Brokers) -> Vec<Query> {
     let configs_of =
-        |entities: &str, facts| question(brokers, Tool::Configs, &format!("--describe {entities}"), facts);
+        |entities: &str, facts| query(brokers, Tool::Configs, &format!("--describe {entities}"), facts);
     vec![
         configs_of("--entity-type topics", configs),
         configs_of("--entity-type users", quotas_and_users),
         configs_of("--entity-type clients", quotas_and_users),
         configs_of("--entity-type users --entity-type clients", quotas_and_users),
         configs_of("--entity-type ips", quotas_and_users),
-        question(brokers, Tool::Reassign, "--list", reassignments),
+        query(brokers, Tool::Reassign, "--list", reassignments),
     ]
 }
 
-fn zookeeper_tells(connect: &str) -> Vec<Question> {
-    let configs_of = |entities: &str, facts: fn(&str) -> Vec<String>| -> Question {
+fn zookeeper_queries(connect: &str) -> Vec<Query> {
+    let configs_of = |entities: &str, facts: fn(&str) -> Vec<String>| -> Query {
         (
             Call::new(
                 Tool::Configs,
@@ -129,9 +132,9 @@ fn zookeeper_tells(connect: &str) -> Vec<Question> {
     ]
 }
 
-/// `Topic: x  PartitionCount: 4 …` and `Topic: x  Partition: 0  Leader: 1  Replicas: 1,2  Isr: 2,1 …`
-fn partitions(printed: &str) -> Vec<String> {
-    printed
+/// Parses `Topic: x  PartitionCount: 4 …` and `Topic: x  Partition: 0  Leader: 1  Replicas: 1,2 …`.
+fn partitions(output: &str) -> Vec<String> {
+    output
         .lines()
         .filter_map(|line| {
             let fields: BTreeMap<&str, &str> = line
@@ -160,11 +163,11 @@ fn sorted(list: &str) -> String {
     members.into_iter().collect::<Vec<_>>().join(",")
 }
 
-/// A line per resource, then one per entry.
-fn acls(printed: &str) -> Vec<String> {
+/// Parses a line per resource, followed by a line per entry.
+fn acls(output: &str) -> Vec<String> {
     let mut resource = "";
     let mut facts = Vec::new();
-    for line in printed.lines() {
+    for line in output.lines() {
         if let Some((_, rest)) = line.split_once("ResourcePattern(") {
             resource = rest.trim_end_matches([' ', ':', '`', ')']);
         } else if !line.trim().is_empty() {
@@ -174,9 +177,9 @@ fn acls(printed: &str) -> Vec<String> {
     facts
 }
 
-/// The first six columns: group, topic, partition, committed offset, end offset, lag.
-fn groups(printed: &str) -> Vec<String> {
-    let rows = printed
+/// Parses the first six columns: group, topic, partition, committed offset, end offset, lag.
+fn groups(output: &str) -> Vec<String> {
+    let rows = output
         .lines()
         .map(|line| line.split_whitespace().take(6).collect::<Vec<_>>());
     rows.filter(|row| row.len() == 6 && row[0] != "GROUP")
@@ -184,11 +187,11 @@ fn groups(printed: &str) -> Vec<String> {
         .collect()
 }
 
-/// The rows of the table: id, HMAC, owner, requester, renewers, three times.
+/// Parses the table rows: id, HMAC, owner, requester, renewers and three timestamps.
 ///
-/// Brokers before 3.3 name no requester, since only the owner could ask for a token.
-fn tokens(printed: &str) -> Vec<String> {
-    let rows = printed
+/// Brokers before 3.3 report no requester, since only the owner could request a token.
+fn tokens(output: &str) -> Vec<String> {
+    let rows = output
         .lines()
         .map(|line| line.split_whitespace().collect::<Vec<_>>());
     rows.filter(|row| row.len() == 8 && row[0] != "TOKENID")
@@ -201,16 +204,16 @@ fn tokens(printed: &str) -> Vec<String> {
         .collect()
 }
 
-fn reassignments(printed: &str) -> Vec<String> {
-    let moves = printed.lines().filter(|line| line.contains("replicas:"));
+fn reassignments(output: &str) -> Vec<String> {
+    let moves = output.lines().filter(|line| line.contains("replicas:"));
     moves.map(|line| format!("reassignment {line}")).collect()
 }
 
-/// `Dynamic configs for topic orders are:`, then `  key=value sensitive=false synonyms={…}`
-fn configs(printed: &str) -> Vec<String> {
+/// Parses `Dynamic configs for topic orders are:`, then `  key=value sensitive=false synonyms={…}`.
+fn configs(output: &str) -> Vec<String> {
     let mut entity = String::new();
     let mut facts = Vec::new();
-    for line in printed.lines() {
+    for line in output.lines() {
         if let Some((_, rest)) = line.split_once("onfigs for ") {
             entity = rest.trim_end_matches(" are:").to_owned();
         } else if let Some((config, _)) = line.split_once(" synonyms=") {
@@ -220,9 +223,9 @@ fn configs(printed: &str) -> Vec<String> {
     facts
 }
 
-/// `Configs for topic 'orders' are key=value,key=value`, in the words of the newer tool.
-fn old_topic_configs(printed: &str) -> Vec<String> {
-    let entities = printed
+/// Converts `Configs for topic 'orders' are key=value,key=value` to the newer tool's format.
+fn old_topic_configs(output: &str) -> Vec<String> {
+    let entities = output
         .lines()
         .filter_map(|line| line.strip_prefix("Configs for topic '")?.split_once("' are "));
     entities
@@ -233,12 +236,14 @@ fn old_topic_configs(printed: &str) -> Vec<String> {
         .collect()
 }
 
-/// `Quota configs for client-id 'app' are a=1.0, b=2.0` (3.9), `Configs for client-id 'app' are a=1,b=2` (before 2.8).
+/// Parses `Quota configs for client-id 'app' are a=1.0, b=2.0` (3.9) and `Configs for client-id 'app' are
+/// a=1,b=2` (before 2.8).
 ///
-/// The older form shows SCRAM credentials whole; the newer one, as this does, only the number of iterations.
-fn quotas_and_users(printed: &str) -> Vec<String> {
+/// The older format shows complete SCRAM credentials. Like the newer format, this keeps only the iteration
+/// count.
+fn quotas_and_users(output: &str) -> Vec<String> {
     let mut facts = Vec::new();
-    for line in printed.lines() {
+    for line in output.lines() {
         let Some((entity, values)) = line
             .split_once("onfigs for ")
             .and_then(|(_, rest)| rest.split_once(" are "))

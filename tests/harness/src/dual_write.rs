@@ -1,15 +1,15 @@
-//! An online migration: a cluster in ZooKeeper mode beside KRaft controllers that write to both, Kafka's own or another
-//! program's.
+//! Drives an online migration: a ZooKeeper-mode cluster with KRaft controllers (Apache Kafka or another
+//! program) in dual-write mode.
 //!
 //! ```text
 //!  LegacyCluster ─ provision ─▶ brokers in migration mode ─ move_broker ─▶ brokers in KRaft mode ─ finalize ─▶ KRaft
-//!  (filled)                     controller writes to both                 controller writes to both
+//!  (populated)                  dual write                                 dual write
 //!                ◀─ leave_migration ─┘  ◀─────────── move_broker_back ─┘
 //! ```
 //!
-//! `provision` is `prepare`, `enlist_broker` for each and `wait_for_dual_write`.
+//! `provision` runs `prepare`, then `enable_migration` for each broker, then `wait_for_dual_write`.
 //!
-//! Source: KIP-866, and the procedure of Kafka's documentation, "ZooKeeper to KRaft Migration".
+//! Source: KIP-866 and Kafka's documentation, "ZooKeeper to KRaft Migration".
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
-use crate::brokers::{Broker, login, release};
+use crate::brokers::{Broker, release, scram_jaas_entry};
 use crate::clock::{now, pause};
 use crate::fill::fill;
 use crate::kafka::Kafka;
@@ -26,88 +26,87 @@ use crate::legacy::{ENCODER_SECRET, LegacyCluster, Shutdown};
 use crate::properties::Properties;
 use crate::tools::{Tool, Tools};
 
-/// The last release that knows both modes; its tools know all that do.
+/// Last Kafka release that supports both modes. Its tools work with every release that does.
 pub const RELEASE: &str = "3.9.2";
 
-/// Longest time until the controller has copied everything, and until ZooKeeper has what was committed.
-const MIGRATION_MAX: Duration = Duration::from_secs(120);
+/// Timeout for the initial copy, and for ZooKeeper to catch up with the log.
+const MIGRATION_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// What runs with a controller's configuration file, and what it logs once it has come up.
+/// A function that builds a controller's command from its configuration file, and its startup log message.
 pub type Program = (fn(&Path) -> Command, &'static str);
 
 /// The controllers that migrate a cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrator {
-    /// How many there are.
+    /// Number of controllers.
     pub count: i32,
-    /// What runs; Kafka's own if `None`.
+    /// The controller program, or `None` for Apache Kafka.
     pub program: Option<Program>,
-    /// What the active one logs once it writes to both sides.
-    pub in_dual_write: &'static str,
+    /// Message that the active controller logs when dual write starts.
+    pub dual_write_message: &'static str,
 }
 
 impl Migrator {
-    /// One controller of Kafka's.
+    /// A single Apache Kafka controller.
     pub const KAFKA: Migrator = Migrator {
         count: 1,
         program: None,
-        in_dual_write: "to DUAL_WRITE state",
+        dual_write_message: "to DUAL_WRITE state",
     };
 }
 
-/// ZooKeeper, three brokers and their new controllers in the middle of a migration.
+/// ZooKeeper, three brokers and their KRaft controllers during a migration.
 #[derive(Debug)]
 pub struct DualWrite {
-    /// ZooKeeper, and the brokers that still run in ZooKeeper mode.
+    /// ZooKeeper and the brokers that are still in ZooKeeper mode.
     pub legacy: LegacyCluster,
-    /// The controllers, and the brokers that run in KRaft mode already.
+    /// The controllers and the brokers that are already in KRaft mode.
     pub kraft: KraftCluster,
     migrator: Migrator,
 }
 
 impl DualWrite {
-    /// Starts a cluster below `dir`, fills it, and has Kafka's controller migrate it as far as dual write.
+    /// Starts and populates a cluster in `dir`, and migrates it to dual write with Kafka's controller.
     ///
     /// # Errors
     ///
-    /// When something does not work.
+    /// Fails if any step fails.
     pub fn start(dir: &Path) -> anyhow::Result<DualWrite> {
-        DualWrite::start_by(dir, Migrator::KAFKA)
+        DualWrite::start_with(dir, Migrator::KAFKA)
     }
 
-    /// The same by other controllers.
+    /// Like [`DualWrite::start`], but with the given controllers.
     ///
     /// # Errors
     ///
-    /// When something does not work.
-    pub fn start_by(dir: &Path, migrator: Migrator) -> anyhow::Result<DualWrite> {
+    /// Fails if any step fails.
+    pub fn start_with(dir: &Path, migrator: Migrator) -> anyhow::Result<DualWrite> {
         std::fs::create_dir_all(dir)?;
         let legacy = LegacyCluster::start(RELEASE, dir, Shutdown::Controlled)?;
         fill(&legacy)?;
         DualWrite::provision(legacy, migrator)
     }
 
-    /// Gives a running cluster in ZooKeeper mode controllers, restarts its brokers one by one in migration mode and
-    /// waits for dual write.
+    /// Starts controllers for a live cluster, rolls its brokers into migration mode and waits for dual write.
     ///
     /// # Errors
     ///
-    /// When something does not work.
+    /// Fails if any step fails.
     pub fn provision(legacy: LegacyCluster, migrator: Migrator) -> anyhow::Result<DualWrite> {
         let mut cluster = DualWrite::prepare(legacy, migrator)?;
         for broker in cluster.legacy.brokers.members.clone() {
-            cluster.enlist_broker(&broker)?;
+            cluster.enable_migration(&broker)?;
         }
         cluster.wait_for_dual_write()?;
-        cluster.settle()?;
+        cluster.wait_until_synced()?;
         Ok(cluster)
     }
 
-    /// Starts controllers beside a running cluster in ZooKeeper mode, which goes on as it is.
+    /// Starts controllers next to a live ZooKeeper-mode cluster, without changing the cluster.
     ///
     /// # Errors
     ///
-    /// When one of them does not come up.
+    /// Fails if a controller does not start.
     pub fn prepare(legacy: LegacyCluster, migrator: Migrator) -> anyhow::Result<DualWrite> {
         let version = &legacy.brokers.version;
         let kraft = KraftCluster::configure(version, &legacy.brokers, migrator.count, Voters::Static)?;
@@ -121,22 +120,22 @@ impl DualWrite {
         Ok(cluster)
     }
 
-    /// Formats the controllers' directories, whatever they hold, and starts the controllers. None of them may run.
+    /// Wipes and formats the controllers' directories, then starts the controllers. All must be stopped.
     ///
     /// # Errors
     ///
-    /// When a directory cannot be formatted, or one of them does not come up.
+    /// Fails if a directory cannot be formatted or a controller does not start.
     pub fn start_new_quorum(&mut self) -> anyhow::Result<()> {
         let cluster_id = self.cluster_id()?;
         for controller in &self.kraft.controllers {
             if controller.log_dir.exists() {
-                // Of an attempt before this one.
+                // Left over from a previous attempt.
                 std::fs::remove_dir_all(&controller.log_dir)?;
             }
             let config = controller.config_file.display();
             let release = release(&self.legacy.brokers.version);
             let format = format!("format --release-version {release} --cluster-id={cluster_id} -c {config}");
-            Tools::of(RELEASE)?.call(Tool::Storage, &format)?;
+            Tools::new(RELEASE)?.call(Tool::Storage, &format)?;
         }
         self.start_controllers()
     }
@@ -145,58 +144,59 @@ impl DualWrite {
     ///
     /// # Errors
     ///
-    /// When it does not end or come up.
-    pub fn enlist_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
+    /// Fails if the broker does not stop or start.
+    pub fn enable_migration(&mut self, broker: &Broker) -> anyhow::Result<()> {
         let settings = self.migrating_broker(broker);
         self.legacy.stop_broker(broker)?;
         self.legacy.start_broker(broker, &settings)
     }
 
-    /// Kills a broker that runs in migration mode, and starts it again as soon as ZooKeeper takes it for gone.
+    /// Kills a broker in migration mode and restarts it once its ZooKeeper session has expired.
     ///
     /// # Errors
     ///
-    /// When it does not run, or does not come up.
-    pub fn revive_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
+    /// Fails if the broker is not running or does not start.
+    pub fn kill_and_restart_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
         let settings = self.migrating_broker(broker);
         self.legacy.kill_broker(broker)?;
         self.legacy.start_broker(broker, &settings)
     }
 
-    /// Waits until everything is copied and the controllers write to both sides; all brokers must run in migration mode.
+    /// Waits until the initial copy is done and dual write starts. All brokers must be in migration mode.
     ///
     /// # Errors
     ///
-    /// When it takes more than two minutes.
+    /// Times out after two minutes.
     pub fn wait_for_dual_write(&mut self) -> anyhow::Result<()> {
         self.kraft
-            .wait_until_a_controller_logs(self.migrator.in_dual_write, MIGRATION_MAX)
+            .wait_for_controller_log(self.migrator.dual_write_message, MIGRATION_TIMEOUT)
     }
 
     fn start_controllers(&mut self) -> anyhow::Result<()> {
         match self.migrator.program {
-            Some((program, ready)) => self.kraft.start_controllers_by(program, ready),
+            Some((program, ready)) => self.kraft.start_controllers_with(program, ready),
             None => self.kraft.start_controllers(),
         }
     }
 
-    /// The first controller's `log.dirs`, the one with `__cluster_metadata-0`.
+    /// Returns the first controller's log directory, which contains `__cluster_metadata-0`.
     pub fn controller_dir(&self) -> &Path {
         &self.kraft.controllers[0].log_dir
     }
 
-    /// The `server.properties` that a broker has in migration mode.
+    /// Returns a broker's `server.properties` for migration mode.
     pub fn old_config(&self, broker: &Broker) -> PathBuf {
         crate::legacy::config_file(&self.legacy.brokers, broker)
     }
 
-    /// Waits until ZooKeeper has all that the quorum had committed when this was called.
+    /// Waits until ZooKeeper has every record that was committed at the time of the call.
     ///
     /// # Errors
     ///
-    /// When it does not within two minutes: then dual write is stuck. And below 3.7, whose tools find no controllers.
-    pub fn settle(&self) -> anyhow::Result<()> {
-        let status = Tools::of(RELEASE)?.call(
+    /// Times out after two minutes if dual write is stuck. Fails before Kafka 3.7, whose controllers the
+    /// tools cannot reach.
+    pub fn wait_until_synced(&self) -> anyhow::Result<()> {
+        let status = Tools::new(RELEASE)?.call(
             Tool::MetadataQuorum,
             &format!(
                 "--bootstrap-controller {} describe --status",
@@ -205,7 +205,7 @@ impl DualWrite {
         )?;
         let committed = number_after(&status, "HighWatermark:")? - 1;
         let znodes = self.legacy.znodes();
-        let deadline = now() + MIGRATION_MAX;
+        let deadline = now() + MIGRATION_TIMEOUT;
         loop {
             let written = number_after(&znodes.get("/migration")?, "\"kraft_metadata_offset\":")?;
             if written >= committed {
@@ -213,122 +213,120 @@ impl DualWrite {
             }
             ensure!(
                 now() < deadline,
-                "offset {committed} is committed, ZooKeeper still has {written}"
+                "offset {committed} is committed, but ZooKeeper is still at {written}"
             );
             pause(Duration::from_millis(100));
         }
     }
 
-    /// Restarts one broker in KRaft mode; the others stay as they are.
+    /// Restarts one broker in KRaft mode.
     ///
     /// # Errors
     ///
-    /// When it does not end or come up.
+    /// Fails if the broker does not stop or start.
     pub fn move_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
         self.legacy.stop_broker(broker)?;
         self.kraft.start_brokers(&[broker.id])
     }
 
-    /// Restarts a broker in KRaft mode before the cluster is taken over, which is too early. Once it has logged this and gone on for a
-    /// while, it runs in migration mode again.
+    /// Restarts a broker in KRaft mode before dual write has started. Once it logs `logged`, waits for
+    /// `duration` and restarts it in migration mode.
     ///
     /// # Errors
     ///
-    /// When it does not end, log that, or come up.
+    /// Fails if the broker does not stop, log the message, or start.
     pub fn move_broker_too_early(
         &mut self,
         broker: &Broker,
         logged: &str,
-        lasting: Duration,
+        duration: Duration,
     ) -> anyhow::Result<()> {
         self.legacy.stop_broker(broker)?;
         let brokers = &self.legacy.brokers;
         let config = self.kraft.config_file(broker);
         let mut early = Kafka::spawn(&brokers.version, &config, &brokers.jvm_arguments())?;
         early.wait_until_logged(logged)?;
-        pause(lasting);
+        pause(duration);
         early.kill()?;
         let settings = self.migrating_broker(broker);
         self.legacy.start_broker(broker, &settings)
     }
 
-    /// Restarts a broker that runs in KRaft mode in migration mode.
+    /// Restarts a KRaft-mode broker in migration mode.
     ///
     /// # Errors
     ///
-    /// When it does not end or come up.
+    /// Fails if the broker does not stop or start.
     pub fn move_broker_back(&mut self, broker: &Broker) -> anyhow::Result<()> {
         let settings = self.migrating_broker(broker);
         self.kraft.stop_broker(broker.id)?;
         self.legacy.start_broker(broker, &settings)
     }
 
-    /// Ends the migration: the controllers restart and know nothing of ZooKeeper any more. All brokers must run in
-    /// KRaft mode.
+    /// Finalizes by restarting the controllers without ZooKeeper settings. All brokers must be in KRaft mode.
     ///
     /// # Errors
     ///
-    /// When it does not end or come up.
+    /// Fails if a controller does not stop or start.
     pub fn finalize(&mut self) -> anyhow::Result<()> {
         self.kraft.stop_controllers()?;
-        self.forget_zookeeper()?;
+        self.remove_zk_settings()?;
         self.start_controllers()
     }
 
-    /// Stops ZooKeeper for good, once the migration has been ended, and takes it out of the controllers' files, which they
-    /// follow from their next start on.
+    /// Stops ZooKeeper after finalization and removes it from the controllers' configuration files, effective
+    /// at their next start.
     ///
     /// # Errors
     ///
-    /// When a server does not end, or a file cannot be written.
+    /// Fails if a server does not stop or a file cannot be written.
     pub fn without_zookeeper(self) -> anyhow::Result<KraftCluster> {
-        self.forget_zookeeper()?;
+        self.remove_zk_settings()?;
         self.legacy.stop_zookeeper()?;
         Ok(self.kraft)
     }
 
-    /// Writes the controllers' files anew, without a word of ZooKeeper.
+    /// Rewrites the controllers' configuration files without ZooKeeper settings.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written.
-    pub fn forget_zookeeper(&self) -> anyhow::Result<()> {
+    /// Fails if a file cannot be written.
+    pub fn remove_zk_settings(&self) -> anyhow::Result<()> {
         self.write_controller_configs(&Properties::new())
     }
 
-    /// Goes back to ZooKeeper mode by hand, as Kafka's documentation tells it, and returns the cluster. All brokers must
-    /// run in migration mode.
+    /// Rolls back to ZooKeeper mode with Kafka's manual procedure. All brokers must be in migration mode.
     ///
     /// # Errors
     ///
-    /// When a node does not end or come up.
+    /// Fails if a node does not stop or start.
     pub fn roll_back(mut self) -> anyhow::Result<LegacyCluster> {
         self.kraft.stop_controllers()?;
-        self.depose_quorum()?;
-        // A broker that is stopped right after the quorum went does not end: it waits for a controller to tell.
+        self.delete_controller_znodes()?;
+        // Wait between restarts: a broker's shutdown can block until a ZooKeeper controller is elected.
         self.leave_migration(Duration::from_secs(10))?;
         Ok(self.legacy)
     }
 
-    /// Deletes by hand what the quorum has left in ZooKeeper, so that the brokers choose a controller among themselves.
+    /// Deletes `/migration` and `/controller`, so that the brokers elect a controller.
     ///
     /// # Errors
     ///
-    /// When ZooKeeper refuses.
-    pub fn depose_quorum(&self) -> anyhow::Result<()> {
+    /// Fails if ZooKeeper rejects a deletion.
+    pub fn delete_controller_znodes(&self) -> anyhow::Result<()> {
         let znodes = self.legacy.znodes();
         znodes.delete("/migration")?;
         znodes.delete("/controller")
     }
 
-    /// Restarts the brokers one after the other without the settings of the migration, each after a pause.
+    /// Restarts the brokers one by one without migration settings, pausing before each.
     ///
     /// # Errors
     ///
-    /// When one does not end or come up.
-    pub fn leave_migration(&mut self, between: Duration) -> anyhow::Result<()> {
+    /// Fails if a broker does not stop or start.
+    pub fn leave_migration(&mut self, interval: Duration) -> anyhow::Result<()> {
         for broker in self.legacy.brokers.members.clone() {
-            pause(between);
+            pause(interval);
             let settings = self.legacy.settings(&broker);
             self.legacy.stop_broker(&broker)?;
             self.legacy.start_broker(&broker, &settings)?;
@@ -336,7 +334,7 @@ impl DualWrite {
         Ok(())
     }
 
-    /// The id that the brokers share, as ZooKeeper has it.
+    /// Reads the cluster id from ZooKeeper.
     fn cluster_id(&self) -> anyhow::Result<String> {
         let text = self.legacy.znodes().get("/cluster/id")?;
         let id = text
@@ -344,45 +342,45 @@ impl DualWrite {
             .nth(1)
             .and_then(|rest| rest.split('"').next());
         Ok(id
-            .with_context(|| format!("/cluster/id holds no id: {text}"))?
+            .with_context(|| format!("/cluster/id contains no id: {text}"))?
             .to_owned())
     }
 
-    /// What a node needs beside its other settings as long as the migration lasts.
+    /// Returns the additional settings that a node needs during the migration.
     fn migration_settings(&self) -> Properties {
         Properties::new()
             .with("zookeeper.metadata.migration.enable", true)
-            .and(self.legacy.access().clone())
+            .and(self.legacy.zk_settings().clone())
             .with("password.encoder.secret", ENCODER_SECRET)
             .with("inter.broker.listener.name", "CLIENTS")
             .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512")
             .with(
                 "listener.name.clients.scram-sha-512.sasl.jaas.config",
-                login("broker", "broker-password", ""),
+                scram_jaas_entry("broker", "broker-password", ""),
             )
             .with("listener.security.protocol.map", PROTOCOLS)
     }
 
-    fn write_controller_configs(&self, beside: &Properties) -> anyhow::Result<()> {
+    fn write_controller_configs(&self, extra: &Properties) -> anyhow::Result<()> {
         self.kraft.controllers.iter().try_for_each(|controller| {
             let settings = self.kraft.controller_settings(controller);
-            settings.and(beside.clone()).write(&controller.config_file)
+            settings.and(extra.clone()).write(&controller.config_file)
         })
     }
 
     fn migrating_broker(&self, broker: &Broker) -> Properties {
-        // The authorizer of ZooKeeper mode takes the place of the other.
+        // The ZooKeeper-mode authorizer overrides the KRaft one.
         let settings = self.kraft.quorum_settings().and(self.legacy.settings(broker));
         settings.and(self.migration_settings())
     }
 }
 
-/// The number that follows these words.
-fn number_after(text: &str, words: &str) -> anyhow::Result<i64> {
+/// Parses the number that follows `prefix`.
+fn number_after(text: &str, prefix: &str) -> anyhow::Result<i64> {
     let rest = text
-        .split(words)
+        .split(prefix)
         .nth(1)
-        .with_context(|| format!("no {words} in: {text}"))?;
+        .with_context(|| format!("no {prefix} in: {text}"))?;
     let digits: String = rest
         .trim_start()
         .chars()
@@ -390,5 +388,5 @@ fn number_after(text: &str, words: &str) -> anyhow::Result<i64> {
         .collect();
     digits
         .parse()
-        .with_context(|| format!("no number after {words} in: {text}"))
+        .with_context(|| format!("no number after {prefix} in: {text}"))
 }

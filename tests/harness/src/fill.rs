@@ -1,8 +1,8 @@
-//! Gives a ZooKeeper-mode cluster all that a cluster of its release can have, with Kafka's own tools.
+//! Populates a ZooKeeper-mode cluster with every kind of metadata its release supports, using Kafka's tools.
 //!
-//! Users, ACLs, quotas of all kinds and their defaults, dynamic broker configs (one a password), topic configs,
-//! compacted and transactional topics, 200 partitions with data, a consumer group half way, a delegation token,
-//! a reassignment that a throttle holds in flight. All names and secrets are made up.
+//! Creates users, ACLs, all kinds of quotas and their defaults, dynamic broker configs (including a
+//! password), topic configs, compacted and transactional topics, 200 partitions with data, a consumer group
+//! with lag, a delegation token and a throttled reassignment. All names and secrets are fictitious.
 
 use anyhow::Context;
 
@@ -12,22 +12,22 @@ use crate::observation::witness_call;
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
 /// The topic that [`mark_for_deletion`] marks.
-pub const DOOMED: &str = "doomed";
-/// The topic whose partitions are on their way to another broker.
-pub const MOVING: &str = "moving";
-/// The group that has read half of the topic `orders`.
+pub const DELETED_TOPIC: &str = "doomed";
+/// Topic with a reassignment in progress.
+pub const REASSIGNED_TOPIC: &str = "moving";
+/// Consumer group that has read half of the topic `orders`.
 pub const GROUP: &str = "half-way";
 
-/// So many ordinary topics of four partitions.
-const APPS: u32 = 42;
+/// Number of plain topics with four partitions each.
+const APP_TOPICS: u32 = 42;
 
-/// Fills the cluster; its brokers must run.
+/// Populates the cluster. Its brokers must be running.
 ///
 /// # Errors
 ///
-/// When a tool fails.
+/// Fails if a tool fails.
 pub fn fill(cluster: &LegacyCluster) -> anyhow::Result<()> {
-    let witness = Tools::of(WITNESS)?;
+    let witness = Tools::new(WITNESS)?;
     let tools = cluster.brokers.tools()?;
     let commands = topics().into_iter().chain(data());
     let calls: Vec<Call> = commands
@@ -52,20 +52,19 @@ pub fn fill(cluster: &LegacyCluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Leaves what only a dying cluster leaves behind: a topic whose deletion was asked for and not taken up, and the
-/// offsets of an old high-level consumer. Brokers must be stopped.
+/// Creates a pending topic deletion and the offsets of an old high-level consumer. Brokers must be stopped.
 ///
 /// # Errors
 ///
-/// When ZooKeeper refuses.
+/// Fails if ZooKeeper rejects a write.
 pub fn mark_for_deletion(cluster: &LegacyCluster) -> anyhow::Result<()> {
     let znodes = cluster.znodes();
-    znodes.create(&format!("/admin/delete_topics/{DOOMED}"), "")?;
+    znodes.create(&format!("/admin/delete_topics/{DELETED_TOPIC}"), "")?;
     znodes.create("/consumers/high-level/offsets/orders/3", "42")
 }
 
 fn topics() -> Vec<String> {
-    let mut commands: Vec<String> = (0..APPS)
+    let mut commands: Vec<String> = (0..APP_TOPICS)
         .map(|number| format!("create app-{number} 4 2"))
         .collect();
     commands.extend(
@@ -73,7 +72,8 @@ fn topics() -> Vec<String> {
             "create orders 12 3 retention.ms=604800000 min.insync.replicas=2 max.message.bytes=2000000",
             "create compacted 4 3 cleanup.policy=compact compression.type=gzip",
             "create ledger 6 3 min.insync.replicas=2",
-            "create single 3 1 unclean.leader.election.enable=true message.timestamp.difference.max.ms=9000000000",
+            "create single 3 1 unclean.leader.election.enable=true \
+             message.timestamp.difference.max.ms=9000000000",
             "create doomed 3 2",
             "assign moving 1,2;1,2",
         ]
@@ -83,7 +83,7 @@ fn topics() -> Vec<String> {
 }
 
 fn data() -> Vec<String> {
-    let mut commands: Vec<String> = (0..APPS)
+    let mut commands: Vec<String> = (0..APP_TOPICS)
         .map(|number| format!("produce app-{number} 10 100 10"))
         .collect();
     commands.extend(
@@ -101,7 +101,7 @@ fn data() -> Vec<String> {
     commands
 }
 
-/// How `kafka-configs` changes users and quotas: only from 2.8 on through a broker.
+/// Returns the `kafka-configs` connection for users and quotas: a broker since 2.8, otherwise ZooKeeper.
 fn through_broker_or_zookeeper(cluster: &LegacyCluster) -> String {
     if cluster.brokers.at_least(2, 8) {
         cluster.brokers.connection()
@@ -198,7 +198,7 @@ fn quotas(cluster: &LegacyCluster) -> Vec<Call> {
         ),
         quota("--entity-type users --entity-name", "producer_byte_rate=777").and("CN=app 1,O=Acme"),
     ];
-    // The words that follow a value must come after its entity.
+    // IP and controller mutation quotas need a newer release.
     if cluster.brokers.at_least(2, 8) {
         calls.push(quota(
             "--entity-type ips --entity-name 127.0.0.2",
@@ -246,38 +246,40 @@ fn dynamic_configs(cluster: &LegacyCluster) -> Vec<Call> {
     ]
 }
 
-/// Creates a token and leaves a client file with it under the name `token`.
+/// Creates a delegation token and writes the client file `token` for it.
 fn create_token(cluster: &LegacyCluster, tools: &Tools) -> anyhow::Result<()> {
-    let printed = tools.call(
+    let output = tools.call(
         Tool::Tokens,
         &format!(
             "{} --create --max-life-time-period -1 --renewer-principal User:bob",
             cluster.brokers.connection()
         ),
     )?;
-    // A title line starts with TOKENID; the next that is not empty holds id, HMAC, owner, …
-    let mut words = printed
+    // The header starts with TOKENID; the next non-empty line has the id, HMAC, owner, …
+    let mut words = output
         .lines()
         .filter(|line| !line.trim().is_empty())
         .skip_while(|line| !line.starts_with("TOKENID"))
         .nth(1)
-        .with_context(|| format!("no token in: {printed}"))?
+        .with_context(|| format!("no token in: {output}"))?
         .split_whitespace();
     let (id, hmac) = words
         .next()
         .zip(words.next())
-        .with_context(|| format!("no token in: {printed}"))?;
+        .with_context(|| format!("no token in: {output}"))?;
     cluster
         .brokers
         .client(hmac, id, " tokenauth=\"true\"")
         .write(&cluster.brokers.client_file("token"))
 }
 
-/// Starts to move a topic, so slowly that it is still under way when the cluster stops.
+/// Starts a reassignment that is throttled enough to be in progress when the cluster stops.
 fn start_reassignment(cluster: &LegacyCluster, tools: &Tools) -> anyhow::Result<()> {
     let file = cluster.brokers.dir.join("reassignment.json");
     let partitions: Vec<_> = (0..2)
-        .map(|partition| format!(r#"{{"topic":"{MOVING}","partition":{partition},"replicas":[2,3]}}"#))
+        .map(|partition| {
+            format!(r#"{{"topic":"{REASSIGNED_TOPIC}","partition":{partition},"replicas":[2,3]}}"#)
+        })
         .collect();
     std::fs::write(
         &file,

@@ -1,4 +1,4 @@
-//! Published jars of Kafka and ZooKeeper, in a cache outside the checkout.
+//! Installs the published jars of Kafka and ZooKeeper into a cache outside the checkout.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -6,12 +6,12 @@ use std::process::Command;
 
 use anyhow::{Context, ensure};
 
-/// What can be installed.
+/// An installable product.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Product {
-    /// Kafka's broker, controller and tools, with the ZooKeeper that the release brings.
+    /// Kafka's broker, controller and tools, with the bundled ZooKeeper.
     Kafka,
-    /// ZooKeeper alone.
+    /// Standalone ZooKeeper.
     Zookeeper,
 }
 
@@ -24,20 +24,20 @@ impl fmt::Display for Product {
     }
 }
 
-/// The directory with the jars of a version; fetched if the cache lacks them.
+/// Returns the directory with the jars of a version, downloading them if they are not cached.
 ///
 /// # Errors
 ///
-/// When Maven or a JDK is missing, or the registry cannot be reached: the message says what to install.
+/// Fails if Maven or a JDK is missing, or the registry is unreachable. The message names what to install.
 pub fn libs(product: Product, version: &str) -> anyhow::Result<PathBuf> {
     install(&product.to_string(), version)
 }
 
-/// Returns the `java` program of Java 8, which Kafka 2.1 needs; installs it if the cache lacks it.
+/// Returns the `java` binary of Java 8, which Kafka 2.1 needs, installing it if it is not cached.
 ///
 /// # Errors
 ///
-/// When micromamba is missing, or the registry cannot be reached.
+/// Fails if micromamba is missing or the registry is unreachable.
 pub fn java_8() -> anyhow::Result<PathBuf> {
     Ok(install("java", "8")?.join("java"))
 }
@@ -47,14 +47,14 @@ fn install(product: &str, version: &str) -> anyhow::Result<PathBuf> {
     let output = Command::new(&script)
         .args([product, version])
         .output()
-        .with_context(|| format!("{} cannot be run", script.display()))?;
+        .with_context(|| format!("cannot run {}", script.display()))?;
     ensure!(
         output.status.success(),
-        "{product} {version} cannot be installed: {}",
+        "cannot install {product} {version}: {}",
         String::from_utf8_lossy(&output.stderr)
     );
-    // Maven may colour the terminal before the path; the path is the last line.
-    let stdout = String::from_utf8(output.stdout).context("the path of the jars is no text")?;
+    // Maven may print color codes before the path, which is on the last line.
+    let stdout = String::from_utf8(output.stdout).context("the installer's output is not UTF-8")?;
     let path = stdout.lines().last().context("the installer printed no path")?;
     let start = path.find('/').context("the installer printed no path")?;
     Ok(PathBuf::from(&path[start..]))

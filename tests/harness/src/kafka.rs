@@ -16,23 +16,23 @@ pub struct Kafka {
 }
 
 impl Kafka {
-    /// Starts a node with this configuration file and does not wait for it.
+    /// Starts a node with this configuration file, without waiting for it.
     ///
-    /// Its output goes to a file beside the configuration with the suffix `.out`, which begins anew with every start.
+    /// Output goes to a `.out` file next to the configuration file, which is replaced on every start.
     ///
     /// # Errors
     ///
-    /// When the jars or Java are missing.
+    /// Fails if the jars or Java are missing.
     pub fn spawn(version: &str, config: &Path, jvm_arguments: &[String]) -> anyhow::Result<Kafka> {
         let name = format!("Kafka {version} with {}", config.display());
         Kafka::spawn_command(&name, command(version, config, jvm_arguments)?, config)
     }
 
-    /// Starts any program in Kafka's place, as [`Kafka::spawn`] does.
+    /// Like [`Kafka::spawn`], but runs an arbitrary command in place of Kafka.
     ///
     /// # Errors
     ///
-    /// When the program is missing.
+    /// Fails if the program is missing.
     pub fn spawn_command(name: &str, command: Command, config: &Path) -> anyhow::Result<Kafka> {
         let output = config.with_extension("out");
         if output.exists() {
@@ -43,89 +43,89 @@ impl Kafka {
         })
     }
 
-    /// Waits until the node has logged this.
+    /// Waits until the node has logged `text`.
     ///
     /// # Errors
     ///
-    /// When it ends before, or takes more than two minutes.
+    /// Fails if the node exits first, or after two minutes.
     pub fn wait_until_logged(&mut self, text: &str) -> anyhow::Result<()> {
-        let patience = Duration::from_secs(120);
+        let timeout = Duration::from_secs(120);
         self.process
-            .wait_until(patience, |output| Ok(output.contains(text)))
+            .wait_until(timeout, |output| Ok(output.contains(text)))
     }
 
-    /// Waits until the node says that it has started.
+    /// Waits until the node logs that it has started.
     ///
     /// # Errors
     ///
-    /// When it ends before, or takes more than two minutes.
+    /// Fails if the node exits first, or after two minutes.
     pub fn wait_until_ready(&mut self) -> anyhow::Result<()> {
         // `started (kafka.server.KafkaServer)` in ZooKeeper mode, `… KafkaRaftServer)` in KRaft mode.
         self.wait_until_logged("started (kafka.server.Kafka")
     }
 
-    /// Everything that it has logged so far.
+    /// Returns the node's log output so far.
     ///
     /// # Errors
     ///
-    /// When the file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn output(&self) -> anyhow::Result<String> {
         self.process.output()
     }
 
-    /// Holds the node still: it answers nobody until [`Kafka::resume`].
+    /// Suspends the node with SIGSTOP until [`Kafka::resume`].
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn pause(&mut self) -> anyhow::Result<()> {
         self.process.signal("STOP")
     }
 
-    /// Lets it go on.
+    /// Resumes the node with SIGCONT.
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn resume(&mut self) -> anyhow::Result<()> {
         self.process.signal("CONT")
     }
 
-    /// Stops it in an orderly way.
+    /// Shuts the node down gracefully.
     ///
     /// # Errors
     ///
-    /// When it does not end.
+    /// Fails if the node does not exit.
     pub fn stop(self) -> anyhow::Result<()> {
         self.process.stop().map(|_| ())
     }
 
-    /// Kills it.
+    /// Kills the node.
     ///
     /// # Errors
     ///
-    /// When it cannot be waited for.
+    /// Fails if waiting for the process fails.
     pub fn kill(self) -> anyhow::Result<()> {
         self.process.kill()
     }
 }
 
-/// The command that runs a node with this configuration file.
+/// Returns the command that runs a node with this configuration file.
 ///
 /// # Errors
 ///
-/// When the jars are missing.
+/// Fails if the jars are missing.
 pub fn command(version: &str, config: &Path, jvm_arguments: &[String]) -> anyhow::Result<Command> {
     let arguments = jvm::arguments(version)?.into_iter();
-    command_in(
+    command_with(
         version,
         config,
         arguments.chain(jvm_arguments.iter().cloned()).collect(),
     )
 }
 
-/// The same in a JVM with these arguments alone.
-pub(crate) fn command_in(
+/// Like [`command`], but with only the given JVM arguments.
+pub(crate) fn command_with(
     version: &str,
     config: &Path,
     mut arguments: Vec<String>,
@@ -144,11 +144,11 @@ pub(crate) fn command_in(
     Ok(java(&arguments))
 }
 
-/// Starts nodes side by side and waits until each is ready.
+/// Starts nodes in parallel and waits until all are ready.
 ///
 /// # Errors
 ///
-/// When one of them does not come up.
+/// Fails if a node does not start.
 pub fn start_all<'a>(
     version: &str,
     configs: impl IntoIterator<Item = &'a Path>,
@@ -162,11 +162,11 @@ pub fn start_all<'a>(
     Ok(nodes)
 }
 
-/// Sends SIGTERM to all of them at the same moment and waits for their ends.
+/// Sends SIGTERM to all nodes at once and waits for them to exit.
 ///
 /// # Errors
 ///
-/// When one of them does not end.
+/// Fails if a node does not exit.
 pub fn stop_all(mut nodes: Vec<Kafka>) -> anyhow::Result<()> {
     for node in &mut nodes {
         node.process.signal("TERM")?;

@@ -1,4 +1,4 @@
-//! kcat, a client that shares no code with Kafka's own (librdkafka).
+//! Runs kcat, a librdkafka client that shares no code with Kafka's Java client.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -10,53 +10,52 @@ use anyhow::{Context, ensure};
 use crate::brokers::Brokers;
 use crate::clock::{now, pause};
 use crate::load::numbers;
-use crate::process::missing;
+use crate::process::spawn_error;
 use crate::properties::Properties;
 
-/// Between two records.
-const BETWEEN: Duration = Duration::from_millis(10);
+/// Interval between records.
+const RECORD_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Writes the numbers from 0 on, one a record, each acknowledged by all replicas that are in sync; returns how many there are after
-/// this time.
+/// Produces the numbers 0, 1, … with `acks=all` for `duration`. Returns the number of records.
 ///
 /// # Errors
 ///
-/// When kcat is missing, or a record was not acknowledged.
+/// Fails if kcat is missing or a record is not acknowledged.
 pub fn produce(brokers: &Brokers, topic: &str, duration: Duration) -> anyhow::Result<u64> {
     let arguments = ["-P", "-X", "acks=all", "-X", "enable.idempotence=true"];
     let mut command = command(brokers, topic, &arguments)?;
     command.stdin(Stdio::piped()).stderr(Stdio::piped());
-    let mut client = command.spawn().with_context(|| missing(&command))?;
-    let mut records = client.stdin.take().context("kcat reads nothing")?;
-    let (begun, mut count) = (now(), 0);
-    while begun.elapsed() < duration {
+    let mut client = command.spawn().with_context(|| spawn_error(&command))?;
+    let mut records = client.stdin.take().context("kcat has no stdin")?;
+    let (start, mut count) = (now(), 0);
+    while start.elapsed() < duration {
         writeln!(records, "{count}")?;
         count += 1;
-        pause(BETWEEN);
+        pause(RECORD_INTERVAL);
     }
-    // It ends with the last acknowledgement.
+    // kcat exits after the last acknowledgement.
     drop(records);
-    let ended = client.wait_with_output()?;
-    let problem = String::from_utf8_lossy(&ended.stderr);
-    ensure!(ended.status.success(), "kcat: {}: {problem}", ended.status);
+    let output = client.wait_with_output()?;
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "kcat: {}: {stderr}", output.status);
     Ok(count)
 }
 
-/// Reads all records of a topic that are numbers.
+/// Consumes a topic and returns its numeric record values.
 ///
 /// # Errors
 ///
-/// When kcat is missing, or cannot read them.
+/// Fails if kcat is missing or cannot read the topic.
 pub fn consume(brokers: &Brokers, topic: &str) -> anyhow::Result<BTreeSet<u64>> {
     let mut command = command(brokers, topic, &["-C", "-o", "beginning", "-e"])?;
-    let read = command.output().with_context(|| missing(&command))?;
-    let problem = String::from_utf8_lossy(&read.stderr);
-    ensure!(read.status.success(), "kcat: {}: {problem}", read.status);
-    Ok(numbers(&String::from_utf8_lossy(&read.stdout)))
+    let output = command.output().with_context(|| spawn_error(&command))?;
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "kcat: {}: {stderr}", output.status);
+    Ok(numbers(&String::from_utf8_lossy(&output.stdout)))
 }
 
-/// Goes on whichever broker is gone. Comes by TLS: librdkafka before 2.6.1 cannot log in to Kafka 4 with SCRAM. Certificates
-/// are not looked at, for brokers have different ones.
+/// Builds a kcat command that survives broker failures. Uses TLS, because librdkafka before 2.6.1 cannot
+/// authenticate to Kafka 4 with SCRAM. Certificates are not verified, since they differ between brokers.
 fn command(brokers: &Brokers, topic: &str, arguments: &[&str]) -> anyhow::Result<Command> {
     let addresses = brokers.members.iter();
     let addresses: Vec<_> = addresses

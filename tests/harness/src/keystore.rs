@@ -1,16 +1,16 @@
-//! Keystores for the brokers' TLS listener, made with the JDK's keytool.
+//! Creates keystores for the brokers' TLS listener with the JDK's `keytool`.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, ensure};
 
-/// Makes a PKCS12 keystore with one self-signed certificate of `CN=broker`.
+/// Creates a PKCS12 keystore with a self-signed certificate for `CN=broker`.
 ///
 /// # Errors
 ///
-/// When keytool is missing or fails.
-pub fn make(path: &Path, password: &str) -> anyhow::Result<()> {
+/// Fails if `keytool` is missing or fails.
+pub fn create(path: &Path, password: &str) -> anyhow::Result<()> {
     keytool(
         path,
         password,
@@ -18,12 +18,12 @@ pub fn make(path: &Path, password: &str) -> anyhow::Result<()> {
     )
 }
 
-/// Makes a truststore that trusts exactly the certificate of this keystore.
+/// Creates a truststore that contains only the certificate of `keystore`.
 ///
 /// # Errors
 ///
-/// As [`make`].
-pub fn trust(path: &Path, keystore: &Path, password: &str) -> anyhow::Result<()> {
+/// See [`create`].
+pub fn create_truststore(path: &Path, keystore: &Path, password: &str) -> anyhow::Result<()> {
     let certificate = path.with_extension("pem");
     let certificate = certificate.display();
     keytool(
@@ -44,7 +44,7 @@ fn keytool(keystore: &Path, password: &str, arguments: &str) -> anyhow::Result<(
         .args(["-storetype", "PKCS12", "-storepass", password, "-keystore"])
         .arg(keystore)
         .output()
-        .context("keytool cannot be started: apt-get install openjdk-17-jre-headless")?;
+        .context("cannot start keytool; run `apt-get install openjdk-17-jre-headless`")?;
     ensure!(
         output.status.success(),
         "keytool failed: {}",

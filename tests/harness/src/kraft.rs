@@ -1,4 +1,4 @@
-//! The same brokers in KRaft mode, and their controllers.
+//! A cluster in KRaft mode: the former ZooKeeper-mode brokers and their controllers.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,37 +13,37 @@ use crate::kafka::{Kafka, start_all, stop_all};
 use crate::process::{free_port, tail};
 use crate::properties::Properties;
 
-/// The security protocol of each listener, of brokers and controllers alike.
+/// `listener.security.protocol.map` of brokers and controllers.
 pub(crate) const PROTOCOLS: &str = "CLIENTS:SASL_PLAINTEXT,SECURE:SSL,CONTROLLER:PLAINTEXT";
 
-/// How the controllers find each other.
+/// How the voters are configured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Voters {
     /// `controller.quorum.voters`
     Static,
-    /// KIP-853: `controller.quorum.bootstrap.servers`, the voters are records.
+    /// KIP-853: `controller.quorum.bootstrap.servers`, with the voter set in the log.
     Dynamic,
 }
 
-/// One controller.
+/// A controller's id, port and files.
 #[derive(Clone, Debug)]
 pub struct Controller {
     /// `node.id`
     pub id: i32,
-    /// Port of its listener.
+    /// Port of the controller listener.
     pub port: u16,
     /// `log.dirs`
     pub log_dir: PathBuf,
-    /// The properties file that it is migrated with and started with.
+    /// Configuration file, used both to migrate and to start the controller.
     pub config_file: PathBuf,
 }
 
 /// Controllers of a release and the brokers of the former ZooKeeper-mode cluster.
 #[derive(Debug)]
 pub struct KraftCluster {
-    /// Kafka's version.
+    /// Kafka version.
     pub version: String,
-    /// The brokers as they were.
+    /// The brokers, unchanged from ZooKeeper mode.
     pub brokers: Brokers,
     /// The controllers: 3000, 3001, …
     pub controllers: Vec<Controller>,
@@ -53,11 +53,11 @@ pub struct KraftCluster {
 }
 
 impl KraftCluster {
-    /// Writes the configuration files of so many controllers and of all brokers; starts nothing.
+    /// Writes the configuration files of the controllers and brokers, without starting anything.
     ///
     /// # Errors
     ///
-    /// When a file cannot be written.
+    /// Fails if a file cannot be written.
     pub fn configure(
         version: &str,
         brokers: &Brokers,
@@ -95,14 +95,15 @@ impl KraftCluster {
         Ok(cluster)
     }
 
-    /// The new `server.properties` of a broker.
+    /// Returns a broker's `server.properties` for KRaft mode.
     pub fn config_file(&self, broker: &Broker) -> PathBuf {
         self.brokers
             .dir
             .join(format!("kraft-mode-{}.properties", broker.id))
     }
 
-    /// `host:port` of every controller's listener, which speaks plaintext and lets everybody do everything.
+    /// Returns the `host:port` list of the controller listeners, which are plaintext and allow all
+    /// operations.
     pub fn controller_addresses(&self) -> String {
         let addresses: Vec<_> = self.controllers.iter().map(address).collect();
         addresses.join(",")
@@ -112,7 +113,7 @@ impl KraftCluster {
     ///
     /// # Errors
     ///
-    /// When one of them does not come up.
+    /// Fails if a controller does not start.
     pub fn start_controllers(&mut self) -> anyhow::Result<()> {
         let configs = self
             .controllers
@@ -122,12 +123,12 @@ impl KraftCluster {
         Ok(())
     }
 
-    /// Starts another program as each controller, with its configuration file, and waits until it has logged this.
+    /// Starts `program` as each controller and waits until all have logged `ready`.
     ///
     /// # Errors
     ///
-    /// When one of them does not come up.
-    pub fn start_controllers_by(
+    /// Fails if a controller does not start.
+    pub fn start_controllers_with(
         &mut self,
         program: impl Fn(&Path) -> Command,
         ready: &str,
@@ -142,40 +143,40 @@ impl KraftCluster {
         started.try_for_each(|controller| controller.wait_until_logged(ready))
     }
 
-    /// Kills a controller, leaves it dead for a while, and starts it again by a program.
+    /// Kills a controller, waits for `downtime`, and restarts it with `program`.
     ///
     /// # Errors
     ///
-    /// When it does not run, or does not come up.
-    pub fn revive_controller(
+    /// Fails if the controller is not running or does not start.
+    pub fn kill_and_restart_controller(
         &mut self,
-        at: usize,
-        dead_for: Duration,
+        index: usize,
+        downtime: Duration,
         program: impl Fn(&Path) -> Command,
         ready: &str,
     ) -> anyhow::Result<()> {
         ensure!(
-            at < self.running_controllers.len(),
-            "so many controllers do not run"
+            index < self.running_controllers.len(),
+            "no running controller has this index"
         );
-        self.running_controllers.remove(at).kill()?;
-        pause(dead_for);
-        let controller = &self.controllers[at];
+        self.running_controllers.remove(index).kill()?;
+        pause(downtime);
+        let controller = &self.controllers[index];
         let name = format!("controller {}", controller.id);
         let command = program(&controller.config_file);
         let mut started = Kafka::spawn_command(&name, command, &controller.config_file)?;
         started.wait_until_logged(ready)?;
-        self.running_controllers.insert(at, started);
+        self.running_controllers.insert(index, started);
         Ok(())
     }
 
-    /// Stops a broker in an orderly way, and starts it again.
+    /// Shuts a broker down gracefully and restarts it.
     ///
     /// # Errors
     ///
-    /// When it does not run, does not end, or does not come up.
-    pub fn restart_broker(&mut self, at: usize) -> anyhow::Result<()> {
-        let id = self.member(at)?;
+    /// Fails if the broker is not running, or does not stop or start.
+    pub fn restart_broker(&mut self, index: usize) -> anyhow::Result<()> {
+        let id = self.broker_id(index)?;
         self.stop_broker(id)?;
         self.start_brokers(&[id])
     }
@@ -184,36 +185,36 @@ impl KraftCluster {
     ///
     /// # Errors
     ///
-    /// When it does not run.
-    pub fn kill_broker(&mut self, at: usize) -> anyhow::Result<()> {
-        let id = self.member(at)?;
+    /// Fails if the broker is not running.
+    pub fn kill_broker(&mut self, index: usize) -> anyhow::Result<()> {
+        let id = self.broker_id(index)?;
         self.take_broker(id)?.kill()
     }
 
-    /// Stops a broker in an orderly way.
+    /// Shuts a broker down gracefully.
     ///
     /// # Errors
     ///
-    /// When it does not run, or does not end.
+    /// Fails if the broker is not running or does not stop.
     pub(crate) fn stop_broker(&mut self, id: i32) -> anyhow::Result<()> {
         self.take_broker(id)?.stop()
     }
 
-    fn member(&self, at: usize) -> anyhow::Result<i32> {
-        let member = self.brokers.members.get(at);
-        Ok(member.context("there are not so many brokers")?.id)
+    fn broker_id(&self, index: usize) -> anyhow::Result<i32> {
+        let member = self.brokers.members.get(index);
+        Ok(member.context("broker index out of range")?.id)
     }
 
     fn take_broker(&mut self, id: i32) -> anyhow::Result<Kafka> {
         let running = self.running_brokers.remove(&id);
-        running.with_context(|| format!("broker {id} does not run in KRaft mode"))
+        running.with_context(|| format!("broker {id} is not running in KRaft mode"))
     }
 
-    /// Starts brokers side by side.
+    /// Starts brokers in parallel.
     ///
     /// # Errors
     ///
-    /// When one of them does not come up.
+    /// Fails if a broker does not start.
     pub fn start_brokers(&mut self, ids: &[i32]) -> anyhow::Result<()> {
         let members = self.brokers.members.iter();
         let started = members.filter(|broker| ids.contains(&broker.id));
@@ -226,17 +227,17 @@ impl KraftCluster {
         Ok(())
     }
 
-    /// Waits until a controller has logged this.
+    /// Waits until a controller has logged `text`.
     ///
     /// # Errors
     ///
-    /// When none has after the time, or none runs.
-    pub fn wait_until_a_controller_logs(&mut self, text: &str, within: Duration) -> anyhow::Result<()> {
-        let deadline = now() + within;
+    /// Fails if no running controller logs it before the timeout.
+    pub fn wait_for_controller_log(&mut self, text: &str, timeout: Duration) -> anyhow::Result<()> {
+        let deadline = now() + timeout;
         while !outputs(&self.running_controllers)?.contains(text) {
             ensure!(
                 now() < deadline,
-                "no controller has logged {text:?} after {within:?}:\n{}",
+                "no controller has logged {text:?} after {timeout:?}:\n{}",
                 tail(&outputs(&self.running_controllers)?)
             );
             pause(Duration::from_millis(100));
@@ -244,29 +245,29 @@ impl KraftCluster {
         Ok(())
     }
 
-    /// Holds the controllers still, until [`KraftCluster::resume_controllers`].
+    /// Suspends the controllers until [`KraftCluster::resume_controllers`].
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn pause_controllers(&mut self) -> anyhow::Result<()> {
         self.running_controllers.iter_mut().try_for_each(Kafka::pause)
     }
 
-    /// Lets them go on.
+    /// Resumes the controllers.
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn resume_controllers(&mut self) -> anyhow::Result<()> {
         self.running_controllers.iter_mut().try_for_each(Kafka::resume)
     }
 
-    /// Stops the controllers; the brokers go on.
+    /// Stops the controllers and leaves the brokers running.
     ///
     /// # Errors
     ///
-    /// When one of them does not end.
+    /// Fails if a controller does not stop.
     pub fn stop_controllers(&mut self) -> anyhow::Result<()> {
         stop_all(std::mem::take(&mut self.running_controllers))
     }
@@ -275,17 +276,17 @@ impl KraftCluster {
     ///
     /// # Errors
     ///
-    /// When one of them does not end.
+    /// Fails if a node does not stop.
     pub fn stop(mut self) -> anyhow::Result<()> {
         stop_all(std::mem::take(&mut self.running_brokers).into_values().collect())?;
         self.stop_controllers()
     }
 
-    /// What every running node has logged so far.
+    /// Returns the log output of all running nodes.
     ///
     /// # Errors
     ///
-    /// When a file cannot be read.
+    /// Fails if a file cannot be read.
     pub fn logs(&self) -> anyhow::Result<String> {
         outputs(
             self.running_controllers
@@ -294,7 +295,7 @@ impl KraftCluster {
         )
     }
 
-    /// What controllers and brokers must agree about.
+    /// Returns the settings that controllers and brokers share.
     pub(crate) fn quorum_settings(&self) -> Properties {
         let (key, list) = match self.voters {
             Voters::Static => (
@@ -319,7 +320,7 @@ impl KraftCluster {
             .with("delegation.token.secret.key", TOKEN_KEY)
     }
 
-    /// The settings of a controller that knows nothing of ZooKeeper.
+    /// Returns a controller's settings, without any for ZooKeeper.
     pub(crate) fn controller_settings(&self, controller: &Controller) -> Properties {
         self.quorum_settings()
             .with("process.roles", "controller")
@@ -341,12 +342,12 @@ impl KraftCluster {
     }
 }
 
-/// `host:port` of a controller's listener.
+/// Returns the `host:port` of a controller's listener.
 fn address(controller: &Controller) -> String {
     format!("127.0.0.1:{}", controller.port)
 }
 
-/// What these nodes have logged so far.
+/// Concatenates the log output of the nodes.
 fn outputs<'a>(nodes: impl IntoIterator<Item = &'a Kafka>) -> anyhow::Result<String> {
     let outputs = nodes.into_iter().map(Kafka::output);
     Ok(outputs.collect::<anyhow::Result<Vec<_>>>()?.concat())

@@ -11,61 +11,67 @@ use crate::clock::{now, pause};
 use crate::install::Product;
 use crate::kafka::{Kafka, start_all, stop_all};
 use crate::properties::Properties;
-use crate::secured::Secured;
+use crate::secured::SecuredEnsemble;
 use crate::tools::{Call, Tool};
 use crate::znodes::Znodes;
 use crate::zookeeper::{Zookeeper, ZookeeperOptions};
 
-/// Where ZooKeeper is.
+/// Config key of the ZooKeeper connect string.
 pub(crate) const CONNECT: &str = "zookeeper.connect";
 
-/// The secret that dynamic passwords are encrypted with in ZooKeeper.
+/// Secret that encrypts dynamic passwords in ZooKeeper.
 pub const ENCODER_SECRET: &str = "made-up-encoder-secret";
 
-/// Longest time until the sessions of brokers that have ended are over: three times what brokers ask for.
-const SESSIONS_MAX: Duration = Duration::from_secs(60);
+/// Timeout for the sessions of stopped brokers to expire: three times their session timeout.
+const SESSION_EXPIRY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How brokers leave.
+/// How brokers shut down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shutdown {
-    /// As they do by default: each hands over its leaderships and leaves the ISRs, so that the last one is alone in them.
+    /// The default: each broker moves its leaderships and leaves the ISRs, so only the last one stays in
+    /// them.
     Controlled,
-    /// `controlled.shutdown.enable=false`, and all in one moment as ZooKeeper sees it: ISRs stay whole.
+    /// `controlled.shutdown.enable=false`, and simultaneous from ZooKeeper's view, so the ISRs stay complete.
     Abrupt,
 }
 
 /// Three brokers and their ZooKeeper.
 #[derive(Debug)]
 pub struct LegacyCluster {
-    /// What it shares with its KRaft successor.
+    /// The brokers, shared with the KRaft cluster that replaces this one.
     pub brokers: Brokers,
-    /// The server, or the first of several, of the version that Kafka's release brings; the chroot is `/kafka`.
+    /// The first ZooKeeper server, of the version bundled with Kafka. The chroot is `/kafka`.
     pub zookeeper: Zookeeper,
     /// The other servers.
     others: Vec<Zookeeper>,
-    /// `zookeeper.*` of the brokers.
-    access: Properties,
+    /// The brokers' `zookeeper.*` settings.
+    zk_settings: Properties,
     shutdown: Shutdown,
     running: BTreeMap<i32, Kafka>,
 }
 
 impl LegacyCluster {
-    /// Starts ZooKeeper and three brokers that log in to each other with SCRAM.
+    /// Starts ZooKeeper and three brokers that authenticate to each other with SCRAM.
     ///
     /// # Errors
     ///
-    /// When something cannot be installed or does not come up.
+    /// Fails if a server cannot be installed or does not start.
     pub fn start(version: &str, dir: &Path, shutdown: Shutdown) -> anyhow::Result<LegacyCluster> {
         let zookeeper = Zookeeper::start(Product::Kafka, version, dir, &ZookeeperOptions::default())?;
-        let access = Properties::new().with(CONNECT, format!("{}/kafka", zookeeper.address));
-        LegacyCluster::begin(Brokers::new(dir, version)?, vec![zookeeper], access, shutdown)
+        let zk_settings = Properties::new().with(CONNECT, format!("{}/kafka", zookeeper.address));
+        LegacyCluster::bootstrap(
+            Brokers::new(dir, version)?,
+            vec![zookeeper],
+            zk_settings,
+            shutdown,
+        )
     }
 
-    /// The same with three ZooKeeper servers.
+    /// Like [`LegacyCluster::start`], but with three ZooKeeper servers.
     ///
     /// # Errors
     ///
-    /// As [`LegacyCluster::start`].
+    /// See [`LegacyCluster::start`].
     pub fn start_with_ensemble(
         version: &str,
         dir: &Path,
@@ -74,69 +80,69 @@ impl LegacyCluster {
         let servers =
             Zookeeper::start_ensemble(Product::Kafka, version, dir, vec![ZookeeperOptions::default(); 3])?;
         let addresses: Vec<&str> = servers.iter().map(|server| &*server.address).collect();
-        let access = Properties::new().with(CONNECT, format!("{}/kafka", addresses.join(",")));
-        LegacyCluster::begin(Brokers::new(dir, version)?, servers, access, shutdown)
+        let zk_settings = Properties::new().with(CONNECT, format!("{}/kafka", addresses.join(",")));
+        LegacyCluster::bootstrap(Brokers::new(dir, version)?, servers, zk_settings, shutdown)
     }
 
-    /// The same with three ZooKeeper servers that brokers reach by TLS and log in to, and znodes that belong to that login.
+    /// Like [`LegacyCluster::start`], but with three ZooKeeper servers that use TLS, SASL and znode ACLs.
     ///
     /// # Errors
     ///
-    /// As [`LegacyCluster::start`].
+    /// See [`LegacyCluster::start`].
     pub fn start_secured(version: &str, dir: &Path, shutdown: Shutdown) -> anyhow::Result<LegacyCluster> {
         std::fs::create_dir_all(dir)?;
         let mut brokers = Brokers::new(dir, version)?;
-        let Secured { servers, access } = Secured::start(&mut brokers)?;
-        LegacyCluster::begin(brokers, servers, access, shutdown)
+        let SecuredEnsemble { servers, zk_settings } = SecuredEnsemble::start(&mut brokers)?;
+        LegacyCluster::bootstrap(brokers, servers, zk_settings, shutdown)
     }
 
-    fn begin(
+    fn bootstrap(
         brokers: Brokers,
         mut servers: Vec<Zookeeper>,
-        access: Properties,
+        zk_settings: Properties,
         shutdown: Shutdown,
     ) -> anyhow::Result<LegacyCluster> {
         let mut cluster = LegacyCluster {
             brokers,
             zookeeper: servers.remove(0),
             others: servers,
-            access,
+            zk_settings,
             shutdown,
             running: BTreeMap::new(),
         };
-        Znodes::of(&cluster.zookeeper.address).create("/kafka", "")?;
-        // Brokers log in to each other: these users must be there before the first one starts.
+        Znodes::new(&cluster.zookeeper.address).create("/kafka", "")?;
+        // Inter-broker authentication needs these users before the first broker starts.
         let users = ["admin", "broker"].map(|user| cluster.scram_user_by_zookeeper(user));
         cluster.brokers.tools()?.run(&users)?;
         cluster.start_brokers()?;
         Ok(cluster)
     }
 
-    /// All ZooKeeper servers.
+    /// Returns all ZooKeeper servers.
     pub fn servers(&mut self) -> impl Iterator<Item = &mut Zookeeper> {
         std::iter::once(&mut self.zookeeper).chain(&mut self.others)
     }
 
-    /// `host:port/kafka`, as in `zookeeper.connect`.
+    /// Returns the value of `zookeeper.connect`: `host:port/kafka`.
     pub fn connect(&self) -> String {
-        self.access.get(CONNECT).unwrap_or_default().to_owned()
+        self.zk_settings.get(CONNECT).unwrap_or_default().to_owned()
     }
 
-    /// `zookeeper.*` of the brokers.
-    pub(crate) fn access(&self) -> &Properties {
-        &self.access
+    /// Returns the brokers' `zookeeper.*` settings.
+    pub(crate) fn zk_settings(&self) -> &Properties {
+        &self.zk_settings
     }
 
-    /// Where tools without a login reach the first server.
+    /// Returns the plaintext connect string of the first server, for unauthenticated tools.
     fn unsecured(&self) -> String {
         format!("{}/kafka", self.zookeeper.address)
     }
 
-    /// Stops ZooKeeper; no broker may need it any more.
+    /// Stops ZooKeeper. No broker may depend on it any longer.
     ///
     /// # Errors
     ///
-    /// When a server does not end.
+    /// Fails if a server does not stop.
     pub(crate) fn stop_zookeeper(self) -> anyhow::Result<()> {
         self.zookeeper.stop()?;
         self.others.into_iter().try_for_each(Zookeeper::stop)
@@ -146,7 +152,7 @@ impl LegacyCluster {
     ///
     /// # Errors
     ///
-    /// When one of them does not come up.
+    /// Fails if a broker does not start.
     pub fn start_brokers(&mut self) -> anyhow::Result<()> {
         let configs: Vec<PathBuf> = self
             .brokers
@@ -167,7 +173,7 @@ impl LegacyCluster {
     ///
     /// # Errors
     ///
-    /// When it does not come up.
+    /// Fails if the broker does not start.
     pub(crate) fn start_broker(&mut self, broker: &Broker, settings: &Properties) -> anyhow::Result<()> {
         let config = config_file(&self.brokers, broker);
         settings.write(&config)?;
@@ -181,22 +187,22 @@ impl LegacyCluster {
     ///
     /// # Errors
     ///
-    /// When it does not run, or does not end.
+    /// Fails if the broker is not running or does not stop.
     pub(crate) fn stop_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
         self.take_broker(broker)?.stop()
     }
 
-    /// Restarts the brokers by a newer version, one after the other, and waits as told after each. They speak with each other as the
-    /// older one does until they are started again.
+    /// Rolls the brokers to a newer version, calling `wait` after each. They keep the old inter-broker
+    /// protocol until their next restart.
     ///
     /// # Errors
     ///
-    /// When one of them does not end or come up.
+    /// Fails if a broker does not stop or start.
     pub fn upgrade(&mut self, version: &str, wait: impl Fn(&Brokers)) -> anyhow::Result<()> {
-        let spoken = release(&std::mem::replace(&mut self.brokers.version, version.to_owned()));
+        let old_protocol = release(&std::mem::replace(&mut self.brokers.version, version.to_owned()));
         for broker in self.brokers.members.clone() {
             let settings = self.settings(&broker);
-            let settings = settings.with("inter.broker.protocol.version", &spoken);
+            let settings = settings.with("inter.broker.protocol.version", &old_protocol);
             self.stop_broker(&broker)?;
             self.start_broker(&broker, &settings)?;
             wait(&self.brokers);
@@ -204,65 +210,65 @@ impl LegacyCluster {
         Ok(())
     }
 
-    /// Stops all brokers at the same moment; ZooKeeper goes on.
+    /// Stops all brokers at once and leaves ZooKeeper running.
     ///
     /// # Errors
     ///
-    /// When one of them does not end.
+    /// Fails if a broker does not stop.
     pub fn stop_brokers(&mut self) -> anyhow::Result<()> {
         let brokers = std::mem::take(&mut self.running).into_values().collect();
         match self.shutdown {
             Shutdown::Controlled => stop_all(brokers)?,
             Shutdown::Abrupt => {
-                // The moment is as long as the slowest broker takes; no controller may see another one leave in it.
+                // Pause ZooKeeper until the slowest broker has exited, so that no controller sees one leave.
                 self.zookeeper.pause()?;
                 stop_all(brokers)?;
                 self.zookeeper.resume()?;
             }
         }
-        self.wait_until_gone(&self.brokers.members)
+        self.wait_until_deregistered(&self.brokers.members)
     }
 
-    /// Kills one broker, and waits until its session is over: it cannot register before.
+    /// Kills a broker and waits for its session to expire, since it cannot register again until then.
     ///
     /// # Errors
     ///
-    /// When it does not run, or ZooKeeper does not answer.
+    /// Fails if the broker is not running or ZooKeeper does not respond.
     pub(crate) fn kill_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
         self.take_broker(broker)?.kill()?;
-        self.wait_until_gone(std::slice::from_ref(broker))
+        self.wait_until_deregistered(std::slice::from_ref(broker))
     }
 
     fn take_broker(&mut self, broker: &Broker) -> anyhow::Result<Kafka> {
         let running = self.running.remove(&broker.id);
-        running.with_context(|| format!("broker {} does not run in ZooKeeper mode", broker.id))
+        running.with_context(|| format!("broker {} is not running in ZooKeeper mode", broker.id))
     }
 
-    /// A broker that could not end its session stays listed until it expires.
-    fn wait_until_gone(&self, brokers: &[Broker]) -> anyhow::Result<()> {
-        let deadline = now() + SESSIONS_MAX;
+    /// Waits until the brokers are deregistered, which takes until session expiry after an unclean exit.
+    fn wait_until_deregistered(&self, brokers: &[Broker]) -> anyhow::Result<()> {
+        let deadline = now() + SESSION_EXPIRY_TIMEOUT;
         loop {
-            let listed = self.znodes().children("/brokers/ids")?;
+            let registered = self.znodes().children("/brokers/ids")?;
             if !brokers
                 .iter()
-                .any(|broker| listed.contains(&broker.id.to_string()))
+                .any(|broker| registered.contains(&broker.id.to_string()))
             {
                 return Ok(());
             }
             ensure!(
                 now() < deadline,
-                "brokers are listed {SESSIONS_MAX:?} after their ends"
+                "brokers are still registered {SESSION_EXPIRY_TIMEOUT:?} after they exited"
             );
             pause(Duration::from_millis(500));
         }
     }
 
-    /// The znodes of the cluster, inside the chroot.
+    /// Returns a client for the znodes inside the cluster's chroot.
     pub fn znodes(&self) -> Znodes {
-        Znodes::of(self.unsecured())
+        Znodes::new(self.unsecured())
     }
 
-    /// The call that creates a SCRAM user straight in ZooKeeper, as every release up to 3.9 can.
+    /// Returns the call that creates a SCRAM user directly in ZooKeeper, which works up to Kafka 3.9.
     pub(crate) fn scram_user_by_zookeeper(&self, user: &str) -> Call {
         let credential = format!("[iterations=4096,password={user}-password]");
         Call::new(
@@ -275,7 +281,7 @@ impl LegacyCluster {
         )
     }
 
-    /// The settings of a broker in ZooKeeper mode.
+    /// Returns a broker's settings for ZooKeeper mode.
     pub(crate) fn settings(&self, broker: &Broker) -> Properties {
         let (authorizer, token_key) = if self.brokers.at_least(2, 8) {
             (
@@ -291,7 +297,7 @@ impl LegacyCluster {
         self.brokers
             .settings(broker)
             .with("broker.id", broker.id)
-            .and(self.access.clone())
+            .and(self.zk_settings.clone())
             .with("authorizer.class.name", authorizer)
             .with(token_key, TOKEN_KEY)
             .with("password.encoder.secret", ENCODER_SECRET)
@@ -302,7 +308,7 @@ impl LegacyCluster {
     }
 }
 
-/// The `server.properties` of a broker in ZooKeeper mode.
+/// Returns a broker's `server.properties` for ZooKeeper mode.
 pub(crate) fn config_file(brokers: &Brokers, broker: &Broker) -> PathBuf {
     brokers
         .dir

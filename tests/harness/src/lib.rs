@@ -1,12 +1,12 @@
-//! Real Kafka and ZooKeeper for the tests: installs them from published jars, starts them, fills them.
+//! Test harness that installs real Kafka and ZooKeeper from published jars, starts them and populates them.
 //!
-//! The real thing is the yardstick: nothing here imitates a server. A tool that is missing fails the test and says
-//! how to get it.
+//! No server is mocked. A missing tool fails the test with instructions for installing it.
 //!
-//! [`LegacyCluster`] is a cluster in ZooKeeper mode, [`fill()`] gives it all that a cluster can have, and
-//! [`KraftCluster`] starts stock Kafka on the same data directories. [`DualWrite`] is Kafka's own migration under way,
-//! [`Churn`] changes a cluster, [`Load`] produces to it, [`kcat`] does so with a client that is not Kafka's, [`Znodes`]
-//! changes ZooKeeper behind its back, [`Proxy`] cuts connections. [`describe()`] says what Kafka's own tools print.
+//! [`LegacyCluster`] is a cluster in ZooKeeper mode, [`fill()`] populates it with every kind of metadata, and
+//! [`KraftCluster`] starts Apache Kafka in KRaft mode on the same data directories. [`DualWrite`] runs
+//! Kafka's own migration. [`Churn`] changes metadata, [`Load`] produces records, and [`kcat`] does so with a
+//! non-Java client. [`Znodes`] edits ZooKeeper directly, [`Proxy`] cuts connections, and [`describe()`]
+//! collects the output of Kafka's tools.
 
 pub mod brokers;
 pub mod churn;
@@ -42,12 +42,12 @@ pub use install::{Product, libs};
 pub use kafka::Kafka;
 pub use kraft::KraftCluster;
 pub use legacy::{LegacyCluster, Shutdown};
-pub use load::{Load, Produced};
+pub use load::{Load, LoadResult};
 pub use observation::{Observation, replica_directories, witness};
-pub use process::{Process, free_port, turn, wait_for};
+pub use process::{Process, cluster_lock, free_port, wait_for};
 pub use properties::Properties;
 pub use proxy::Proxy;
-pub use stopped::{State, Stopped};
-pub use tools::{Call, Tool, Tools, output_in_time};
+pub use stopped::{StoppedCluster, ZkPartitionState};
+pub use tools::{Call, Tool, Tools, output_with_timeout};
 pub use znodes::Znodes;
 pub use zookeeper::{Zookeeper, ZookeeperOptions};

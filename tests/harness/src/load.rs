@@ -1,4 +1,4 @@
-//! Records that are produced and consumed while a cluster is put to the test, and what is left of them.
+//! Produces and consumes records during a test, and checks afterwards that none were lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -9,44 +9,44 @@ use anyhow::Context;
 use crate::process::Process;
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
-/// How long a consumer may lag behind the last record.
+/// Time allowed for the consumer to catch up with the last record.
 const LAG_MAX: Duration = Duration::from_secs(120);
 
-/// Kafka's own `VerifiableProducer` at work: 100 records a second, acknowledged by all replicas that are in sync; and a
-/// consumer group of one member that reads them as they come.
+/// Kafka's `VerifiableProducer` at 100 records per second with `acks=all`, and a single-member consumer group
+/// that reads them.
 #[derive(Debug)]
 pub struct Load {
     producer: Process,
     consumer: Process,
-    /// Where the brokers are.
+    /// Broker addresses.
     bootstrap_servers: String,
-    /// The client's properties.
+    /// Client properties file.
     client: PathBuf,
     topic: String,
 }
 
-/// The numbers of records.
+/// Outcome of a load run. Records are identified by their numeric values.
 #[derive(Debug)]
-pub struct Produced {
-    /// The producer was told that they are safe.
+pub struct LoadResult {
+    /// Records that were acknowledged to the producer.
     pub acknowledged: BTreeSet<u64>,
-    /// They are, and can't be read.
+    /// Acknowledged records that can no longer be read.
     pub lost: BTreeSet<u64>,
-    /// They are, and the consumer that was there all along never got them.
+    /// Acknowledged records that the concurrent consumer never received.
     pub missed: BTreeSet<u64>,
-    /// The longest time in which none was acknowledged.
+    /// Longest gap between two acknowledgements.
     pub longest_pause: Duration,
 }
 
 impl Load {
-    /// Starts both, whose output goes to the files `producer.out` and `consumer.out` in `dir`.
+    /// Starts the producer and the consumer, with output in `producer.out` and `consumer.out` in `dir`.
     ///
     /// # Errors
     ///
-    /// When one of them can't be started.
+    /// Fails if either cannot be started.
     pub fn start(bootstrap_servers: &str, client: &Path, topic: &str, dir: &Path) -> anyhow::Result<Load> {
         let connection = format!("--bootstrap-server {bootstrap_servers} --topic {topic}");
-        let tools = Tools::of(WITNESS)?;
+        let tools = Tools::new(WITNESS)?;
         let start = |name: &str, tool, arguments: String| {
             let command = tools.command(&Call::new(tool, &format!("{connection} {arguments}")));
             Process::start(name, command, &dir.join(name).with_extension("out"))
@@ -63,24 +63,24 @@ impl Load {
         })
     }
 
-    /// Stops both, once the consumer had the time to get everything, and reads all that is there.
+    /// Stops the producer, lets the consumer catch up, stops it, and reads the whole topic.
     ///
     /// # Errors
     ///
-    /// When a tool of Kafka's can't be run, or has ended before.
-    pub fn finish(mut self) -> anyhow::Result<Produced> {
+    /// Fails if a Kafka tool cannot be run or has exited early.
+    pub fn finish(mut self) -> anyhow::Result<LoadResult> {
         let printed = self.producer.output()?;
         self.producer.stop()?;
         let acknowledgements = acknowledgements(&printed);
         let acknowledged: BTreeSet<u64> = acknowledgements.values().flatten().copied().collect();
         let mut missed = acknowledged.clone();
-        // What it lacks after all that time is told by `missed`, unless it has failed.
+        // A timeout is reported through `missed`; only a consumer that exited is an error.
         let waited = self.consumer.wait_until(LAG_MAX, |printed| {
             missed = acknowledged.difference(&numbers(printed)).copied().collect();
             Ok(missed.is_empty())
         });
         if !self.consumer.is_running()? {
-            waited.context("the consumer has ended by itself")?;
+            waited.context("the consumer exited unexpectedly")?;
         }
         self.consumer.stop()?;
         let arguments = format!(
@@ -90,12 +90,12 @@ impl Load {
             self.client.display()
         );
         let consumer = Call::new(Tool::ConsoleConsumer, &arguments);
-        let output = Tools::of(WITNESS)?.command(&consumer).output()?;
-        let there = numbers(&String::from_utf8_lossy(&output.stdout));
+        let output = Tools::new(WITNESS)?.command(&consumer).output()?;
+        let readable = numbers(&String::from_utf8_lossy(&output.stdout));
         let times: Vec<u64> = acknowledgements.into_keys().collect();
         let pauses = times.windows(2).map(|pair| pair[1] - pair[0]);
-        Ok(Produced {
-            lost: acknowledged.difference(&there).copied().collect(),
+        Ok(LoadResult {
+            lost: acknowledged.difference(&readable).copied().collect(),
             acknowledged,
             missed,
             longest_pause: Duration::from_millis(pauses.max().unwrap_or(0)),
@@ -103,7 +103,7 @@ impl Load {
     }
 }
 
-/// The values of the records that a consumer has printed.
+/// Parses the record values in a consumer's output.
 pub(crate) fn numbers(output: &str) -> BTreeSet<u64> {
     output
         .lines()
@@ -111,20 +111,20 @@ pub(crate) fn numbers(output: &str) -> BTreeSet<u64> {
         .collect()
 }
 
-/// The values that the producer was told are safe, by the time in milliseconds.
+/// Parses the acknowledged values, keyed by timestamp in milliseconds.
 fn acknowledgements(output: &str) -> BTreeMap<u64, Vec<u64>> {
     let mut acknowledgements = BTreeMap::<u64, Vec<u64>>::new();
     let sent = output
         .lines()
         .filter(|line| line.contains("producer_send_success"));
     for line in sent {
-        let told = serde_json::from_str(line)
+        let parsed = serde_json::from_str(line)
             .ok()
             .and_then(|line: serde_json::Value| {
                 let value = line["value"].as_str()?.parse().ok()?;
                 Some((line["timestamp"].as_u64()?, value))
             });
-        if let Some((time, value)) = told {
+        if let Some((time, value)) = parsed {
             acknowledgements.entry(time).or_default().push(value);
         }
     }

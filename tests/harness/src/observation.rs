@@ -1,4 +1,4 @@
-//! Everything about a running cluster that a migration must keep.
+//! Observes the state of a live cluster that a migration must preserve.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -8,50 +8,50 @@ use anyhow::Context;
 
 use crate::brokers::Brokers;
 use crate::describe::{Description, describe};
-use crate::fill::{DOOMED, GROUP};
+use crate::fill::{DELETED_TOPIC, GROUP};
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
-/// What was seen.
+/// The observed state of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Observation {
-    /// What Kafka's tools print.
+    /// Output of Kafka's tools.
     pub description: Description,
-    /// Count, offsets and hash of what the group has not read, by partition.
+    /// Count, offsets and hash of the group's unread records, by partition.
     pub remaining: String,
-    /// The same of every record of every topic.
+    /// Count, offsets and hash of all records of every topic.
     pub contents: String,
-    /// Topic id, leader epoch (`None` before 2.1, which does not tell) and end offset of each partition.
+    /// Topic id, leader epoch (`None` before Kafka 2.1) and log end offset of each partition.
     pub partitions: BTreeMap<String, Partition>,
 }
 
-/// One partition as its leader sees it.
+/// A partition's state, as reported by its leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partition {
-    /// The id of its topic; only zeros while it has none.
+    /// Topic id, or all zeros if the topic has none.
     pub topic_id: String,
-    /// The epoch of the present leader.
+    /// Current leader epoch.
     pub leader_epoch: Option<i32>,
-    /// Where the log ends.
+    /// Log end offset.
     pub end_offset: i64,
 }
 
 impl Observation {
-    /// Observes a running cluster; `zookeeper` as in [`describe`].
+    /// Observes a live cluster. See [`describe`] for `zookeeper`.
     ///
     /// # Errors
     ///
-    /// When a tool fails.
-    pub fn of(brokers: &Brokers, zookeeper: Option<&str>) -> anyhow::Result<Observation> {
+    /// Fails if a tool fails.
+    pub fn collect(brokers: &Brokers, zookeeper: Option<&str>) -> anyhow::Result<Observation> {
         let commands = [
             format!("remaining {GROUP} orders"),
-            format!("contents {DOOMED}"),
+            format!("contents {DELETED_TOPIC}"),
             "partitions".to_owned(),
         ];
         let calls = commands.map(|command| witness_call(brokers, "admin", &command));
-        let seen: [String; 3] = Tools::of(WITNESS)?
+        let seen: [String; 3] = Tools::new(WITNESS)?
             .run(&calls)?
             .try_into()
-            .map_err(|_| anyhow::anyhow!("three answers"))?;
+            .map_err(|_| anyhow::anyhow!("expected three outputs"))?;
         let [remaining, contents, partitions] = seen;
         Ok(Observation {
             description: describe(brokers, zookeeper)?,
@@ -62,18 +62,18 @@ impl Observation {
     }
 }
 
-/// Runs a command of the witness as this user: `admin`, `alice`, `token` or `tls`.
+/// Runs a `Witness.java` command as `admin`, `alice`, `token` or `tls`.
 ///
 /// # Errors
 ///
-/// When it fails.
+/// Fails if the command fails.
 pub fn witness(brokers: &Brokers, user: &str, command: &str) -> anyhow::Result<String> {
-    Ok(Tools::of(WITNESS)?
+    Ok(Tools::new(WITNESS)?
         .run(&[witness_call(brokers, user, command)])?
         .concat())
 }
 
-/// The call that runs such a command.
+/// Returns the call that runs a `Witness.java` command.
 pub(crate) fn witness_call(brokers: &Brokers, user: &str, command: &str) -> Call {
     Call::new(
         Tool::Witness,
@@ -81,7 +81,7 @@ pub(crate) fn witness_call(brokers: &Brokers, user: &str, command: &str) -> Call
     )
 }
 
-/// `topic  partition  topic id  leader epoch  end offset`
+/// Parses `topic  partition  topic id  leader epoch  end offset`.
 fn partition(line: &str) -> anyhow::Result<(String, Partition)> {
     let words: Vec<&str> = line.split('\t').collect();
     let [topic, partition, topic_id, leader_epoch, end_offset] = words[..] else {
@@ -96,18 +96,18 @@ fn partition(line: &str) -> anyhow::Result<(String, Partition)> {
     Ok((format!("{topic}-{partition}"), seen))
 }
 
-/// The directory of each replica and its inode, which a directory that is made anew does not keep.
+/// Returns each replica directory with its inode, which changes if the directory is recreated.
 ///
 /// # Errors
 ///
-/// When a directory cannot be read.
+/// Fails if a directory cannot be read.
 pub fn replica_directories(brokers: &Brokers) -> anyhow::Result<BTreeMap<PathBuf, u64>> {
     let mut found = BTreeMap::new();
     for log_dir in brokers.members.iter().flat_map(|broker| &broker.log_dirs) {
         for entry in entries(log_dir)? {
             let name = entry
                 .file_name()
-                .context("a name")?
+                .context("the entry has no file name")?
                 .to_string_lossy()
                 .into_owned();
             let inode = std::fs::metadata(&entry)?;

@@ -1,4 +1,4 @@
-//! A program as a direct child, so that a signal reaches it, with its output in a file.
+//! Runs a program as a direct child, so that signals reach it, with its output in a file.
 
 use std::fs::File;
 use std::net::{Ipv4Addr, TcpListener};
@@ -12,39 +12,39 @@ use anyhow::{Context, bail, ensure};
 
 use crate::clock::{now, pause};
 
-/// How often a wait looks again.
-const POLL: Duration = Duration::from_millis(50);
+/// Poll interval of waits.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What a thread of ours prints that ends before its time.
+/// Marker of a Rust panic in a process's output.
 const PANICKED: &str = " panicked at ";
 
-/// Ports below those that the system gives to connections, so that none of them takes one before its program does.
+/// Ports below the ephemeral range, so that no outgoing connection takes one before its server binds it.
 const PORTS: std::ops::Range<u32> = 12_000..32_000;
 
-/// A port that nothing listens on at this moment, and that this process has not given out before.
+/// Returns a port that is currently free and that this process has not returned before.
 ///
-/// Other processes of tests begin elsewhere in the range.
+/// Each test process starts at a different position in the range.
 ///
 /// # Errors
 ///
-/// When there is none left.
+/// Fails if no port is free.
 pub fn free_port() -> anyhow::Result<u16> {
-    static GIVEN: AtomicU32 = AtomicU32::new(0);
+    static NEXT: AtomicU32 = AtomicU32::new(0);
     const STRIDE: u32 = 397;
     let count = PORTS.end - PORTS.start;
     for _ in PORTS {
-        let given = GIVEN.fetch_add(1, Ordering::Relaxed);
-        let place = std::process::id().wrapping_mul(STRIDE).wrapping_add(given) % count;
-        let port = u16::try_from(PORTS.start + place)?;
+        let attempt = NEXT.fetch_add(1, Ordering::Relaxed);
+        let index = std::process::id().wrapping_mul(STRIDE).wrapping_add(attempt) % count;
+        let port = u16::try_from(PORTS.start + index)?;
         if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() {
             return Ok(port);
         }
     }
-    bail!("every port from {} to {} is taken", PORTS.start, PORTS.end - 1)
+    bail!("every port from {} to {} is in use", PORTS.start, PORTS.end - 1)
 }
 
-/// A running program; killed when dropped. Then the test fails if one of its threads has panicked, for the others may have gone
-/// on as if nothing were wrong.
+/// A child process, killed on drop. The drop fails the test if any thread of the child panicked, since its
+/// other threads may have kept running.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
@@ -53,11 +53,11 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a program; both its outputs are appended to the file `output`.
+    /// Starts a program and appends its stdout and stderr to the file `output`.
     ///
     /// # Errors
     ///
-    /// When the program is missing or the file cannot be written.
+    /// Fails if the program is missing or the file cannot be written.
     pub fn start(name: &str, mut command: Command, output: &Path) -> anyhow::Result<Process> {
         let file = File::options()
             .create(true)
@@ -69,7 +69,7 @@ impl Process {
             .stdout(file.try_clone()?)
             .stderr(file)
             .spawn()
-            .with_context(|| missing(&command))?;
+            .with_context(|| spawn_error(&command))?;
         Ok(Process {
             child,
             name: name.to_owned(),
@@ -77,180 +77,181 @@ impl Process {
         })
     }
 
-    /// Everything that the process has printed so far.
+    /// Returns the process's output so far.
     ///
     /// # Errors
     ///
-    /// When the file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn output(&self) -> anyhow::Result<String> {
         let bytes = std::fs::read(&self.output).with_context(|| format!("{}", self.output.display()))?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Waits until `ready` says so; fails with the end of the output if the process ends before, or time is up.
+    /// Polls the output until `ready` returns true.
     ///
     /// # Errors
     ///
-    /// As said, and whatever `ready` fails with.
+    /// Fails with the tail of the output if the process exits or the timeout expires, or if `ready` fails.
     pub fn wait_until(
         &mut self,
-        within: Duration,
+        timeout: Duration,
         mut ready: impl FnMut(&str) -> anyhow::Result<bool>,
     ) -> anyhow::Result<()> {
-        let deadline = now() + within;
+        let deadline = now() + timeout;
         loop {
             let output = self.output()?;
             if ready(&output)? {
                 return Ok(());
             }
             if let Some(status) = self.child.try_wait()? {
-                bail!("{} ended with {status}:\n{}", self.name, tail(&output));
+                bail!("{} exited with {status}:\n{}", self.name, tail(&output));
             }
             if now() > deadline {
-                bail!("{} is not ready after {within:?}:\n{}", self.name, tail(&output));
+                bail!("{} is not ready after {timeout:?}:\n{}", self.name, tail(&output));
             }
-            pause(POLL);
+            pause(POLL_INTERVAL);
         }
     }
 
-    /// The number that the system knows it by.
+    /// Returns the process id.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Whether it still runs.
+    /// Returns true if the process is still running.
     ///
     /// # Errors
     ///
-    /// When the system does not tell.
+    /// Fails if its status cannot be queried.
     pub fn is_running(&mut self) -> anyhow::Result<bool> {
         Ok(self.child.try_wait()?.is_none())
     }
 
-    /// Sends SIGTERM and waits for the end.
+    /// Sends SIGTERM and waits for the process to exit.
     ///
     /// # Errors
     ///
-    /// When the process does not end within two minutes.
+    /// Fails if it does not exit within two minutes.
     pub fn stop(mut self) -> anyhow::Result<ExitStatus> {
         self.signal("TERM")?;
-        self.wait_for_end(Duration::from_secs(120))
+        self.wait_for_exit(Duration::from_secs(120))
     }
 
-    /// Sends a signal and does not wait: TERM, for stopping several at once ([`Process::stop`] then waits), STOP, CONT.
+    /// Sends a signal without waiting: STOP, CONT, or TERM to stop several processes before
+    /// [`Process::stop`].
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn signal(&mut self, signal: &str) -> anyhow::Result<()> {
         let status = Command::new("kill")
             .args([&format!("-{signal}"), &self.child.id().to_string()])
             .status()?;
         if !status.success() {
-            bail!("{} cannot be sent {signal}", self.name);
+            bail!("cannot signal {} with {signal}", self.name);
         }
         Ok(())
     }
 
-    /// Runs this in the place of one that has ended.
+    /// Replaces an exited process with a new one.
     ///
     /// # Errors
     ///
-    /// As [`Process::start`].
-    pub(crate) fn start_again(&mut self, command: Command) -> anyhow::Result<()> {
+    /// See [`Process::start`].
+    pub(crate) fn restart(&mut self, command: Command) -> anyhow::Result<()> {
         *self = Process::start(&self.name, command, &self.output)?;
         Ok(())
     }
 
-    /// Sends SIGKILL and waits for the end.
+    /// Sends SIGKILL and waits for the process to exit.
     ///
     /// # Errors
     ///
-    /// When the process cannot be waited for.
+    /// Fails if waiting for the process fails.
     pub fn kill(mut self) -> anyhow::Result<()> {
-        self.strike_down()
+        self.kill_in_place()
     }
 
-    /// The same, of one that is to be started again.
-    pub(crate) fn strike_down(&mut self) -> anyhow::Result<()> {
+    /// Like [`Process::kill`], but keeps `self` for a restart.
+    pub(crate) fn kill_in_place(&mut self) -> anyhow::Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())
     }
 
-    fn wait_for_end(&mut self, within: Duration) -> anyhow::Result<ExitStatus> {
-        let deadline = now() + within;
+    fn wait_for_exit(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
+        let deadline = now() + timeout;
         loop {
             if let Some(status) = self.child.try_wait()? {
                 return Ok(status);
             }
             if now() > deadline {
                 bail!(
-                    "{} has not ended after {within:?}:\n{}",
+                    "{} has not exited after {timeout:?}:\n{}",
                     self.name,
                     tail(&self.output()?)
                 );
             }
-            pause(POLL);
+            pause(POLL_INTERVAL);
         }
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It may have ended already; nobody is left to tell if it can't be killed.
+        // The process may have exited already, and `drop` cannot return an error.
         drop(self.child.kill());
         drop(self.child.wait());
         let output = self.output().unwrap_or_default();
-        if let Some(at) = output.find(PANICKED)
+        if let Some(position) = output.find(PANICKED)
             && !std::thread::panicking()
         {
-            let lines: Vec<&str> = output[at..].lines().take(5).collect();
+            let lines: Vec<&str> = output[position..].lines().take(5).collect();
             panic!("{}: a thread{}", self.name, lines.join("\n"));
         }
     }
 }
 
-/// `java` with these arguments.
+/// Returns a `java` command with these arguments.
 pub fn java(arguments: &[String]) -> Command {
     let mut command = Command::new("java");
     command.args(arguments);
     command
 }
 
-/// What to do when a program cannot be started.
-pub(crate) fn missing(command: &Command) -> String {
+/// Returns the error message, with an installation hint, for a program that cannot be started.
+pub(crate) fn spawn_error(command: &Command) -> String {
     let program = command.get_program().to_string_lossy();
     match &*program {
-        "java" => "java cannot be started: apt-get install openjdk-17-jre-headless".to_owned(),
-        "jcmd" => "jcmd cannot be started: apt-get install openjdk-17-jdk-headless".to_owned(),
-        "kcat" => "kcat cannot be started: apt-get install kcat".to_owned(),
-        _ => format!("{program} cannot be started"),
+        "java" => "cannot start java; run `apt-get install openjdk-17-jre-headless`".to_owned(),
+        "jcmd" => "cannot start jcmd; run `apt-get install openjdk-17-jdk-headless`".to_owned(),
+        "kcat" => "cannot start kcat; run `apt-get install kcat`".to_owned(),
+        _ => format!("cannot start {program}"),
     }
 }
 
-/// The last lines of an output.
+/// Returns the last 30 lines of `output`.
 pub fn tail(output: &str) -> String {
     let lines: Vec<&str> = output.lines().collect();
     lines[lines.len().saturating_sub(30)..].join("\n")
 }
 
-/// Waits until no other cluster of this program runs, for tests whose clusters need all there is.
-pub fn turn() -> MutexGuard<'static, ()> {
-    static TURN: Mutex<()> = Mutex::new(());
-    TURN.lock().unwrap_or_else(PoisonError::into_inner)
+/// Serializes the tests of this process whose clusters need the whole machine.
+pub fn cluster_lock() -> MutexGuard<'static, ()> {
+    static LOCK: Mutex<()> = Mutex::new(());
+    LOCK.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Asks again and again until `answer` says that nothing is missing any more.
+/// Polls `check` until it returns `Ok`.
 ///
 /// # Errors
 ///
-/// What was missing last, when time is up.
-pub fn wait_for(within: Duration, mut answer: impl FnMut() -> Result<(), String>) -> anyhow::Result<()> {
-    let deadline = now() + within;
-    while let Err(missing) = answer() {
-        ensure!(now() < deadline, "after {within:?}: {missing}");
-        pause(POLL);
+/// Fails with the last error message when the timeout expires.
+pub fn wait_for(timeout: Duration, mut check: impl FnMut() -> Result<(), String>) -> anyhow::Result<()> {
+    let deadline = now() + timeout;
+    while let Err(reason) = check() {
+        ensure!(now() < deadline, "timed out after {timeout:?}: {reason}");
+        pause(POLL_INTERVAL);
     }
     Ok(())
 }

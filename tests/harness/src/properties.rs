@@ -1,4 +1,4 @@
-//! A properties file in the making.
+//! Builder for Java properties files.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -6,31 +6,31 @@ use std::path::Path;
 
 use anyhow::Context;
 
-/// Keys and values of a properties file; a later value of a key takes the place of the earlier.
+/// Keys and values of a properties file. A later value replaces an earlier one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Properties(BTreeMap<String, String>);
 
 impl Properties {
-    /// No keys yet.
+    /// Creates an empty set of properties.
     pub fn new() -> Properties {
         Properties::default()
     }
 
-    /// With this key set.
+    /// Sets a key.
     #[must_use]
     pub fn with(mut self, key: impl Into<String>, value: impl Display) -> Properties {
         self.0.insert(key.into(), value.to_string());
         self
     }
 
-    /// With all keys of the other.
+    /// Merges `other`, whose values take precedence.
     #[must_use]
     pub fn and(mut self, other: Properties) -> Properties {
         self.0.extend(other.0);
         self
     }
 
-    /// The value of a key.
+    /// Returns the value of a key.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.0.get(key).map(String::as_str)
     }
@@ -39,7 +39,7 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// When it cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, path: &Path) -> anyhow::Result<()> {
         let lines: String = self
             .0

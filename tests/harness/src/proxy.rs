@@ -1,10 +1,10 @@
-//! A way to a server that can be cut: what lies between client and server when a network fails.
+//! A TCP proxy that injects network faults.
 //!
 //! ```text
-//!  client ─▶ Proxy ─▶ server     cut:   connections end, new ones come through
-//!                                close: connections end, none comes through until open
-//!                                mute:  requests come through, answers do not, until cut
-//!                                hold:  requests come through late, when delivered
+//!  client ─▶ Proxy ─▶ server     cut:   closes connections, accepts new ones
+//!                                close: closes connections, rejects new ones until open
+//!                                mute:  forwards requests, drops responses until cut
+//!                                hold:  delays requests until deliver
 //! ```
 
 use std::io::{Read, Write};
@@ -14,10 +14,10 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
 use anyhow::Context;
 
-/// Passes bytes on, both ways, until it is cut or dropped.
+/// Forwards bytes in both directions until it is cut or dropped.
 #[derive(Debug)]
 pub struct Proxy {
-    /// `127.0.0.1:port`, instead of the server's.
+    /// `127.0.0.1:port`, to use instead of the server's address.
     pub address: String,
     shared: Arc<Shared>,
 }
@@ -27,63 +27,63 @@ struct Shared {
     server: String,
     is_closed: AtomicBool,
     is_mute: AtomicBool,
-    is_over: AtomicBool,
+    is_stopped: AtomicBool,
     is_holding: Mutex<bool>,
     delivered: Condvar,
-    /// Both ends of every connection since the last cut.
-    ends: Mutex<Vec<TcpStream>>,
+    /// Both sockets of every connection since the last cut.
+    sockets: Mutex<Vec<TcpStream>>,
 }
 
 impl Proxy {
-    /// A proxy to the server at `host:port`, open.
+    /// Starts a proxy to the server at `host:port`.
     ///
     /// # Errors
     ///
-    /// When the system has no port left.
-    pub fn to(server: &str) -> anyhow::Result<Proxy> {
+    /// Fails if no port is free.
+    pub fn start(server: &str) -> anyhow::Result<Proxy> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).context("no free port")?;
         let address = listener.local_addr()?.to_string();
         let shared = Arc::new(Shared {
             server: server.to_owned(),
             is_closed: AtomicBool::new(false),
             is_mute: AtomicBool::new(false),
-            is_over: AtomicBool::new(false),
+            is_stopped: AtomicBool::new(false),
             is_holding: Mutex::new(false),
             delivered: Condvar::new(),
-            ends: Mutex::new(Vec::new()),
+            sockets: Mutex::new(Vec::new()),
         });
-        let accepting = shared.clone();
-        std::thread::spawn(move || accepting.accept(&listener));
+        let acceptor = shared.clone();
+        std::thread::spawn(move || acceptor.accept(&listener));
         Ok(Proxy { address, shared })
     }
 
-    /// Ends every connection.
+    /// Closes every connection.
     pub fn cut(&self) {
         self.shared.cut();
     }
 
-    /// Ends every connection, and lets none through until [`Proxy::open`].
+    /// Closes every connection and rejects new ones until [`Proxy::open`].
     pub fn close(&self) {
         self.shared.is_closed.store(true, Ordering::SeqCst);
         self.shared.cut();
     }
 
-    /// Loses every answer of the server from now on, while requests arrive, until [`Proxy::cut`] or [`Proxy::close`].
+    /// Drops all responses but still forwards requests, until [`Proxy::cut`] or [`Proxy::close`].
     pub fn mute(&self) {
         self.shared.is_mute.store(true, Ordering::SeqCst);
     }
 
-    /// Keeps requests back from now on, until [`Proxy::deliver`].
+    /// Delays requests until [`Proxy::deliver`].
     pub fn hold(&self) {
         self.shared.set_holding(true);
     }
 
-    /// Passes on what was kept back, and what comes.
+    /// Forwards the delayed requests and stops delaying.
     pub fn deliver(&self) {
         self.shared.set_holding(false);
     }
 
-    /// Lets connections through again.
+    /// Accepts connections again.
     pub fn open(&self) {
         self.shared.is_closed.store(false, Ordering::SeqCst);
     }
@@ -91,8 +91,8 @@ impl Proxy {
 
 impl Drop for Proxy {
     fn drop(&mut self) {
-        self.shared.is_over.store(true, Ordering::SeqCst);
-        // Wakes up who waits for the next connection.
+        self.shared.is_stopped.store(true, Ordering::SeqCst);
+        // Wake up the accept loop.
         drop(TcpStream::connect(&self.address));
         self.cut();
         self.deliver();
@@ -102,39 +102,39 @@ impl Drop for Proxy {
 impl Shared {
     fn accept(self: Arc<Shared>, listener: &TcpListener) {
         for client in listener.incoming() {
-            if self.is_over.load(Ordering::SeqCst) {
+            if self.is_stopped.load(Ordering::SeqCst) {
                 return;
             }
-            // A connection that can't be passed on is hung up, as a network would.
-            let passed = client
+            // A connection that cannot be forwarded is closed.
+            let result = client
                 .map_err(anyhow::Error::from)
-                .and_then(|client| self.pass(client));
-            drop(passed);
+                .and_then(|client| self.forward(client));
+            drop(result);
         }
     }
 
-    fn pass(self: &Arc<Shared>, client: TcpStream) -> anyhow::Result<()> {
+    fn forward(self: &Arc<Shared>, client: TcpStream) -> anyhow::Result<()> {
         let server = TcpStream::connect(&self.server)?;
-        // As both ends have it: else the second of two short messages waits for 40 ms.
+        // Match both peers: otherwise the second of two short messages is delayed by 40 ms.
         client.set_nodelay(true)?;
         server.set_nodelay(true)?;
-        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
-        // Under the lock, so that no connection slips through a cut.
+        let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
+        // Checked under the lock, so that no connection races with a cut.
         if self.is_closed.load(Ordering::SeqCst) {
             return Ok(());
         }
-        ends.extend([client.try_clone()?, server.try_clone()?]);
+        sockets.extend([client.try_clone()?, server.try_clone()?]);
         let requests = (client.try_clone()?, server.try_clone()?);
-        let ways = [
-            (requests, Shared::is_request_passed as fn(&Shared) -> bool),
-            ((server, client), Shared::is_answer_passed),
+        let directions = [
+            (requests, Shared::should_forward_request as fn(&Shared) -> bool),
+            ((server, client), Shared::should_forward_response),
         ];
-        for ((from, to), is_passed) in ways {
+        for ((from, to), should_forward) in directions {
             let shared = self.clone();
             std::thread::spawn(move || {
-                drop(shared.pump(&from, &to, is_passed));
-                for end in [&from, &to] {
-                    drop(end.shutdown(Shutdown::Both));
+                drop(shared.pump(&from, &to, should_forward));
+                for socket in [&from, &to] {
+                    drop(socket.shutdown(Shutdown::Both));
                 }
             });
         }
@@ -142,9 +142,11 @@ impl Shared {
     }
 
     fn cut(&self) {
-        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
-        // One that has ended already can't be ended again.
-        ends.drain(..).for_each(|end| drop(end.shutdown(Shutdown::Both)));
+        let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
+        // Shutdown fails for sockets that are already closed.
+        sockets
+            .drain(..)
+            .for_each(|socket| drop(socket.shutdown(Shutdown::Both)));
         self.is_mute.store(false, Ordering::SeqCst);
     }
 
@@ -153,23 +155,23 @@ impl Shared {
         self.delivered.notify_all();
     }
 
-    /// Waits while requests are kept back.
-    fn is_request_passed(&self) -> bool {
+    /// Blocks while requests are held.
+    fn should_forward_request(&self) -> bool {
         let is_holding = self.is_holding.lock().unwrap_or_else(PoisonError::into_inner);
         drop(self.delivered.wait_while(is_holding, |is_holding| *is_holding));
         true
     }
 
-    fn is_answer_passed(&self) -> bool {
+    fn should_forward_response(&self) -> bool {
         !self.is_mute.load(Ordering::SeqCst)
     }
 
-    /// Passes on what one end sends until either is gone.
+    /// Copies bytes in one direction until either socket closes.
     fn pump(
         &self,
         mut from: &TcpStream,
         mut to: &TcpStream,
-        is_passed: fn(&Shared) -> bool,
+        should_forward: fn(&Shared) -> bool,
     ) -> std::io::Result<()> {
         let mut bytes = [0; 16 * 1024];
         loop {
@@ -177,7 +179,7 @@ impl Shared {
             if length == 0 {
                 return Ok(());
             }
-            if is_passed(self) {
+            if should_forward(self) {
                 to.write_all(&bytes[..length])?;
             }
         }

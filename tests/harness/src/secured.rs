@@ -1,4 +1,4 @@
-//! A ZooKeeper ensemble that brokers reach by TLS and log in to (SASL DIGEST-MD5).
+//! A ZooKeeper ensemble that brokers connect to with TLS and SASL DIGEST-MD5.
 
 use std::path::Path;
 
@@ -13,36 +13,36 @@ use crate::zookeeper::{Zookeeper, ZookeeperOptions};
 const STORE_PASSWORD: &str = "zookeeper-keystore-password";
 const LOGIN_MODULE: &str = "org.apache.zookeeper.server.auth.DigestLoginModule";
 
-/// Three servers. Each has a port in clear besides, for the tools of the tests, which change only what belongs to nobody.
-pub(crate) struct Secured {
+/// Three servers. Each also has a plaintext port for test tools, which only modify unprotected znodes.
+pub(crate) struct SecuredEnsemble {
     pub(crate) servers: Vec<Zookeeper>,
-    /// `zookeeper.*` of the brokers.
-    pub(crate) access: Properties,
+    /// The brokers' `zookeeper.*` settings.
+    pub(crate) zk_settings: Properties,
 }
 
-impl Secured {
-    /// Starts the servers, and gives these brokers a login.
+impl SecuredEnsemble {
+    /// Starts the servers and adds ZooKeeper credentials to the brokers' JAAS file.
     ///
     /// # Errors
     ///
-    /// When keytool is missing, a file cannot be written or a server does not come up.
-    pub(crate) fn start(brokers: &mut Brokers) -> anyhow::Result<Secured> {
+    /// Fails if `keytool` is missing, a file cannot be written or a server does not start.
+    pub(crate) fn start(brokers: &mut Brokers) -> anyhow::Result<SecuredEnsemble> {
         let dir = brokers.dir.clone();
         let (key_store, trust_store) = (dir.join("zookeeper.p12"), dir.join("zookeeper-trust.p12"));
-        keystore::make(&key_store, STORE_PASSWORD)?;
-        keystore::trust(&trust_store, &key_store, STORE_PASSWORD)?;
+        keystore::create(&key_store, STORE_PASSWORD)?;
+        keystore::create_truststore(&trust_store, &key_store, STORE_PASSWORD)?;
         let users = dir.join("zookeeper-jaas.conf");
         let password = "made-up-secret";
         std::fs::write(
             &users,
             format!("Server {{\n  {LOGIN_MODULE} required user_kafka=\"{password}\";\n}};\n"),
         )?;
-        let login = format!(
+        let client_entry = format!(
             "Client {{\n  {LOGIN_MODULE} required username=\"kafka\" password=\"{password}\";\n}};\n"
         );
-        let logins = std::fs::read_to_string(brokers.jaas_file())? + &login;
-        std::fs::write(brokers.jaas_file(), logins)?;
-        brokers.log_in = true;
+        let jaas = std::fs::read_to_string(brokers.jaas_file())? + &client_entry;
+        std::fs::write(brokers.jaas_file(), jaas)?;
+        brokers.zk_sasl = true;
 
         let ports = [free_port()?, free_port()?, free_port()?];
         let members = ports
@@ -50,9 +50,9 @@ impl Secured {
             .into();
         let servers = Zookeeper::start_ensemble(Product::Kafka, &brokers.version, &dir, members)?;
         let addresses = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
-        Ok(Secured {
+        Ok(SecuredEnsemble {
             servers,
-            access: Properties::new()
+            zk_settings: Properties::new()
                 .with(CONNECT, format!("{addresses}/kafka"))
                 .with("zookeeper.set.acl", true)
                 .with("zookeeper.ssl.client.enable", true)
@@ -67,7 +67,7 @@ impl Secured {
     }
 }
 
-/// A server that takes TLS on this port, and the login of these users.
+/// Returns the options of a server with TLS on `port` and the SASL users in the JAAS file `users`.
 fn member(port: u16, [key_store, trust_store]: [&Path; 2], users: &Path) -> ZookeeperOptions {
     ZookeeperOptions {
         config: vec![

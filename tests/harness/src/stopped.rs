@@ -1,4 +1,4 @@
-//! A ZooKeeper-mode cluster that was filled, observed and stopped: what every migration begins with.
+//! A ZooKeeper-mode cluster that was populated, observed and stopped: the input of an offline migration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -13,61 +13,61 @@ use crate::legacy::{LegacyCluster, Shutdown, config_file};
 use crate::observation::Observation;
 use crate::zookeeper::{Zookeeper, ZookeeperOptions};
 
-/// Brokers' data directories and ZooKeeper's, with no process running on them.
+/// The data directories of stopped brokers and their stopped ZooKeeper.
 #[derive(Clone, Debug)]
-pub struct Stopped {
-    /// The brokers and where they lie.
+pub struct StoppedCluster {
+    /// The brokers and their directories.
     pub brokers: Brokers,
-    /// What was seen before the stop.
+    /// State observed before the shutdown.
     pub before: Observation,
-    /// What ZooKeeper says about each partition after the stop.
-    pub states: BTreeMap<String, State>,
+    /// State of each partition in ZooKeeper after the shutdown.
+    pub states: BTreeMap<String, ZkPartitionState>,
 }
 
 /// The state of one partition in ZooKeeper.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct State {
+pub struct ZkPartitionState {
     /// `leader_epoch`
     pub leader_epoch: i32,
     /// `isr`
     pub isr: BTreeSet<i32>,
 }
 
-impl Stopped {
-    /// Starts a cluster of this release below `dir`, fills it, observes it and stops it.
+impl StoppedCluster {
+    /// Starts a cluster of this release in `dir`, then populates, observes and stops it.
     ///
     /// # Errors
     ///
-    /// When something does not work.
-    pub fn make(version: &str, dir: &Path, shutdown: Shutdown) -> anyhow::Result<Stopped> {
+    /// Fails if any step fails.
+    pub fn create(version: &str, dir: &Path, shutdown: Shutdown) -> anyhow::Result<StoppedCluster> {
         std::fs::create_dir_all(dir)?;
         let mut cluster = LegacyCluster::start(version, dir, shutdown)?;
         fill(&cluster)?;
-        let before = Observation::of(&cluster.brokers, Some(&cluster.connect()))?;
+        let before = Observation::collect(&cluster.brokers, Some(&cluster.connect()))?;
         cluster.stop_brokers()?;
         mark_for_deletion(&cluster)?;
         let states = cluster.znodes().states()?;
         let states = states.lines().map(state).collect::<anyhow::Result<_>>()?;
         cluster.zookeeper.stop()?;
-        Ok(Stopped {
+        Ok(StoppedCluster {
             brokers: cluster.brokers,
             before,
             states,
         })
     }
 
-    /// The same cluster once more, in a directory of its own.
+    /// Copies the cluster to `dir`.
     ///
     /// # Errors
     ///
-    /// When it cannot be copied.
-    pub fn copy(&self, dir: &Path) -> anyhow::Result<Stopped> {
+    /// Fails if the files cannot be copied.
+    pub fn copy(&self, dir: &Path) -> anyhow::Result<StoppedCluster> {
         let status = Command::new("cp")
             .arg("-a")
             .arg(&self.brokers.dir)
             .arg(dir)
             .status()?;
-        ensure!(status.success(), "{} cannot be copied", dir.display());
+        ensure!(status.success(), "cannot copy the cluster to {}", dir.display());
         let mut copy = self.clone();
         copy.brokers.dir = dir.to_owned();
         for broker in &mut copy.brokers.members {
@@ -78,21 +78,21 @@ impl Stopped {
         Ok(copy)
     }
 
-    /// ZooKeeper's `dataDir`.
+    /// Returns ZooKeeper's `dataDir`.
     pub fn zookeeper_data_dir(&self) -> PathBuf {
         self.brokers.dir.join("zookeeper")
     }
 
-    /// The `server.properties` that a broker had in ZooKeeper mode.
+    /// Returns a broker's `server.properties` for ZooKeeper mode.
     pub fn old_config(&self, broker: &Broker) -> PathBuf {
         config_file(&self.brokers, broker)
     }
 
-    /// Starts the ZooKeeper server again, on the port that the old configuration files name.
+    /// Restarts ZooKeeper on the port in the old configuration files.
     ///
     /// # Errors
     ///
-    /// When it does not come up.
+    /// Fails if the server does not start.
     pub fn start_zookeeper(&self) -> anyhow::Result<Zookeeper> {
         let config = self.old_config(&self.brokers.members[0]);
         let text = std::fs::read_to_string(&config)?;
@@ -112,8 +112,8 @@ impl Stopped {
     }
 }
 
-/// `topic  partition  leader  leader epoch  isr`
-fn state(line: &str) -> anyhow::Result<(String, State)> {
+/// Parses `topic  partition  leader  leader epoch  isr`.
+fn state(line: &str) -> anyhow::Result<(String, ZkPartitionState)> {
     let words: Vec<&str> = line.split('\t').collect();
     let [topic, partition, _leader, leader_epoch, isr] = words[..] else {
         anyhow::bail!("not a partition state: {line:?}");
@@ -122,5 +122,8 @@ fn state(line: &str) -> anyhow::Result<(String, State)> {
     let members = isr.split(',').filter(|member| !member.is_empty());
     let isr = members.map(str::parse).collect::<Result<_, _>>()?;
     let leader_epoch = leader_epoch.parse()?;
-    Ok((format!("{topic}-{partition}"), State { leader_epoch, isr }))
+    Ok((
+        format!("{topic}-{partition}"),
+        ZkPartitionState { leader_epoch, isr },
+    ))
 }

@@ -1,7 +1,7 @@
-//! Kafka's own tools, and our witness, many calls in one JVM.
+//! Runs Kafka's tools and the Java helpers, with many calls per JVM.
 //!
-//! A tool's main class differs between releases; [`Tool`] knows them. The witness (`java/Witness.java`, Kafka's
-//! clients) runs with the clients of 3.9.2, which speak to every release from 0.11 to 4.3.
+//! [`Tool`] maps each tool to its main class, which differs between releases. The test client
+//! `java/Witness.java` uses the 3.9.2 client library, which works with every release from 0.11 to 4.3.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
@@ -14,21 +14,21 @@ use anyhow::{Context, bail, ensure};
 use crate::install::{Product, libs};
 use crate::jvm;
 
-/// The release whose clients the witness uses.
+/// Release of the client library that the Java helpers use.
 pub const WITNESS: &str = "3.9.2";
 
-const NO_JAVA: &str = "java cannot be started: apt-get install openjdk-17-jdk-headless";
+const NO_JAVA: &str = "cannot start java; run `apt-get install openjdk-17-jdk-headless`";
 
-/// How long a tool may take that runs alone.
-const ALONE: Duration = Duration::from_secs(60);
-/// How often a command is run that does not end in time.
+/// Timeout for a tool that runs in its own JVM.
+const ISOLATED_TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum attempts for a command that times out.
 const ATTEMPTS: u32 = 5;
-/// How `timeout` ends when the command has not.
+/// Exit code of `timeout` when the command timed out.
 const TIMED_OUT: i32 = 124;
-/// How it ends when there is no such command.
+/// Exit code of `timeout` when the command does not exist.
 const NOT_FOUND: i32 = 127;
 
-/// A program that Kafka brings, or one of ours that uses its classes.
+/// A Kafka tool, or a Java helper that uses Kafka's classes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {
     /// `kafka-topics`
@@ -49,7 +49,7 @@ pub enum Tool {
     VerifiableProducer,
     /// `kafka-console-consumer`
     ConsoleConsumer,
-    /// `kafka-delete-records`, from 3.6 on
+    /// `kafka-delete-records`, since 3.6
     DeleteRecords,
     /// `kafka-dump-log`
     DumpLog,
@@ -63,22 +63,22 @@ pub enum Tool {
     Features,
     /// `kafka-storage`
     Storage,
-    /// Kafka's clients: `java/Witness.java` says what it can do.
+    /// A test client built on Kafka's clients; see `java/Witness.java` for its commands.
     Witness,
-    /// A client of ZooKeeper: `java/Znodes.java`.
+    /// A ZooKeeper client: `java/Znodes.java`.
     Znodes,
     /// Kafka's authorizers: `java/Decisions.java`.
     Decisions,
     /// The metadata cache of a broker in ZooKeeper mode: `java/CachedMetadata.java`.
     CachedMetadata,
-    /// Kafka's admin client at work: `java/Churn.java`.
+    /// Random changes with Kafka's admin client: `java/Churn.java`.
     Churn,
     /// The exception of each admin client call that a controller handles: `java/AdminCalls.java`.
     AdminCalls,
 }
 
 impl Tool {
-    /// The main class in a release: most moved to another package in 3.x, some only in 4.0.
+    /// Returns the main class in a release. Most moved to another package in 3.x, some in 4.0.
     fn main_class(self, version: &str) -> &'static str {
         let major = version
             .split('.')
@@ -137,7 +137,7 @@ impl Tool {
     }
 }
 
-/// One call of a tool.
+/// A tool and its arguments.
 #[derive(Clone, Debug)]
 pub struct Call {
     tool: Tool,
@@ -145,13 +145,13 @@ pub struct Call {
 }
 
 impl Call {
-    /// A call with these arguments, separated by white space.
+    /// Creates a call with whitespace-separated arguments.
     pub fn new(tool: Tool, arguments: &str) -> Call {
         let arguments = arguments.split_whitespace().map(str::to_owned).collect();
         Call { tool, arguments }
     }
 
-    /// With one more argument, which may hold white space.
+    /// Appends one argument, which may contain whitespace.
     #[must_use]
     pub fn and(mut self, argument: impl Into<String>) -> Call {
         self.arguments.push(argument.into());
@@ -168,12 +168,12 @@ pub struct Tools {
 }
 
 impl Tools {
-    /// The tools of this release; compiles the witness if the cache lacks it.
+    /// Returns the tools of a release, compiling the Java helpers if they are not cached.
     ///
     /// # Errors
     ///
-    /// When the jars or a JDK are missing.
-    pub fn of(version: &str) -> anyhow::Result<Tools> {
+    /// Fails if the jars or a JDK are missing.
+    pub fn new(version: &str) -> anyhow::Result<Tools> {
         let class_path = format!(
             "{}/*:{}",
             libs(Product::Kafka, version)?.display(),
@@ -186,11 +186,11 @@ impl Tools {
         })
     }
 
-    /// Runs the calls one after the other and returns what each printed to standard output.
+    /// Runs the calls in order in one JVM and returns the stdout of each.
     ///
     /// # Errors
     ///
-    /// When one of them fails: what it printed is in the message.
+    /// Fails if a call fails. The message includes its output.
     pub fn run(&self, calls: &[Call]) -> anyhow::Result<Vec<String>> {
         let mut child = self
             .java("Batch")
@@ -203,11 +203,11 @@ impl Tools {
         child
             .stdin
             .take()
-            .context("standard input of the tools is closed")?
+            .context("the JVM has no stdin")?
             .write_all(lines.as_bytes())?;
         let output = child.wait_with_output()?;
-        let printed = String::from_utf8_lossy(&output.stdout);
-        split(calls, &printed)
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        split(calls, &stdout)
             .with_context(|| format!("standard error:\n{}", String::from_utf8_lossy(&output.stderr)))
     }
 
@@ -215,29 +215,29 @@ impl Tools {
     ///
     /// # Errors
     ///
-    /// As [`Tools::run`].
+    /// See [`Tools::run`].
     pub fn call(&self, tool: Tool, arguments: &str) -> anyhow::Result<String> {
         Ok(self.run(&[Call::new(tool, arguments)])?.concat())
     }
 
-    /// Runs one call in a JVM of its own, as a tool needs whose threads end the process; see [`output_in_time`].
+    /// Runs one call in its own JVM, for tools whose threads exit the process. See [`output_with_timeout`].
     ///
     /// # Errors
     ///
-    /// As [`Tools::run`].
-    pub fn run_alone(&self, call: &Call) -> anyhow::Result<String> {
-        let output = output_in_time(&self.command(call), ALONE)?;
-        let printed = String::from_utf8_lossy(&output.stdout);
+    /// See [`Tools::run`].
+    pub fn run_isolated(&self, call: &Call) -> anyhow::Result<String> {
+        let output = output_with_timeout(&self.command(call), ISOLATED_TIMEOUT)?;
+        let stdout = String::from_utf8_lossy(&output.stdout);
         ensure!(
             output.status.success(),
-            "{call:?} ended with {}:\n{printed}{}",
+            "{call:?} exited with {}:\n{stdout}{}",
             output.status,
             String::from_utf8_lossy(&output.stderr)
         );
-        Ok(printed.into_owned())
+        Ok(stdout.into_owned())
     }
 
-    /// The command that makes one call in a JVM of its own.
+    /// Returns the command that runs one call in its own JVM.
     pub fn command(&self, call: &Call) -> Command {
         let mut command = self.java(call.tool.main_class(&self.version));
         command.args(&call.arguments);
@@ -265,56 +265,56 @@ impl Tools {
     }
 }
 
-/// Runs a command of Java and returns its output. If it has not ended in time it is killed and run again, a few times.
+/// Runs a Java command and returns its output. A command that times out is killed and retried a few times.
 ///
-/// Kafka's metadata shell needs that: up to 4.0 it now and then waits for ever for what it has read already (KAFKA-15371).
+/// Kafka's metadata shell needs this: up to 4.0 it occasionally hangs (KAFKA-15371).
 ///
 /// # Errors
 ///
-/// When the command cannot be run, or never ends in time.
-pub fn output_in_time(command: &Command, limit: Duration) -> anyhow::Result<Output> {
+/// Fails if the command cannot be run or every attempt times out.
+pub fn output_with_timeout(command: &Command, limit: Duration) -> anyhow::Result<Output> {
     for _ in 0..ATTEMPTS {
         let output = Command::new("timeout")
             .arg(limit.as_secs().to_string())
             .arg(command.get_program())
             .args(command.get_args())
             .output()
-            .context("timeout cannot be started: apt-get install coreutils")?;
+            .context("cannot start timeout; run `apt-get install coreutils`")?;
         match output.status.code() {
             Some(TIMED_OUT) => {}
             Some(NOT_FOUND) => bail!(NO_JAVA),
             _ => return Ok(output),
         }
     }
-    bail!("{command:?} did not end within {limit:?}, {ATTEMPTS} times")
+    bail!("{command:?} timed out after {limit:?} in each of {ATTEMPTS} attempts")
 }
 
-/// What each call printed; each output ends in a line of U+0001 and the exit status.
-fn split(calls: &[Call], printed: &str) -> anyhow::Result<Vec<String>> {
+/// Splits the output by call. Each call's output ends with a line of U+0001 and its exit status.
+fn split(calls: &[Call], stdout: &str) -> anyhow::Result<Vec<String>> {
     let mut outputs = Vec::new();
     let mut output = String::new();
-    for line in printed.lines() {
+    for line in stdout.lines() {
         match line.strip_prefix('\u{1}') {
-            // The frame begins on a line of its own, whether or not the tool ended its last one.
+            // The marker starts on a new line, whether or not the tool's output ended with one.
             Some("0") => outputs.push(std::mem::take(&mut output).trim_end_matches('\n').to_owned() + "\n"),
-            Some(status) => bail!("{:?} ended with {status}:\n{output}", calls.get(outputs.len())),
+            Some(status) => bail!("{:?} exited with {status}:\n{output}", calls.get(outputs.len())),
             None => output += &format!("{line}\n"),
         }
     }
     ensure!(
         outputs.len() == calls.len(),
-        "{:?} did not come back:\n{output}",
+        "{:?} did not return:\n{output}",
         calls.get(outputs.len())
     );
     Ok(outputs)
 }
 
-/// A file of `java/`.
+/// Returns the path of a file in `java/`.
 pub(crate) fn source(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("java").join(name)
 }
 
-/// The directory of the compiled witness, in the cache beside the jars.
+/// Returns the directory of the compiled Java helpers, cached next to the jars.
 fn witness_classes() -> anyhow::Result<PathBuf> {
     let libs = libs(Product::Kafka, WITNESS)?;
     let cache = libs.ancestors().nth(2).context("the cache has no directory")?;
@@ -335,16 +335,16 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
     }
     let classes = cache.join(format!("witness-{:016x}", hasher.finish()));
     if !classes.exists() {
-        let fresh = tempfile::tempdir_in(cache)?;
+        let staging = tempfile::tempdir_in(cache)?;
         let status = Command::new("javac")
             .args(["-cp", &format!("{}/*", libs.display()), "-d"])
-            .arg(fresh.path())
+            .arg(staging.path())
             .args(&sources)
             .status()
-            .context("javac cannot be started: apt-get install openjdk-17-jdk-headless")?;
-        ensure!(status.success(), "the witness does not compile");
-        // Another test may have been faster; its classes are the same.
-        if let Err(error) = std::fs::rename(fresh.keep(), &classes) {
+            .context("cannot start javac; run `apt-get install openjdk-17-jdk-headless`")?;
+        ensure!(status.success(), "the Java helpers do not compile");
+        // A concurrent test may have won the race with identical classes.
+        if let Err(error) = std::fs::rename(staging.keep(), &classes) {
             ensure!(classes.exists(), "{}: {error}", classes.display());
         }
     }
@@ -356,19 +356,19 @@ mod tests {
     use std::process::Command;
     use std::time::Duration;
 
-    use super::output_in_time;
+    use super::output_with_timeout;
 
     #[test]
-    fn a_command_that_waits_for_ever_is_run_again() {
+    fn timed_out_command_is_retried() {
         let dir = tempfile::tempdir().unwrap();
-        let once = dir.path().join("once");
+        let marker = dir.path().join("once");
         let script = format!(
             "[ -e {0} ] || {{ touch {0}; exec sleep 1000; }}; echo done",
-            once.display()
+            marker.display()
         );
         let mut command = Command::new("sh");
         command.args(["-c", &script]);
-        let output = output_in_time(&command, Duration::from_secs(1)).unwrap();
+        let output = output_with_timeout(&command, Duration::from_secs(1)).unwrap();
         assert_eq!(output.stdout, b"done\n");
     }
 }

@@ -1,86 +1,87 @@
-//! Znodes read and changed by hand, behind Kafka's back.
+//! Reads and modifies znodes directly, bypassing Kafka.
 
 use anyhow::ensure;
 
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
-/// The znodes below a connect string.
+/// A client for the znodes under a connect string.
 #[derive(Clone, Debug)]
 pub struct Znodes {
     connect: String,
 }
 
 impl Znodes {
-    /// The znodes of a server, below a chroot if the connect string names one.
-    pub fn of(connect: impl Into<String>) -> Znodes {
+    /// Creates a client for a connect string, which may include a chroot.
+    pub fn new(connect: impl Into<String>) -> Znodes {
         Znodes {
             connect: connect.into(),
         }
     }
 
-    /// What a znode holds, as text; empty if it holds nothing.
+    /// Returns a znode's data as text, or an empty string if it has none.
     ///
     /// # Errors
     ///
-    /// When it is not there.
+    /// Fails if the znode does not exist.
     pub fn get(&self, path: &str) -> anyhow::Result<String> {
         Ok(self.run(&["get", path])?.trim_end_matches('\n').to_owned())
     }
 
-    /// The names of its children, sorted.
+    /// Returns the sorted names of a znode's children.
     ///
     /// # Errors
     ///
-    /// When it is not there.
+    /// Fails if the znode does not exist.
     pub fn children(&self, path: &str) -> anyhow::Result<Vec<String>> {
-        let printed = self.run(&["children", path])?;
-        let names = printed.lines().filter(|name| !name.is_empty());
+        let output = self.run(&["children", path])?;
+        let names = output.lines().filter(|name| !name.is_empty());
         Ok(names.map(str::to_owned).collect())
     }
 
-    /// Topic, partition, leader, leader epoch and ISR of each partition, one a line, separated by tabs.
+    /// Returns one tab-separated line per partition: topic, partition, leader, leader epoch and ISR.
     ///
     /// # Errors
     ///
-    /// When a state is missing or malformed.
+    /// Fails if a state znode is missing or malformed.
     pub fn states(&self) -> anyhow::Result<String> {
         self.run(&["states"])
     }
 
-    /// Creates a persistent znode that anybody may change, and its parents.
+    /// Creates a persistent znode with an open ACL, and its parents.
     ///
     /// # Errors
     ///
-    /// When it is there already.
+    /// Fails if the znode already exists.
     pub fn create(&self, path: &str, text: &str) -> anyhow::Result<()> {
         self.run(&["create", path, text]).map(drop)
     }
 
-    /// Writes over what a znode holds, whatever its version.
+    /// Overwrites a znode's data, regardless of its version.
     ///
     /// # Errors
     ///
-    /// When it is not there.
+    /// Fails if the znode does not exist.
     pub fn set(&self, path: &str, text: &str) -> anyhow::Result<()> {
         self.run(&["set", path, text]).map(drop)
     }
 
-    /// Replaces a piece of a znode's text, which must occur in it.
+    /// Replaces `from` with `to` in a znode's data.
     ///
     /// # Errors
     ///
-    /// When the znode is not there or lacks the piece: then the caller knows another layout than this cluster has.
+    /// Fails if the znode does not exist or does not contain `from`, as when its layout is not the expected
+    /// one.
     pub fn replace(&self, path: &str, from: &str, to: &str) -> anyhow::Result<()> {
         let text = self.get(path)?;
-        ensure!(text.contains(from), "{path} holds no {from:?}: {text}");
+        ensure!(text.contains(from), "{path} does not contain {from:?}: {text}");
         self.set(path, &text.replace(from, to))
     }
 
-    /// Takes a znode away with all that is below it.
+    /// Deletes a znode recursively.
     ///
     /// # Errors
     ///
-    /// When ZooKeeper refuses.
+    /// Fails if ZooKeeper rejects the deletion.
     pub fn delete(&self, path: &str) -> anyhow::Result<()> {
         self.run(&["delete", path]).map(drop)
     }
@@ -88,6 +89,6 @@ impl Znodes {
     fn run(&self, words: &[&str]) -> anyhow::Result<String> {
         let call = Call::new(Tool::Znodes, &self.connect);
         let call = words.iter().fold(call, |call, word| call.and(*word));
-        Ok(Tools::of(WITNESS)?.run(&[call])?.concat())
+        Ok(Tools::new(WITNESS)?.run(&[call])?.concat())
     }
 }

@@ -1,4 +1,4 @@
-//! Real ZooKeeper servers, alone or as an ensemble.
+//! Real ZooKeeper servers, standalone or as an ensemble.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -10,12 +10,12 @@ use anyhow::{Context, ensure};
 
 use crate::clock::pause;
 use crate::install::{Product, libs};
-use crate::jvm::LEAN;
-use crate::process::{Process, free_port, java, missing};
+use crate::jvm::FAST_STARTUP;
+use crate::process::{Process, free_port, java, spawn_error};
 use crate::tools::source;
 
-/// Longest time until a server serves: a snapshot of a million partitions takes a while on a busy machine.
-const START_MAX: Duration = Duration::from_secs(300);
+/// Startup timeout. Loading a snapshot with a million partitions is slow on a busy machine.
+const START_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A ZooKeeper server on the loopback address; killed when dropped.
 #[derive(Debug)]
@@ -24,29 +24,29 @@ pub struct Zookeeper {
     arguments: Vec<String>,
     /// `127.0.0.1:port`.
     pub address: String,
-    /// Its `dataDir`, the one with `version-2`.
+    /// The server's `dataDir`, which contains `version-2`.
     pub data_dir: PathBuf,
 }
 
-/// What a server is started with beside the ordinary.
+/// Additional options for a server.
 #[derive(Clone, Debug, Default)]
 pub struct ZookeeperOptions {
-    /// Further lines of `zoo.cfg`.
+    /// Additional lines for `zoo.cfg`.
     pub config: Vec<String>,
-    /// Further arguments of the JVM, `-D…`.
+    /// Additional JVM arguments, such as `-D…`.
     pub jvm_arguments: Vec<String>,
-    /// Client port; a free one if `None`.
+    /// Client port, or `None` to pick a free one.
     pub port: Option<u16>,
 }
 
 impl Zookeeper {
-    /// Starts a server whose files lie below `dir`, from the jars of this product and version.
+    /// Starts a server in `dir`, from the jars of this product and version.
     ///
-    /// `Product::Kafka` takes the ZooKeeper that the Kafka release brings.
+    /// `Product::Kafka` selects the ZooKeeper bundled with that Kafka release.
     ///
     /// # Errors
     ///
-    /// When the jars are missing or the server does not come up.
+    /// Fails if the jars are missing or the server does not start.
     pub fn start(
         product: Product,
         version: &str,
@@ -58,11 +58,11 @@ impl Zookeeper {
         Ok(server)
     }
 
-    /// Starts an ensemble of these servers, each with its files below a directory of its own in `dir`.
+    /// Starts an ensemble, with one subdirectory of `dir` per server.
     ///
     /// # Errors
     ///
-    /// As [`Zookeeper::start`].
+    /// See [`Zookeeper::start`].
     pub fn start_ensemble(
         product: Product,
         version: &str,
@@ -76,10 +76,10 @@ impl Zookeeper {
         let mut servers = Vec::new();
         for (id, mut options) in (1..).zip(members) {
             options.config.extend(config.iter().cloned());
-            let home = dir.join(id.to_string());
-            std::fs::create_dir_all(home.join("zookeeper"))?;
-            std::fs::write(home.join("zookeeper/myid"), id.to_string())?;
-            servers.push(Zookeeper::launch(product, version, &home, &options)?);
+            let server_dir = dir.join(id.to_string());
+            std::fs::create_dir_all(server_dir.join("zookeeper"))?;
+            std::fs::write(server_dir.join("zookeeper/myid"), id.to_string())?;
+            servers.push(Zookeeper::launch(product, version, &server_dir, &options)?);
         }
         servers.iter_mut().try_for_each(Zookeeper::wait_until_serving)?;
         Ok(servers)
@@ -107,14 +107,14 @@ impl Zookeeper {
         config.extend(options.config.iter().cloned());
         let config_file = dir.join("zoo.cfg");
         std::fs::write(&config_file, config.join("\n") + "\n")?;
-        let mut arguments = LEAN.map(str::to_owned).to_vec();
-        let own = [
+        let mut arguments = FAST_STARTUP.map(str::to_owned).to_vec();
+        let flags = [
             "-Xmx1g",
             "-Dzookeeper.jmx.log4j.disable=true",
             "-Dzookeeper.extendedTypesEnabled=true",
         ];
-        arguments.extend(own.map(str::to_owned));
-        // Without a configuration log4j composes every debug line, and throws it away.
+        arguments.extend(flags.map(str::to_owned));
+        // Without a configuration, log4j formats every debug line and then discards it.
         arguments.push(format!(
             "-Dlog4j.configuration=file:{}",
             source("server-log4j.properties").display()
@@ -137,49 +137,49 @@ impl Zookeeper {
 
     fn wait_until_serving(&mut self) -> anyhow::Result<()> {
         let address = self.address.clone();
-        self.jvm.wait_until(START_MAX, |_| Ok(answers(&address)))
+        self.jvm.wait_until(START_TIMEOUT, |_| Ok(is_serving(&address)))
     }
 
-    /// The server's answer to a four-letter word.
+    /// Sends a four-letter command and returns the response.
     ///
     /// # Errors
     ///
-    /// When it cannot be reached.
+    /// Fails if the server is unreachable.
     pub fn four_letter_word(&self, word: &str) -> anyhow::Result<String> {
-        let mut stream = TcpStream::connect(&self.address).context("the server cannot be reached")?;
+        let mut stream = TcpStream::connect(&self.address).context("cannot connect to ZooKeeper")?;
         stream.write_all(word.as_bytes())?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok(response)
     }
 
-    /// Holds the server still: nobody can change a znode until [`Zookeeper::resume`].
+    /// Suspends the server, so that no znode changes until [`Zookeeper::resume`].
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn pause(&mut self) -> anyhow::Result<()> {
         self.jvm.signal("STOP")
     }
 
-    /// Lets it go on.
+    /// Resumes the server.
     ///
     /// # Errors
     ///
-    /// When the signal cannot be sent.
+    /// Fails if the signal cannot be sent.
     pub fn resume(&mut self) -> anyhow::Result<()> {
         self.jvm.signal("CONT")
     }
 
-    /// Has its JVM collect its garbage now.
+    /// Runs a garbage collection in the server's JVM.
     ///
     /// # Errors
     ///
-    /// When `jcmd` is missing, or does not reach it.
+    /// Fails if `jcmd` is missing or cannot attach.
     pub fn collect_garbage(&self) -> anyhow::Result<()> {
         let mut command = Command::new("jcmd");
         command.args([&self.jvm.id().to_string(), "GC.run"]);
-        let output = command.output().with_context(|| missing(&command))?;
+        let output = command.output().with_context(|| spawn_error(&command))?;
         ensure!(
             output.status.success(),
             "{}",
@@ -188,52 +188,52 @@ impl Zookeeper {
         Ok(())
     }
 
-    /// Kills these servers, leaves them dead for a while, and starts them again on the same files.
+    /// Kills the servers, waits for `downtime`, and restarts them on the same files.
     ///
     /// # Errors
     ///
-    /// When one of them does not come up.
-    pub fn revive(servers: &mut [&mut Zookeeper], dead_for: Duration) -> anyhow::Result<()> {
+    /// Fails if a server does not start.
+    pub fn kill_and_restart(servers: &mut [&mut Zookeeper], downtime: Duration) -> anyhow::Result<()> {
         servers
             .iter_mut()
-            .try_for_each(|server| server.jvm.strike_down())?;
-        pause(dead_for);
+            .try_for_each(|server| server.jvm.kill_in_place())?;
+        pause(downtime);
         for server in &mut *servers {
-            server.jvm.start_again(java(&server.arguments))?;
+            server.jvm.restart(java(&server.arguments))?;
         }
         servers
             .iter_mut()
             .try_for_each(|server| server.wait_until_serving())
     }
 
-    /// Stops it in an orderly way.
+    /// Shuts the server down gracefully.
     ///
     /// # Errors
     ///
-    /// When it does not end.
+    /// Fails if the server does not exit.
     pub fn stop(self) -> anyhow::Result<()> {
         self.jvm.stop().map(|_| ())
     }
 
-    /// Kills it.
+    /// Kills the server.
     ///
     /// # Errors
     ///
-    /// When it cannot be waited for.
+    /// Fails if waiting for the process fails.
     pub fn kill(self) -> anyhow::Result<()> {
         self.jvm.kill()
     }
 }
 
-/// Whether a server accepts connections and says that it serves.
-fn answers(address: &str) -> bool {
-    let ask = || -> std::io::Result<String> {
+/// Returns true if the server accepts connections and reports that it is serving.
+fn is_serving(address: &str) -> bool {
+    let query = || -> std::io::Result<String> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_read_timeout(Some(Duration::from_secs(2)))?;
         stream.write_all(b"srvr")?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok(response)
     };
-    ask().is_ok_and(|answer| answer.contains("Mode:"))
+    query().is_ok_and(|response| response.contains("Mode:"))
 }

@@ -1,59 +1,59 @@
-//! How far is explored.
+//! Limits on the explored state space.
 
 use clap::{Args, ValueEnum};
 
-/// How much of everything there is. Within it every behaviour is explored.
+/// Limits on the search. Every behavior within them is explored.
 #[derive(Args, Clone, Debug)]
 pub struct Bounds {
-    /// Nodes; each votes.
+    /// Number of nodes. All of them are voters.
     #[arg(long, default_value_t = 3)]
     pub voters: usize,
-    /// Epochs that begin.
+    /// Maximum epoch.
     #[arg(long, default_value_t = 2)]
     pub epochs: i32,
-    /// Times that nodes stand for election, or ask whether they would be elected.
+    /// Maximum number of elections or pre-votes started.
     #[arg(long, default_value_t = 3)]
     pub stands: u8,
-    /// Times that a node which knows no leader asks another for it and is heard.
+    /// Maximum number of leader discovery requests delivered for nodes without a known leader.
     #[arg(long, default_value_t = 0)]
     pub lookups: u8,
-    /// Records that clients append.
+    /// Maximum number of records that clients append.
     #[arg(long, default_value_t = 1)]
     pub records: u8,
-    /// Crashes, each with a start after it.
+    /// Maximum number of crashes, each followed by a restart.
     #[arg(long, default_value_t = 0)]
     pub crashes: u8,
-    /// Requests that are given up while they, or their answers, are still on the way; and broken connections.
+    /// Maximum number of broken connections and of requests abandoned while still in flight.
     #[arg(long, default_value_t = 0)]
     pub losses: u8,
-    /// Requests that arrive twice; and leaders that say again that they lead.
+    /// Maximum number of duplicated requests and repeated leader announcements.
     #[arg(long, default_value_t = 0)]
     pub duplicates: u8,
-    /// Leaders that resign because they want to.
+    /// Maximum number of voluntary leader resignations.
     #[arg(long, default_value_t = 0)]
     pub resignations: u8,
-    /// Nodes, the last ones, that know no pre-votes.
+    /// Number of nodes without pre-vote support. They get the highest ids.
     #[arg(long, default_value_t = 0)]
     pub older: usize,
-    /// Whether flushes take their time; else each is over before anything else happens.
+    /// Complete flushes asynchronously instead of immediately.
     #[arg(long)]
     pub slow_flushes: bool,
-    /// A fault that the nodes have, to see that it is found.
+    /// Inject a bug into the nodes to check that it is detected.
     #[arg(long)]
-    pub flaw: Option<Flaw>,
+    pub flaw: Option<InjectedBug>,
 }
 
-/// A fault of the nodes.
+/// A bug injected into the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Flaw {
-    /// Votes are not written down.
+pub enum InjectedBug {
+    /// Votes are not persisted.
     ForgetsVotes,
-    /// What is appended counts as flushed at once.
+    /// Appends are reported as flushed immediately.
     CountsUnflushed,
 }
 
 impl Default for Bounds {
-    /// One election after another, and one record.
+    /// Two consecutive elections and one record.
     fn default() -> Bounds {
         Bounds {
             voters: 3,

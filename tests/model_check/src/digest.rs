@@ -1,18 +1,18 @@
-//! Numbers that tell things from others, and tables of things by them.
+//! Deterministic hashing, and hash maps keyed by digests.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
-/// Things to be looked up.
+/// A hash map with a deterministic hasher.
 #[expect(
     clippy::disallowed_types,
-    reason = "nobody goes through one, and a tree of so many things is twice as large and slow"
+    reason = "never iterated, and a BTreeMap of this size is twice as large and slow"
 )]
 pub type Table<K, V> = std::collections::HashMap<K, V, BuildHasherDefault<DefaultHasher>>;
 
-/// The same number for the same thing, in every run.
-pub fn digest(thing: &impl Hash) -> u64 {
+/// Returns a hash that is stable across runs.
+pub fn digest(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
-    thing.hash(&mut hasher);
+    value.hash(&mut hasher);
     hasher.finish()
 }

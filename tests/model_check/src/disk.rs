@@ -1,4 +1,4 @@
-//! What of a node outlives a crash: its log, as far as it was flushed, and its election state.
+//! A node's durable state: the flushed part of its log and its election state.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -10,58 +10,58 @@ use kraft_bridge_raft::log::LogOutline;
 use kraft_bridge_raft::quorum::outline;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
-/// A batch of the log.
+/// A batch in the log.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub struct Batch {
-    /// Offset of its first record.
+    /// Offset of the first record.
     pub base: Offset,
-    /// Offset behind its last one.
+    /// Offset after the last record.
     pub end: Offset,
-    /// Epoch of the leader that wrote it.
+    /// Epoch of the leader that wrote the batch.
     pub epoch: Epoch,
-    /// Whether it holds control records, not a client's.
+    /// Whether this is a control batch.
     pub is_control: bool,
-    /// As it is written.
+    /// The encoded batch.
     pub bytes: Vec<u8>,
 }
 
-/// Batches from the start of a log on.
+/// The batches of a log, from its start.
 pub type Batches = Vec<Arc<Batch>>;
 
-/// The files of a node.
+/// A node's simulated disk.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
-    /// As last written.
+    /// The last persisted election state.
     pub quorum_state: Option<QuorumState>,
     /// The log.
     pub log: Batches,
-    /// All below it survives a crash.
+    /// Records below this offset survive a crash.
     pub synced: Offset,
-    /// The flush that goes on, with the end of the log when it began.
+    /// The log end offset when the in-progress flush started; `None` if no flush is in progress.
     pub flushing: Option<Offset>,
 }
 
 impl Disk {
-    /// Where the log ends.
+    /// Returns the log end offset.
     pub fn end(&self) -> Offset {
         self.log.last().map_or(Offset(0), |batch| batch.end)
     }
 
-    /// Its outline.
+    /// Returns the outline of the log.
     pub fn outline(&self) -> LogOutline {
         outline(self.end(), self.log.iter().map(|batch| (batch.epoch, batch.base)))
     }
 
-    /// Writes whole batches at its end, but for who voted for a leader: nobody ever reads that.
+    /// Appends complete batches. Strips the granting voters from leader changes, since nothing reads them.
     ///
     /// # Panics
     ///
-    /// When they are no batches: the machine lets nothing else through.
+    /// Panics if the bytes are not valid batches, which the state machine guarantees.
     pub fn append(&mut self, bytes: &[u8]) {
         let mut rest = bytes;
         while !rest.is_empty() {
             let (decoded, length) =
-                batch::Batch::decode(rest).expect("batches that the machine made or checked");
+                batch::Batch::decode(rest).expect("the state machine built or validated these batches");
             self.log.push(Arc::new(Batch {
                 base: decoded.header.base_offset,
                 end: decoded.end_offset(),
@@ -73,7 +73,7 @@ impl Disk {
         }
     }
 
-    /// Cuts it, durably, to end at `end` or before, where a batch ends. Returns where.
+    /// Durably truncates the log to the last batch boundary at or before `end`. Returns the new end offset.
     pub fn truncate(&mut self, end: Offset) -> Offset {
         self.log.retain(|batch| batch.end <= end);
         let end = self.end();
@@ -82,7 +82,7 @@ impl Disk {
         end
     }
 
-    /// The batches from `from` on to `end`.
+    /// Returns the batches that overlap `from..end`.
     pub fn read(&self, from: Offset, end: Offset) -> Vec<u8> {
         let within = |batch: &&Arc<Batch>| batch.end > from && batch.base < end;
         self.log
@@ -92,13 +92,13 @@ impl Disk {
             .collect()
     }
 
-    /// Ends the flush that goes on, if one does, and returns up to where all is durable now.
+    /// Completes the in-progress flush, if any, and returns the new durable end offset.
     pub fn finish_flush(&mut self) -> Option<Offset> {
         self.synced = self.synced.max(self.flushing.take()?);
         Some(self.synced)
     }
 
-    /// What is there after a crash that what was not flushed survived, or did not.
+    /// Returns the disk after a crash. `survives` selects whether unflushed batches are kept.
     pub fn after_crash(&self, survives: bool) -> Disk {
         let mut disk = self.clone();
         disk.flushing = None;
@@ -110,12 +110,12 @@ impl Disk {
     }
 }
 
-/// The batch that begins an epoch without the names of those who voted for its leader; `None` if it is another one.
+/// Re-encodes a leader change batch without its granting voters. Returns `None` for other batches.
 fn without_votes(batch: &batch::Batch<'_>) -> Option<Vec<u8>> {
-    let mut anew = BatchBuilder::default();
+    let mut builder = BatchBuilder::default();
     let mut begins_epoch = false;
     for record in batch.records().filter(|_| batch.header.control) {
-        let record = record.expect("records that the machine made or checked");
+        let record = record.expect("the state machine built or validated these records");
         let control = ControlRecord::decode(record.key?, record.value).ok()?;
         let ControlRecord::LeaderChange(mut change) = control else {
             return None;
@@ -123,9 +123,9 @@ fn without_votes(batch: &batch::Batch<'_>) -> Option<Vec<u8>> {
         begins_epoch = true;
         change.granting_voters.clear();
         let (key, value) = ControlRecord::LeaderChange(change).encode();
-        anew.push(Some(&key), &value);
+        builder.push(Some(&key), &value);
     }
-    begins_epoch.then(|| anew.finish(batch.header))
+    begins_epoch.then(|| builder.finish(batch.header))
 }
 
 impl Hash for Disk {

@@ -1,147 +1,153 @@
-//! One exploration, and what it found.
+//! The state space search and its result.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 
 use crate::bounds::Bounds;
-use crate::history::{History, Law};
+use crate::history::{History, Invariant};
 use crate::quorum::Quorum;
-use crate::spent::Seen;
-use crate::steps::Steps;
+use crate::steps::StepCache;
+use crate::usage::VisitedStates;
 
-/// How an exploration went.
+/// The result of a search.
 #[derive(Debug)]
 pub struct Exploration {
-    /// Whether there is no state within the bounds that was not seen.
+    /// Whether every state within the bounds was visited.
     pub is_complete: bool,
-    /// States.
+    /// Number of distinct states.
     pub states: usize,
-    /// Ways from one to another.
+    /// Number of transitions.
     pub steps: usize,
-    /// Longest of the shortest ways to a state.
+    /// Maximum breadth-first depth reached.
     pub depth: u32,
-    /// Laws that can be broken, each with a way to.
-    pub broken: BTreeMap<Law, Vec<String>>,
-    /// What should happen sometimes and never did.
+    /// The violated invariants, each with a counterexample.
+    pub violations: BTreeMap<Invariant, Vec<String>>,
+    /// The coverage conditions that were never reached.
     pub missing: Vec<&'static str>,
 }
 
-/// Something that happens sometimes, and how to tell.
-type Sight = (&'static str, fn(&History) -> bool);
+/// A named condition that some state should satisfy.
+type Coverage = (&'static str, fn(&History) -> bool);
 
-/// What an exploration that shows anything comes across.
-const SIGHTS: [Sight; 3] = [
+/// Conditions that a meaningful search is expected to reach.
+const COVERAGE: [Coverage; 3] = [
     ("a node is elected", |history| !history.leaders.is_empty()),
     ("a client's record is committed", |history| {
         !history.acknowledged.is_empty()
     }),
-    ("another leader is elected after that", History::led_after_append),
+    (
+        "another leader is elected after that",
+        History::has_election_after_commit,
+    ),
 ];
 
 impl Exploration {
-    /// Explores until all is seen, a law is broken, or so many steps were taken.
-    pub fn of(bounds: Bounds, steps_max: Option<usize>) -> Exploration {
-        Search::new(bounds).run(steps_max, |broken| !broken.is_empty())
+    /// Searches until the space is exhausted, an invariant is violated, or `steps_max` is reached.
+    pub fn run(bounds: Bounds, steps_max: Option<usize>) -> Exploration {
+        Search::new(bounds).run(steps_max, |violations| !violations.is_empty())
     }
 
-    /// Explores until all is seen, this law is broken, or so many steps were taken.
-    pub fn until_broken(law: Law, bounds: Bounds, steps_max: usize) -> Exploration {
-        Search::new(bounds).run(Some(steps_max), |broken| broken.contains_key(&law))
+    /// Searches until the space is exhausted, the given invariant is violated, or `steps_max` is reached.
+    pub fn until_violated(invariant: Invariant, bounds: Bounds, steps_max: usize) -> Exploration {
+        Search::new(bounds).run(Some(steps_max), |violations| violations.contains_key(&invariant))
     }
 }
 
-/// How a state was reached first.
-struct Way {
-    /// The state before it, counted in the order in which they were reached.
+/// The transition by which a state was first reached.
+struct Edge {
+    /// Index of the predecessor state, in discovery order.
     from: u32,
-    /// Which of all that can happen there happened.
+    /// Index of the action among those enabled in the predecessor.
     action: u8,
 }
 
-/// A search, nearest states first.
+/// A breadth-first search.
 struct Search {
-    steps: Steps,
-    seen: Seen,
-    ways: Vec<Way>,
-    next: VecDeque<(Quorum, u32, u32)>,
-    broken: BTreeMap<Law, Vec<String>>,
+    steps: StepCache,
+    seen: VisitedStates,
+    edges: Vec<Edge>,
+    queue: VecDeque<(Quorum, u32, u32)>,
+    violations: BTreeMap<Invariant, Vec<String>>,
     missing: BTreeSet<usize>,
 }
 
 impl Search {
     fn new(bounds: Bounds) -> Search {
         Search {
-            steps: Steps::new(bounds),
-            seen: Seen::default(),
-            ways: Vec::new(),
-            next: VecDeque::new(),
-            broken: BTreeMap::new(),
-            missing: (0..SIGHTS.len()).collect(),
+            steps: StepCache::new(bounds),
+            seen: VisitedStates::default(),
+            edges: Vec::new(),
+            queue: VecDeque::new(),
+            violations: BTreeMap::new(),
+            missing: (0..COVERAGE.len()).collect(),
         }
     }
 
     fn run(
         mut self,
         steps_max: Option<usize>,
-        is_enough: impl Fn(&BTreeMap<Law, Vec<String>>) -> bool,
+        should_stop: impl Fn(&BTreeMap<Invariant, Vec<String>>) -> bool,
     ) -> Exploration {
         let start = Quorum::start(&mut self.steps);
-        self.reach(start, Way { from: 0, action: 0 }, 0);
+        self.visit(start, Edge { from: 0, action: 0 }, 0);
         let (mut steps, mut depth) = (0, 0);
-        while let Some((quorum, from, length)) = self.next.pop_front() {
+        while let Some((quorum, from, length)) = self.queue.pop_front() {
             depth = length;
-            for (action, happens) in (0..).zip(self.steps.bounds.actions(&quorum)) {
+            for (action, event) in (0..).zip(self.steps.bounds.actions(&quorum)) {
                 steps += 1;
-                let next = quorum.after(&mut self.steps, &happens);
-                self.reach(next, Way { from, action }, length + 1);
+                let next = quorum.after(&mut self.steps, &event);
+                self.visit(next, Edge { from, action }, length + 1);
             }
-            if is_enough(&self.broken) || steps_max.is_some_and(|most| steps >= most) {
+            if should_stop(&self.violations) || steps_max.is_some_and(|max| steps >= max) {
                 break;
             }
         }
         Exploration {
-            is_complete: self.broken.is_empty() && self.next.is_empty(),
+            is_complete: self.violations.is_empty() && self.queue.is_empty(),
             states: self.seen.count(),
             steps,
             depth,
-            broken: self.broken,
-            missing: self.missing.into_iter().map(|at| SIGHTS[at].0).collect(),
+            violations: self.violations,
+            missing: self.missing.into_iter().map(|at| COVERAGE[at].0).collect(),
         }
     }
 
-    /// Takes a state to go on from, if there is anything to find beyond it.
-    fn reach(&mut self, quorum: Quorum, way: Way, length: u32) {
-        if !self.steps.bounds.hold(&quorum) || !self.seen.add(quorum.digest(), quorum.spent) {
+    /// Enqueues a state unless it is out of bounds or already covered.
+    fn visit(&mut self, quorum: Quorum, edge: Edge, length: u32) {
+        if !self.steps.bounds.contains(&quorum) || !self.seen.add(quorum.digest(), quorum.usage) {
             return;
         }
-        let at = u32::try_from(self.ways.len()).expect("memory holds no more");
-        self.ways.push(way);
+        let index = u32::try_from(self.edges.len()).expect("fewer than 2^32 states fit in memory");
+        self.edges.push(edge);
         let history = quorum.history();
-        self.missing.retain(|sight| !SIGHTS[*sight].1(history));
-        let newly = history.broken.iter().filter(|law| !self.broken.contains_key(law));
-        for law in newly.copied().collect::<Vec<_>>() {
-            let way = self.tell_way(at);
-            self.broken.insert(law, way);
+        self.missing.retain(|condition| !COVERAGE[*condition].1(history));
+        let violated = history
+            .violations
+            .iter()
+            .filter(|invariant| !self.violations.contains_key(invariant));
+        for invariant in violated.copied().collect::<Vec<_>>() {
+            let edge = self.counterexample(index);
+            self.violations.insert(invariant, edge);
         }
-        self.next.push_back((quorum, at, length));
+        self.queue.push_back((quorum, index, length));
     }
 
-    /// What happened until a state was reached.
-    fn tell_way(&mut self, to: u32) -> Vec<String> {
-        let way = |at: u32| &self.ways[usize::try_from(at).expect("an index")];
-        let back = std::iter::successors(Some(to).filter(|at| *at > 0), |at| {
-            Some(way(*at).from).filter(|from| *from > 0)
+    /// Reconstructs the actions that lead to a state.
+    fn counterexample(&mut self, to: u32) -> Vec<String> {
+        let edge = |at: u32| &self.edges[usize::try_from(at).expect("a u32 fits in usize")];
+        let path = std::iter::successors(Some(to).filter(|at| *at > 0), |at| {
+            Some(edge(*at).from).filter(|from| *from > 0)
         });
-        let mut actions: Vec<u8> = back.map(|at| way(at).action).collect();
+        let mut actions: Vec<u8> = path.map(|at| edge(at).action).collect();
         actions.reverse();
         let mut quorum = Quorum::start(&mut self.steps);
-        let mut told = Vec::new();
+        let mut trace = Vec::new();
         for action in actions {
-            let happens = self.steps.bounds.actions(&quorum).swap_remove(action.into());
-            quorum = quorum.after(&mut self.steps, &happens);
-            told.push(format!("{happens:?}"));
+            let event = self.steps.bounds.actions(&quorum).swap_remove(action.into());
+            quorum = quorum.after(&mut self.steps, &event);
+            trace.push(format!("{event:?}"));
         }
-        told
+        trace
     }
 }
 
@@ -153,16 +159,16 @@ impl fmt::Display for Exploration {
         } = self;
         write!(
             formatter,
-            "{states} states, {extent} within the bounds, {steps} steps, depth {depth}"
+            "{states} states ({extent} within the bounds), {steps} steps, depth {depth}"
         )?;
-        for (law, actions) in &self.broken {
-            write!(formatter, "\nbroken: {law}")?;
+        for (invariant, actions) in &self.violations {
+            write!(formatter, "\nviolated: {invariant}")?;
             for action in actions {
                 write!(formatter, "\n  {action}")?;
             }
         }
         for name in &self.missing {
-            write!(formatter, "\nnever: {name}")?;
+            write!(formatter, "\nnever reached: {name}")?;
         }
         Ok(())
     }

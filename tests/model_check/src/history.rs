@@ -1,4 +1,4 @@
-//! What was once so and must stay so, and what was broken of it.
+//! The invariants, and the history that they are checked against.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,115 +9,121 @@ use kraft_bridge_raft::quorum::{Raft, RoleName};
 use crate::disk::{Batches, Disk};
 use crate::member::Member;
 
-/// What must always be so.
+/// A safety invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Law {
-    /// An epoch has one leader, once.
-    OneLeader,
-    /// A node's epoch and vote never go back, whatever happens to it.
-    VotesStay,
-    /// Logs with a batch of one epoch at one offset are the same up to there.
-    LogsMatch,
-    /// What any node called committed every later leader has, and every other log that is committed so far.
-    CommittedStays,
-    /// What a leader calls committed is durable on a majority.
+pub enum Invariant {
+    /// Each epoch has at most one leader, which is elected only once.
+    ElectionSafety,
+    /// A node's epoch and vote never regress, even across crashes.
+    MonotonicVotes,
+    /// Logs that have a batch with the same offset and epoch are identical up to that batch.
+    LogMatching,
+    /// Committed records are in the log of every later leader, and committed logs never conflict.
+    LeaderCompleteness,
+    /// Records that a leader reports as committed are durable on a majority.
     CommittedIsDurable,
-    /// What a client was told to be appended every later leader has.
-    AcknowledgedStays,
-    /// The high watermark of a running node never goes back, nor lies behind its log.
-    HighWatermarkRises,
-    /// No node finds itself unable to go on.
-    NobodyFails,
+    /// Records acknowledged to a client are in the log of every later leader.
+    AcknowledgedIsKept,
+    /// A running node's high watermark never decreases or exceeds its log end offset.
+    MonotonicHighWatermark,
+    /// No node hits a fatal error.
+    NoFatalError,
 }
 
-impl fmt::Display for Law {
+impl fmt::Display for Invariant {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Law::OneLeader => "an epoch has one leader, once",
-            Law::VotesStay => "epochs and votes never go back",
-            Law::LogsMatch => "logs match",
-            Law::CommittedStays => "what is committed is never lost or changed",
-            Law::CommittedIsDurable => "what is committed is durable on a majority",
-            Law::AcknowledgedStays => "what was acknowledged every later leader has",
-            Law::HighWatermarkRises => "high watermarks never go back",
-            Law::NobodyFails => "no node has to give up",
+            Invariant::ElectionSafety => "each epoch has at most one leader",
+            Invariant::MonotonicVotes => "epochs and votes never regress",
+            Invariant::LogMatching => "logs match",
+            Invariant::LeaderCompleteness => "committed records are never lost or changed",
+            Invariant::CommittedIsDurable => "committed records are durable on a majority",
+            Invariant::AcknowledgedIsKept => "every later leader has all acknowledged records",
+            Invariant::MonotonicHighWatermark => "high watermarks never decrease",
+            Invariant::NoFatalError => "no node hits a fatal error",
         })
     }
 }
 
-/// What happened.
+/// The past events that the invariants depend on.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct History {
-    /// Who led which epoch.
+    /// The leader of each epoch.
     pub leaders: BTreeMap<Epoch, usize>,
-    /// The longest log that any node called committed.
+    /// The longest log prefix that any node reported as committed.
     pub committed: Batches,
-    /// Ends of the batches of clients whose leader told them that they are committed.
+    /// End offset and epoch of each batch acknowledged to a client.
     pub acknowledged: BTreeSet<(Offset, Epoch)>,
-    /// Laws that were broken.
-    pub broken: BTreeSet<Law>,
+    /// The violated invariants.
+    pub violations: BTreeSet<Invariant>,
 }
 
-/// What changed of a node.
+/// The change that one step made to a node.
 #[derive(Debug)]
-pub struct Change<'a> {
-    /// Which.
-    pub at: usize,
-    /// As it was.
+pub struct NodeTransition<'a> {
+    /// Index of the node.
+    pub index: usize,
+    /// The node before the step.
     pub before: &'a Member,
-    /// As it is.
+    /// The node after the step.
     pub after: &'a Member,
-    /// Whether it crashed and was started in between.
+    /// Whether the node crashed and restarted in this step.
     pub restarted: bool,
-    /// Up to where it called its log committed, one after the other.
+    /// The high watermarks that the node reported, in order.
     pub committed: &'a [Offset],
-    /// Whether it found itself unable to go on.
+    /// Whether the node hit a fatal error.
     pub has_failed: bool,
-    /// The files of all nodes, its own as they are now.
+    /// The disks of all nodes, after the step.
     pub disks: &'a [&'a Disk],
 }
 
 impl History {
-    /// Takes note of a step.
-    pub fn note(&mut self, step: &Change<'_>) {
+    /// Records a step and checks the invariants.
+    pub fn record(&mut self, step: &NodeTransition<'_>) {
         let (before, after) = (&step.before.raft, &step.after.raft);
-        self.hold(Law::VotesStay, keeps_vote(before, after));
-        self.hold(
-            Law::HighWatermarkRises,
+        self.check(Invariant::MonotonicVotes, keeps_vote(before, after));
+        self.check(
+            Invariant::MonotonicHighWatermark,
             step.restarted || before.high_watermark() <= after.high_watermark(),
         );
-        self.hold(Law::HighWatermarkRises, after.high_watermark() <= after.log().end);
-        self.hold(
-            Law::LogsMatch,
+        self.check(
+            Invariant::MonotonicHighWatermark,
+            after.high_watermark() <= after.log().end,
+        );
+        self.check(
+            Invariant::LogMatching,
             step.disks
                 .iter()
-                .all(|disk| matches(&disk.log, &step.after.disk.log)),
+                .all(|disk| logs_match(&disk.log, &step.after.disk.log)),
         );
-        let leads = |raft: &Raft| (raft.role() == RoleName::Leader).then_some(raft.epoch());
-        if let Some(epoch) = leads(after)
-            && (step.restarted || leads(before) != Some(epoch))
+        let leader_epoch = |raft: &Raft| (raft.role() == RoleName::Leader).then_some(raft.epoch());
+        if let Some(epoch) = leader_epoch(after)
+            && (step.restarted || leader_epoch(before) != Some(epoch))
         {
-            self.note_leader(step, epoch);
+            self.record_leader(step, epoch);
         }
         for end in step.committed {
-            self.note_committed(step, *end);
+            self.record_committed(step, *end);
         }
-        self.hold(Law::NobodyFails, !step.has_failed);
+        self.check(Invariant::NoFatalError, !step.has_failed);
     }
 
-    fn hold(&mut self, law: Law, holds: bool) {
+    fn check(&mut self, invariant: Invariant, holds: bool) {
         if !holds {
-            self.broken.insert(law);
+            self.violations.insert(invariant);
         }
     }
 
-    fn note_leader(&mut self, step: &Change<'_>, epoch: Epoch) {
+    fn record_leader(&mut self, step: &NodeTransition<'_>, epoch: Epoch) {
         let log = &step.after.disk.log;
-        let is_first = self.leaders.insert(epoch, step.at).is_none();
-        self.hold(Law::OneLeader, is_first);
-        // Votes that come late may elect a leader of an epoch that is over; it commits nothing.
+        let is_first = self.leaders.insert(epoch, step.index).is_none();
+        self.check(Invariant::ElectionSafety, is_first);
+        // Delayed votes can elect a leader in a stale epoch. That leader cannot commit anything.
         let is_late = self.committed.last().is_some_and(|last| last.epoch >= epoch);
-        self.hold(Law::CommittedStays, is_late || log.starts_with(&self.committed));
+        self.check(
+            Invariant::LeaderCompleteness,
+            is_late || log.starts_with(&self.committed),
+        );
         let mut earlier = self
             .acknowledged
             .iter()
@@ -126,13 +132,13 @@ impl History {
             log.iter().any(|batch| (batch.end, batch.epoch) == (*end, *epoch))
         };
         let keeps = earlier.all(has);
-        self.hold(Law::AcknowledgedStays, keeps);
+        self.check(Invariant::AcknowledgedIsKept, keeps);
     }
 
-    fn note_committed(&mut self, step: &Change<'_>, end: Offset) {
+    fn record_committed(&mut self, step: &NodeTransition<'_>, end: Offset) {
         let log = below(&step.after.disk.log, end);
         let agrees = log.starts_with(&self.committed) || self.committed.starts_with(log);
-        self.hold(Law::CommittedStays, agrees);
+        self.check(Invariant::LeaderCompleteness, agrees);
         if log.len() > self.committed.len() {
             self.committed = log.to_vec();
         }
@@ -142,25 +148,25 @@ impl History {
         }
         let has = |disk: &&&Disk| disk.synced >= end && disk.log.starts_with(log);
         let holders = step.disks.iter().filter(has).count();
-        self.hold(
-            Law::CommittedIsDurable,
+        self.check(
+            Invariant::CommittedIsDurable,
             holders >= raft.voters().current().majority(),
         );
-        let own = log
+        let appended = log
             .iter()
             .filter(|batch| !batch.is_control && batch.epoch == raft.epoch());
         self.acknowledged
-            .extend(own.map(|batch| (batch.end, batch.epoch)));
+            .extend(appended.map(|batch| (batch.end, batch.epoch)));
     }
 
-    /// Whether another node led after a client's record was committed.
-    pub fn led_after_append(&self) -> bool {
+    /// Returns true if a new leader was elected after a client's record was committed.
+    pub fn has_election_after_commit(&self) -> bool {
         let newest = self.leaders.keys().next_back();
         self.acknowledged.iter().any(|(_, epoch)| newest > Some(epoch))
     }
 }
 
-/// A leader's vote for itself is what it leads by, and not written down besides.
+/// Checks that epoch and vote did not regress. A leader's vote for itself is implied by its leadership.
 fn keeps_vote(before: &Raft, after: &Raft) -> bool {
     let votes_for =
         |raft: &Raft, id| raft.voted().is_some_and(|voted| voted.id == id) || raft.leader() == Some(id);
@@ -168,19 +174,19 @@ fn keeps_vote(before: &Raft, after: &Raft) -> bool {
     before.epoch() < after.epoch() || before.epoch() == after.epoch() && is_kept
 }
 
-/// Whether two logs are the same up to the last batch that they have of one epoch at one offset.
-fn matches(one: &Batches, other: &Batches) -> bool {
-    let is_shared = |(one, other): (&_, &_)| names(one) == names(other);
+/// Returns true if two logs are identical up to their last batch with a common offset and epoch.
+fn logs_match(one: &Batches, other: &Batches) -> bool {
+    let is_shared = |(one, other): (&_, &_)| batch_id(one) == batch_id(other);
     let shared = one.iter().zip(other).rposition(is_shared);
     let end = shared.map_or(0, |last| last + 1);
     one[..end] == other[..end]
 }
 
-fn names(batch: &std::sync::Arc<crate::disk::Batch>) -> (Offset, Epoch) {
+fn batch_id(batch: &std::sync::Arc<crate::disk::Batch>) -> (Offset, Epoch) {
     (batch.base, batch.epoch)
 }
 
-/// The batches of a log that end by `end`.
+/// Returns the batches that end at or before `end`.
 fn below(log: &Batches, end: Offset) -> &[std::sync::Arc<crate::disk::Batch>] {
     &log[..log.partition_point(|batch| batch.end <= end)]
 }

@@ -1,39 +1,40 @@
-//! Every behaviour of a small quorum within bounds: the very machine that serves, explored state by state.
+//! A bounded model checker that explores every behavior of a small quorum, using the production Raft state
+//! machine.
 //!
 //! ```text
-//!  Bounds ─▶ Quorum ── any Action ──▶ Quorum ── any Action ──▶ …     until there is no state that was not seen
+//!  Bounds ─▶ Quorum ── any Action ──▶ Quorum ── any Action ──▶ …     until no new state is reachable
 //!              │
-//!              ├─ Member  the machine, and its disk: the log, what of it is flushed, the election state
-//!              ├─ Message on their way, in no order; none need arrive
-//!              └─ History what was once so, and the laws that must hold: broken ones end the search
+//!              ├─ Member  the state machine and its disk: log, flushed offset, election state
+//!              ├─ Message in flight, unordered; delivery is not guaranteed
+//!              └─ History past events and the invariants; a violation ends the search
 //! ```
 //!
 //! ```sh
 //! cargo run --release -p kraft-bridge-model-check -- --stands 2 --losses 1
 //! ```
 //!
-//! It prints how many states there are, and each law that can be broken, with a way to. A run of
-//! `cargo test` explores bounds that take seconds; this one takes minutes, as do `--crashes 1` and `--duplicates 1`.
+//! The checker prints the number of states, and a counterexample for each violated invariant. `cargo test`
+//! uses bounds that take seconds. The command above takes minutes, as do `--crashes 1` and `--duplicates 1`.
 //!
-//! What is done once only, because it comes to the same:
+//! Reductions that do not affect the result:
 //!
-//! - The step of a node. In very many states a node is the same, and so is what happens to it.
-//! - A state that was reached before with no more of the bounds used up: nothing new can follow.
-//! - Asking again somebody who failed to answer, and taking the bare receipt of a request: when that is makes no difference
-//!   to anything else, so it is at once.
+//! - Node steps are memoized, since the same node state and event occur in many quorum states.
+//! - A state is skipped if it was already reached using no more of the bounds.
+//! - Retries and plain acknowledgements are processed immediately, since their timing affects nothing else.
 //!
-//! What is left out, and what that means:
+//! Abstractions and their consequences:
 //!
-//! - Time. Of a moment only this is left: whether it is over. Any timer that runs may fire at any moment, in any order;
-//!   that is more than real clocks allow, so a law that holds here holds, within the bounds, for every choice of timeouts.
-//!   States that differ in times, in names of requests, or in who voted for a leader, are one state: there are far fewer.
-//! - Requests that nobody waits for and that the node they go to will never do anything about are dropped.
-//! - Which server a node asks that knows no leader is random: here it follows from the state.
-//! - Names. The first node is the first to stand: that another one does is the same with other names. With a node that
-//!   knows no pre-votes this leaves out that it stands first.
-//! - A step is whole: what it changes on the disk is there before anything that it says, as the machine demands. What was
-//!   appended since the last flush may be lost or survive as a whole.
-//! - Checkpoints, and voters that change: the simulation has them.
+//! - Time is not modeled. Any running timer can fire at any point, in any order. Real clocks allow less, so
+//!   within the bounds an invariant holds for every choice of timeouts. States that differ only in times,
+//!   request ids or the voters that elected a leader are merged, which greatly reduces their number.
+//! - Abandoned requests that their recipient will always ignore are dropped.
+//! - A node without a known leader normally picks a random server to query. Here the choice is derived from
+//!   the state.
+//! - By symmetry, the first node starts the first election. This omits runs in which a node without pre-vote
+//!   support starts it.
+//! - A step is atomic. Its disk writes complete before its messages are sent, as the state machine requires.
+//!   Unflushed appends are either all lost or all kept.
+//! - Snapshots and voter changes are not modeled. The simulation covers them.
 //!
 //! Source: KIP-595, KIP-996; Raft (election safety, log matching, leader completeness).
 
@@ -46,5 +47,5 @@ pub mod member;
 pub mod model;
 pub mod network;
 pub mod quorum;
-pub mod spent;
 pub mod steps;
+pub mod usage;

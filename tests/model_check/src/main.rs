@@ -1,10 +1,7 @@
-//! Explores a quorum within bounds; see `--help`.
+//! Command line for the model checker; see `--help`.
 
-#![expect(clippy::print_stdout, reason = "a command line tool answers there")]
-#![expect(
-    clippy::disallowed_methods,
-    reason = "how long it took is for the reader only"
-)]
+#![expect(clippy::print_stdout, reason = "a command-line tool prints its output")]
+#![expect(clippy::disallowed_methods, reason = "the elapsed time is only printed")]
 
 use std::process::ExitCode;
 use std::time::Instant;
@@ -13,12 +10,12 @@ use clap::Parser;
 use kraft_bridge_model_check::bounds::Bounds;
 use kraft_bridge_model_check::exploration::Exploration;
 
-/// Explores every behaviour of a small quorum within bounds. Exit code 0: no law is broken; 1: one is.
+/// Explore every behavior of a small quorum within bounds. Exits with 1 if an invariant is violated.
 #[derive(Debug, Parser)]
 struct Options {
     #[command(flatten)]
     bounds: Bounds,
-    /// Ends after so many steps from a state to another, whether all was seen or not.
+    /// Stop after this many state transitions, even if the search is incomplete.
     #[arg(long)]
     steps_max: Option<usize>,
 }
@@ -26,8 +23,8 @@ struct Options {
 fn main() -> ExitCode {
     let Options { bounds, steps_max } = Options::parse();
     println!("{bounds:?}");
-    let began = Instant::now();
-    let exploration = Exploration::of(bounds, steps_max);
-    println!("{exploration}\n{:.1} s", began.elapsed().as_secs_f64());
-    ExitCode::from(u8::from(!exploration.broken.is_empty()))
+    let started = Instant::now();
+    let exploration = Exploration::run(bounds, steps_max);
+    println!("{exploration}\n{:.1} s", started.elapsed().as_secs_f64());
+    ExitCode::from(u8::from(!exploration.violations.is_empty()))
 }

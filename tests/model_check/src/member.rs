@@ -1,4 +1,4 @@
-//! A node: the machine that serves, on a disk that the model makes up.
+//! A node: the production Raft state machine on a simulated disk.
 
 use std::time::Duration;
 
@@ -7,120 +7,120 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, Timestamp, Uuid};
 use kraft_bridge_raft::quorum::{
-    Answer, AppendId, CallId, Effect, Fault, Found, Input, Listener, NoAnswer, Raft, RaftConfig, ReplicaKey,
-    RequestId, RoleName, Timeouts, Timer, Voter, VoterHistory, VoterSet,
+    AppendId, CallId, Effect, FatalError, Input, Listener, Raft, RaftConfig, RaftResponse, RecoveredState,
+    ReplicaKey, RequestFailure, RequestId, RoleName, Timeouts, Timer, Voter, VoterHistory, VoterSet,
 };
 
-use crate::bounds::{Bounds, Flaw};
+use crate::bounds::{Bounds, InjectedBug};
 use crate::disk::Disk;
-use crate::network::{self, Content, Message, Name};
+use crate::network::{self, Content, Message, RequestSlot};
 
-/// The one moment at which everything happens.
+/// The fixed time at which every step runs.
 const NOW: Now = Now {
     elapsed: Duration::from_secs(1),
     wall: Timestamp(0),
 };
 
-/// The one listener of each node.
+/// The name of each node's only listener.
 const LISTENER: &str = "CONTROLLER";
 
-/// What can happen to a node.
+/// An event at a node.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub enum Event {
     /// A message arrives.
     Arrival(Message),
     /// A timer fires.
     Timer(Timer),
-    /// It waits no longer for the answer to a request.
-    GivesUp(Name, NoAnswer),
-    /// Its connection to the leader breaks.
+    /// The node stops waiting for a response.
+    RequestFailed(RequestSlot, RequestFailure),
+    /// The node's connection to the leader breaks.
     Disconnected,
-    /// Whoever asked waits no longer for the answer.
-    CallerGone(CallId),
-    /// A flush ends.
+    /// The client stops waiting for a response.
+    CallCancelled(CallId),
+    /// A flush completes.
     Flushed,
     /// A client appends a record.
     Append(u8),
-    /// It is told not to lead.
+    /// The node is asked to resign.
     Resign,
-    /// It crashes and starts again.
+    /// The node crashes and restarts.
     Crash {
-        /// Whether what it had not flushed is there.
+        /// Whether unflushed batches survive.
         survives: bool,
     },
 }
 
-/// What a node says to the world.
+/// An externally visible output of a node.
 #[derive(Debug)]
-pub enum Said {
-    /// It asks another node.
+pub enum NodeOutput {
+    /// The node sends a request.
     Send {
-        /// Names the answer.
+        /// The id that correlates the response.
         id: RequestId,
-        /// The other node.
+        /// Index of the destination node.
         to: usize,
-        /// What it asks.
+        /// The request.
         request: AnyRequest,
     },
-    /// It answers.
-    Answer {
-        /// Whom.
+    /// The node sends a response.
+    Respond {
+        /// The call that is completed.
         call: CallId,
-        /// What.
+        /// The response.
         response: AnyResponse,
     },
-    /// It knows all below to be committed.
+    /// The high watermark advanced to this offset.
     Committed(Offset),
-    /// It cannot go on.
-    Failed(Fault),
+    /// The node hit a fatal error.
+    Failed(FatalError),
 }
 
 /// A node.
 #[derive(Clone, Debug, Hash)]
 pub struct Member {
-    /// The machine.
+    /// The Raft state machine.
     pub raft: Raft,
-    /// Its files.
+    /// The node's disk.
     pub disk: Disk,
 }
 
 impl Member {
-    /// Starts a node on its files.
-    pub fn start(bounds: &Bounds, at: usize, disk: Disk) -> (Member, Vec<Said>) {
-        let config = config(bounds, at);
-        let found = Found {
+    /// Starts a node from its disk.
+    pub fn start(bounds: &Bounds, index: usize, disk: Disk) -> (Member, Vec<NodeOutput>) {
+        let config = config(bounds, index);
+        let recovered = RecoveredState {
             log: disk.outline(),
             high_watermark: Offset(0),
             voters: VoterHistory::new(config.voters.clone()),
             quorum_state: disk.quorum_state.clone(),
         };
-        let (raft, effects) = Raft::start(config, found, NOW);
+        let (raft, effects) = Raft::start(config, recovered, NOW);
         let mut member = Member { raft, disk };
-        let said = member.carry_out(bounds, effects);
-        (member, said)
+        let outputs = member.execute(bounds, effects);
+        (member, outputs)
     }
 
-    /// Lets something happen to it, and returns what it says.
-    pub fn meet(&mut self, bounds: &Bounds, event: &Event) -> Vec<Said> {
+    /// Handles an event and returns the node's outputs.
+    pub fn handle(&mut self, bounds: &Bounds, event: &Event) -> Vec<NodeOutput> {
         let epoch = self.raft.epoch();
         let input = match event {
             Event::Arrival(message) => input(message),
             Event::Timer(timer) => {
-                self.raft.make_due(*timer);
+                self.raft.expire_timer(*timer);
                 Input::Tick
             }
-            Event::GivesUp(name, why) => Input::Response {
+            Event::RequestFailed(name, reason) => Input::Response {
                 id: name.id(),
-                outcome: Err(*why),
+                outcome: Err(*reason),
             },
             Event::Disconnected => {
-                let leader = self.raft.leader().expect("followers have one");
-                let endpoint = endpoint(usize::try_from(leader.0).expect("nodes count from 0"));
+                let leader = self.raft.leader().expect("a follower has a leader");
+                let endpoint = endpoint(usize::try_from(leader.0).expect("node ids are not negative"));
                 Input::ConnectionLost { endpoint }
             }
-            Event::CallerGone(call) => Input::CallerGone { call: *call },
+            Event::CallCancelled(call) => Input::ClientDisconnected { call: *call },
             Event::Flushed => Input::Flushed {
-                durable_end: self.disk.finish_flush().expect("a flush goes on"),
+                durable_end: self.disk.finish_flush().expect("a flush is in progress"),
             },
             Event::Append(payload) => Input::Append {
                 id: AppendId(0),
@@ -129,95 +129,98 @@ impl Member {
             },
             Event::Resign => Input::Resign { epoch },
             Event::Crash { survives } => {
-                let at = usize::try_from(self.raft.replica().id.0).expect("nodes count from 0");
-                let (member, said) = Member::start(bounds, at, self.disk.after_crash(*survives));
+                let index = usize::try_from(self.raft.replica().id.0).expect("node ids are not negative");
+                let (member, outputs) = Member::start(bounds, index, self.disk.after_crash(*survives));
                 *self = member;
-                return said;
+                return outputs;
             }
         };
-        let mut said = self.step(bounds, input);
-        while self.may_ask_again(bounds) {
-            self.raft.make_due(Timer::Retry);
-            said.extend(self.step(bounds, Input::Tick));
+        let mut outputs = self.step(bounds, input);
+        while self.can_retry_now(bounds) {
+            self.raft.expire_timer(Timer::Retry);
+            outputs.extend(self.step(bounds, Input::Tick));
         }
-        said
+        outputs
     }
 
-    /// Whether it waits for nothing but the time to ask again somebody who failed to answer. It says the same whenever that
-    /// is, unless it looks for a leader: then it asks another one meanwhile.
-    fn may_ask_again(&self, bounds: &Bounds) -> bool {
-        let looks_up = self.raft.role() == RoleName::Unattached && bounds.lookups > 0;
-        !looks_up && self.raft.timers().contains(&Timer::Retry)
+    /// Returns true if a retry can fire immediately. Its timing matters only during leader discovery, when
+    /// the node queries another server in the meantime.
+    fn can_retry_now(&self, bounds: &Bounds) -> bool {
+        let is_discovering = self.raft.role() == RoleName::Unattached && bounds.lookups > 0;
+        !is_discovering && self.raft.timers().contains(&Timer::Retry)
     }
 
-    fn step(&mut self, bounds: &Bounds, input: Input) -> Vec<Said> {
+    fn step(&mut self, bounds: &Bounds, input: Input) -> Vec<NodeOutput> {
         let effects = self.raft.step(NOW, input);
-        self.carry_out(bounds, effects)
+        self.execute(bounds, effects)
     }
 
-    fn carry_out(&mut self, bounds: &Bounds, effects: Vec<Effect>) -> Vec<Said> {
-        let mut said = Vec::new();
+    fn execute(&mut self, bounds: &Bounds, effects: Vec<Effect>) -> Vec<NodeOutput> {
+        let mut outputs = Vec::new();
         for effect in effects {
-            self.carry_out_one(bounds, effect, &mut said);
+            self.execute_one(bounds, effect, &mut outputs);
         }
         if !bounds.slow_flushes
             && let Some(durable_end) = self.disk.finish_flush()
         {
-            said.extend(self.step(bounds, Input::Flushed { durable_end }));
+            outputs.extend(self.step(bounds, Input::Flushed { durable_end }));
         }
-        said
+        outputs
     }
 
-    fn carry_out_one(&mut self, bounds: &Bounds, effect: Effect, said: &mut Vec<Said>) {
+    fn execute_one(&mut self, bounds: &Bounds, effect: Effect, outputs: &mut Vec<NodeOutput>) {
         match effect {
             Effect::PersistQuorumState(mut state) => {
-                if bounds.flaw == Some(Flaw::ForgetsVotes) {
+                if bounds.flaw == Some(InjectedBug::ForgetsVotes) {
                     state.voted = None;
                 }
                 self.disk.quorum_state = Some(state);
             }
             Effect::Append(bytes) => self.disk.append(&bytes),
-            Effect::Flush if bounds.flaw == Some(Flaw::CountsUnflushed) => {
+            Effect::Flush if bounds.flaw == Some(InjectedBug::CountsUnflushed) => {
                 let durable_end = self.disk.end();
-                said.extend(self.step(bounds, Input::Flushed { durable_end }));
+                outputs.extend(self.step(bounds, Input::Flushed { durable_end }));
             }
             Effect::Flush => self.disk.flushing = Some(self.disk.end()),
             Effect::Truncate(end) => {
                 let end = self.disk.truncate(end);
-                said.extend(self.step(bounds, Input::Truncated { end }));
+                outputs.extend(self.step(bounds, Input::Truncated { end }));
             }
-            Effect::Send { id, to, request } => said.push(Said::Send {
+            Effect::Send { id, to, request } => outputs.push(NodeOutput::Send {
                 id,
-                to: index(&to),
+                to: node_index(&to),
                 request,
             }),
-            Effect::Answer { call, answer } => {
+            Effect::Respond {
+                call,
+                response: answer,
+            } => {
                 let response = self.complete(answer);
-                said.push(Said::Answer { call, response });
+                outputs.push(NodeOutput::Respond { call, response });
             }
-            Effect::HighWatermark(end) => said.push(Said::Committed(end)),
-            Effect::Fail(fault) => said.push(Said::Failed(fault)),
-            Effect::Forget(_) | Effect::LeaderChanged(_) | Effect::Appended { .. } => {}
-            Effect::BeginCheckpoint(_)
-            | Effect::WriteCheckpoint(_)
-            | Effect::InstallCheckpoint(_)
+            Effect::HighWatermark(end) => outputs.push(NodeOutput::Committed(end)),
+            Effect::Fail(fault) => outputs.push(NodeOutput::Failed(fault)),
+            Effect::Cancel(_) | Effect::LeaderChanged(_) | Effect::Appended { .. } => {}
+            Effect::BeginSnapshot(_)
+            | Effect::WriteSnapshot(_)
+            | Effect::InstallSnapshot(_)
             | Effect::KRaftVersionUpgraded { .. } => {
-                unreachable!("logs without checkpoints, and static voters")
+                unreachable!("the model has no snapshots or voter changes")
             }
         }
     }
 
-    fn complete(&self, answer: Answer) -> AnyResponse {
-        match answer {
-            Answer::Whole(response) => response,
-            Answer::Fetch(mut response, range) => {
+    fn complete(&self, pending: RaftResponse) -> AnyResponse {
+        match pending {
+            RaftResponse::Complete(response) => response,
+            RaftResponse::Fetch(mut response, range) => {
                 if let Some(range) = range {
                     let records = self.disk.read(range.from, range.end);
                     response.responses[0].partitions[0].records = Some(LogBytes(records.into()));
                 }
                 AnyResponse::Fetch(response)
             }
-            Answer::FetchSnapshot { .. } => unreachable!("logs without checkpoints"),
+            RaftResponse::FetchSnapshot { .. } => unreachable!("the model has no snapshots"),
         }
     }
 }
@@ -225,67 +228,67 @@ impl Member {
 fn input(message: &Message) -> Input {
     match message.content() {
         Content::Request(request) => Input::Request {
-            call: network::call(message.from(), message.id),
+            call: network::call_id(message.from(), message.id),
             listener: LISTENER.to_owned(),
             request: request.clone(),
         },
         Content::Response(outcome) => Input::Response {
-            id: message.id.expect("answers are to requests that wait").id(),
+            id: message.id.expect("a response always has a request id").id(),
             outcome: outcome.clone(),
         },
     }
 }
 
-/// Which node is reached there.
+/// Returns the index of the node at `endpoint`.
 ///
 /// # Panics
 ///
-/// When none is: nodes know no others.
-pub fn index(endpoint: &Endpoint) -> usize {
+/// Never panics for the model's own endpoints, which are the only ones that nodes know.
+pub fn node_index(endpoint: &Endpoint) -> usize {
     usize::from(endpoint.port)
 }
 
-/// Where a node is reached.
+/// Returns a node's endpoint.
 ///
 /// # Panics
 ///
-/// When there are more nodes than ports.
-pub fn endpoint(at: usize) -> Endpoint {
+/// Panics if the index does not fit in a port number.
+pub fn endpoint(index: usize) -> Endpoint {
     Endpoint {
         host: String::new(),
-        port: u16::try_from(at).expect("a few nodes"),
+        port: u16::try_from(index).expect("the model has few nodes"),
     }
 }
 
-/// Its id.
+/// Returns a node's id.
 ///
 /// # Panics
 ///
-/// When there are more nodes than ids.
-pub fn node_id(at: usize) -> NodeId {
-    NodeId(i32::try_from(at).expect("a few nodes"))
+/// Panics if the index does not fit in a node id.
+pub fn node_id(index: usize) -> NodeId {
+    NodeId(i32::try_from(index).expect("the model has few nodes"))
 }
 
-fn config(bounds: &Bounds, at: usize) -> RaftConfig {
-    let listeners = |at| {
+fn config(bounds: &Bounds, index: usize) -> RaftConfig {
+    let listeners = |index| {
         vec![Listener {
             name: LISTENER.to_owned(),
-            endpoint: endpoint(at),
+            endpoint: endpoint(index),
         }]
     };
-    let voter = |at| Voter {
+    let voter = |index| Voter {
         directory: Uuid::ZERO,
-        listeners: listeners(at),
+        listeners: listeners(index),
         kraft_versions: (0, 0),
     };
     RaftConfig {
         cluster_id: "c".to_owned(),
         replica: ReplicaKey {
-            id: node_id(at),
-            directory: Uuid([u8::try_from(at + 1).expect("a few nodes"); 16]),
+            id: node_id(index),
+            directory: Uuid([u8::try_from(index + 1).expect("the model has few nodes"); 16]),
         },
-        listeners: listeners(at),
-        voters: VoterSet::new((0..bounds.voters).map(|at| (node_id(at), voter(at)))),
+        listeners: listeners(index),
+        voters: VoterSet::new((0..bounds.voters).map(|index| (node_id(index), voter(index)))),
         bootstrap_servers: Vec::new(),
         timeouts: Timeouts::default(),
         fetch_bytes_max: 1 << 20,

@@ -1,157 +1,159 @@
-//! What can happen in a state, and what comes of it.
+//! The actions enabled in a state, and their effects.
 
 use kraft_bridge_protocol::Epoch;
-use kraft_bridge_raft::quorum::{NoAnswer, RoleName, Timer};
+use kraft_bridge_raft::quorum::{RequestFailure, RoleName, Timer};
 
 use crate::bounds::Bounds;
 use crate::member::{Event, Member};
-use crate::network::{Message, Name};
+use crate::network::{Message, RequestSlot};
 use crate::quorum::Quorum;
-use crate::steps::Steps;
+use crate::steps::StepCache;
 
-/// Something that can happen.
+/// A state transition.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
-    /// A message arrives, and does so again later if told.
+    /// A message is delivered.
     Deliver {
-        /// Which.
+        /// The message.
         message: Message,
-        /// Whether it stays on its way.
-        arrives_again: bool,
+        /// Whether a duplicate stays in flight.
+        duplicate: bool,
     },
-    /// Anything else happens to a node.
-    Happen {
-        /// Which.
-        at: usize,
-        /// What.
+    /// Any other event occurs at a node.
+    Local {
+        /// Index of the node.
+        index: usize,
+        /// The event.
         event: Event,
     },
 }
 
 impl Quorum {
-    /// The state after something has happened.
+    /// Returns the state that results from `action`.
     #[must_use]
-    pub fn after(&self, steps: &mut Steps, action: &Action) -> Quorum {
+    pub fn after(&self, steps: &mut StepCache, action: &Action) -> Quorum {
         let mut next = self.clone();
         match action {
-            Action::Deliver {
-                message,
-                arrives_again,
-            } => {
-                next.spent.duplicates += u8::from(*arrives_again);
-                next.deliver(steps, message, *arrives_again);
+            Action::Deliver { message, duplicate } => {
+                next.usage.duplicates += u8::from(*duplicate);
+                next.deliver(steps, message, *duplicate);
             }
-            Action::Happen { at, event } => {
-                next.spend(*at, event);
-                next.happen(steps, *at, event);
+            Action::Local { index, event } => {
+                next.record_usage(*index, event);
+                next.apply(steps, *index, event);
             }
         }
         next
     }
 
-    fn spend(&mut self, at: usize, event: &Event) {
+    fn record_usage(&mut self, index: usize, event: &Event) {
         let is_loss = match event {
-            Event::GivesUp(name, _) => self.is_under_way(at, *name),
+            Event::RequestFailed(slot, _) => self.is_in_flight(index, *slot),
             event => *event == Event::Disconnected,
         };
-        let spent = &mut self.spent;
-        spent.losses += u8::from(is_loss);
-        spent.duplicates += u8::from(*event == Event::Timer(Timer::Announce));
-        spent.records += u8::from(matches!(event, Event::Append(_)));
-        spent.resignations += u8::from(*event == Event::Resign);
-        spent.crashes += u8::from(matches!(event, Event::Crash { .. }));
+        let usage = &mut self.usage;
+        usage.losses += u8::from(is_loss);
+        usage.duplicates += u8::from(*event == Event::Timer(Timer::Announce));
+        usage.records += u8::from(matches!(event, Event::Append(_)));
+        usage.resignations += u8::from(*event == Event::Resign);
+        usage.crashes += u8::from(matches!(event, Event::Crash { .. }));
     }
 }
 
 impl Bounds {
-    /// Whether a node knows no pre-votes.
-    pub fn is_older(&self, at: usize) -> bool {
-        at + self.older >= self.voters
+    /// Returns true if the node does not support pre-vote.
+    pub fn is_older(&self, index: usize) -> bool {
+        index + self.older >= self.voters
     }
 
-    /// Whether a state is explored.
-    pub fn hold(&self, quorum: &Quorum) -> bool {
+    /// Returns true if the state is within the bounds.
+    pub fn contains(&self, quorum: &Quorum) -> bool {
         let is_within = |node: &Member| node.raft.epoch() <= Epoch(self.epochs);
-        quorum.spent.stands <= self.stands && quorum.nodes().all(is_within)
+        quorum.usage.elections <= self.stands && quorum.nodes().all(is_within)
     }
 
-    /// All that can happen in a state.
+    /// Returns all actions enabled in a state.
     pub fn actions(&self, quorum: &Quorum) -> Vec<Action> {
         let mut actions = Vec::new();
         for message in &quorum.network {
-            self.arrivals(quorum, message, &mut actions);
+            self.add_deliveries(quorum, message, &mut actions);
         }
-        for at in 0..self.voters {
+        for index in 0..self.voters {
             let mut events = Vec::new();
-            self.timers(quorum, at, &mut events);
-            self.silences(quorum, at, &mut events);
-            self.mishaps(quorum, at, &mut events);
-            self.work(quorum, at, &mut events);
-            actions.extend(events.into_iter().map(|event| Action::Happen { at, event }));
+            self.add_timers(quorum, index, &mut events);
+            self.add_request_failures(quorum, index, &mut events);
+            self.add_crashes(quorum, index, &mut events);
+            self.add_workload(quorum, index, &mut events);
+            actions.extend(events.into_iter().map(|event| Action::Local { index, event }));
         }
         actions
     }
 
-    fn arrivals(&self, quorum: &Quorum, message: &Message, actions: &mut Vec<Action>) {
-        let may_double = message.is_request() && quorum.spent.duplicates < self.duplicates;
-        for arrives_again in [false, true].into_iter().take(1 + usize::from(may_double)) {
+    fn add_deliveries(&self, quorum: &Quorum, message: &Message, actions: &mut Vec<Action>) {
+        let can_duplicate = message.is_request() && quorum.usage.duplicates < self.duplicates;
+        for duplicate in [false, true].into_iter().take(1 + usize::from(can_duplicate)) {
             actions.push(Action::Deliver {
                 message: message.clone(),
-                arrives_again,
+                duplicate,
             });
         }
     }
 
-    /// Nodes differ by nothing but their names, so it is the first one that stands first.
-    fn timers(&self, quorum: &Quorum, at: usize, events: &mut Vec<Event>) {
+    /// Adds the timers that can fire. By symmetry, only the first node starts the first election.
+    fn add_timers(&self, quorum: &Quorum, index: usize, events: &mut Vec<Event>) {
         let fires = |timer: &Timer| match timer {
-            Timer::Election => quorum.spent.stands > 0 || at == 0,
-            Timer::Announce => quorum.spent.duplicates < self.duplicates,
+            Timer::Election => quorum.usage.elections > 0 || index == 0,
+            Timer::Announce => quorum.usage.duplicates < self.duplicates,
             _ => true,
         };
-        let timers = quorum.node(at).raft.timers().into_iter().filter(fires);
+        let timers = quorum.node(index).raft.timers().into_iter().filter(fires);
         events.extend(timers.map(Event::Timer));
     }
 
-    fn silences(&self, quorum: &Quorum, at: usize, events: &mut Vec<Event>) {
-        let may_lose = quorum.spent.losses < self.losses;
-        if quorum.is_unheard(self, at) {
+    fn add_request_failures(&self, quorum: &Quorum, index: usize, events: &mut Vec<Event>) {
+        let can_lose = quorum.usage.losses < self.losses;
+        if quorum.is_discovery_exhausted(self, index) {
             return;
         }
-        for name in quorum.node(at).raft.waiting_requests().map(Name::of) {
-            if may_lose || !quorum.is_under_way(at, name) {
-                let why = [NoAnswer::TimedOut, NoAnswer::Disconnected];
-                events.extend(why.map(|why| Event::GivesUp(name, why)));
+        for slot in quorum
+            .node(index)
+            .raft
+            .in_flight_requests()
+            .map(RequestSlot::from_id)
+        {
+            if can_lose || !quorum.is_in_flight(index, slot) {
+                let reason = [RequestFailure::TimedOut, RequestFailure::Disconnected];
+                events.extend(reason.map(|reason| Event::RequestFailed(slot, reason)));
             }
         }
-        if may_lose && quorum.node(at).raft.role() == RoleName::Follower {
+        if can_lose && quorum.node(index).raft.role() == RoleName::Follower {
             events.push(Event::Disconnected);
         }
     }
 
-    fn mishaps(&self, quorum: &Quorum, at: usize, events: &mut Vec<Event>) {
-        if quorum.spent.crashes >= self.crashes {
+    fn add_crashes(&self, quorum: &Quorum, index: usize, events: &mut Vec<Event>) {
+        if quorum.usage.crashes >= self.crashes {
             return;
         }
-        let disk = &quorum.node(at).disk;
+        let disk = &quorum.node(index).disk;
         let is_unflushed = disk.synced < disk.end();
         for survives in [false, true].into_iter().take(1 + usize::from(is_unflushed)) {
             events.push(Event::Crash { survives });
         }
     }
 
-    fn work(&self, quorum: &Quorum, at: usize, events: &mut Vec<Event>) {
-        let node = quorum.node(at);
+    fn add_workload(&self, quorum: &Quorum, index: usize, events: &mut Vec<Event>) {
+        let node = quorum.node(index);
         if node.disk.flushing.is_some() {
             events.push(Event::Flushed);
         }
         if node.raft.role() != RoleName::Leader {
             return;
         }
-        if quorum.spent.records < self.records {
-            events.push(Event::Append(quorum.spent.records));
+        if quorum.usage.records < self.records {
+            events.push(Event::Append(quorum.usage.records));
         }
-        if quorum.spent.resignations < self.resignations {
+        if quorum.usage.resignations < self.resignations {
             events.push(Event::Resign);
         }
     }

@@ -1,26 +1,27 @@
-//! Messages on their way. None need ever arrive, so that no message has to be lost; whoever waits may give up.
+//! In-flight messages. Delivery is optional and requests can time out, so message loss needs no action of its
+//! own.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, QuorumEpochTopic, QuorumTopic};
-use kraft_bridge_raft::quorum::{CallId, NoAnswer, Raft, RequestId, RoleName};
+use kraft_bridge_raft::quorum::{CallId, Raft, RequestFailure, RequestId, RoleName};
 
 use crate::digest::digest;
 
-/// What a message says.
+/// The content of a message.
 #[derive(Debug)]
 pub enum Content {
-    /// One node asks.
+    /// A request.
     Request(AnyRequest),
-    /// The other answers, or cannot.
-    Response(Result<AnyResponse, NoAnswer>),
+    /// A response, or the reason why there is none.
+    Response(Result<AnyResponse, RequestFailure>),
 }
 
-/// The same with a number that tells it from others.
+/// The content with its digest.
 #[derive(Debug)]
-struct Letter {
+struct Payload {
     content: Content,
     digest: u64,
 }
@@ -30,147 +31,150 @@ struct Letter {
 pub struct Message {
     from: u8,
     to: u8,
-    /// The request that it is, or answers; `None` for a request that nobody waits for any more.
-    pub id: Option<Name>,
-    letter: Rc<Letter>,
+    /// The slot of the request that this is or responds to; `None` for an abandoned request.
+    pub id: Option<RequestSlot>,
+    payload: Rc<Payload>,
 }
 
-/// What a node calls a request: one of a few, see [`name`].
+/// A canonical request id from a small range; see [`request_slot`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Name(u8);
+pub struct RequestSlot(u8);
 
-/// The name of a request to a node: there is one fetch at most, and one request that is none.
-pub fn name(to: usize, is_fetch: bool) -> Name {
-    Name(2 * small(to) + u8::from(is_fetch))
+/// Returns the slot of a request. At most one fetch and one other request are in flight to each node.
+pub fn request_slot(to: usize, is_fetch: bool) -> RequestSlot {
+    RequestSlot(2 * to_u8(to) + u8::from(is_fetch))
 }
 
-impl Name {
-    /// As the machine has it.
+impl RequestSlot {
+    /// Returns the id that the state machine uses.
     pub fn id(self) -> RequestId {
         RequestId(self.0.into())
     }
 
-    /// The name of a request that has one already.
+    /// Converts a request id that is already canonical.
     ///
     /// # Panics
     ///
-    /// When it has none.
-    pub fn of(id: RequestId) -> Name {
-        Name(u8::try_from(id.0).expect("requests are named when they are sent"))
+    /// Panics if the id is not canonical.
+    pub fn from_id(id: RequestId) -> RequestSlot {
+        RequestSlot(u8::try_from(id.0).expect("request ids are canonicalized when sent"))
     }
 }
 
-fn small(node: usize) -> u8 {
-    u8::try_from(node).expect("a few nodes")
+fn to_u8(node: usize) -> u8 {
+    u8::try_from(node).expect("the model has few nodes")
 }
 
 impl Message {
-    /// A request.
+    /// Creates a request message.
     ///
     /// # Panics
     ///
-    /// When it cannot be written: nodes send nothing like it.
-    pub fn request(from: usize, to: usize, id: Option<Name>, request: AnyRequest) -> Message {
+    /// Panics if the request cannot be encoded, which nodes never cause.
+    pub fn request(from: usize, to: usize, id: Option<RequestSlot>, request: AnyRequest) -> Message {
         let newest = request.api().known.as_ref().map_or(0, |known| *known.end());
         let frame = request
             .frame(newest, 0, None)
-            .expect("what nodes send can be written");
+            .expect("nodes only send encodable requests");
         Message::new(from, to, id, Content::Request(request), &frame)
     }
 
-    /// An answer.
+    /// Creates a response message.
     ///
     /// # Panics
     ///
-    /// When it cannot be written: nodes send nothing like it.
-    pub fn response(from: usize, to: usize, id: Name, outcome: Result<AnyResponse, NoAnswer>) -> Message {
+    /// Panics if the response cannot be encoded, which nodes never cause.
+    pub fn response(
+        from: usize,
+        to: usize,
+        id: RequestSlot,
+        outcome: Result<AnyResponse, RequestFailure>,
+    ) -> Message {
         let frame = match &outcome {
             Ok(response) => response
                 .frame(newest_version(response), 0)
-                .expect("what nodes send can be written"),
+                .expect("nodes only send encodable responses"),
             Err(_) => Vec::new(),
         };
         Message::new(from, to, Some(id), Content::Response(outcome), &frame)
     }
 
-    fn new(from: usize, to: usize, id: Option<Name>, content: Content, frame: &[u8]) -> Message {
+    fn new(from: usize, to: usize, id: Option<RequestSlot>, content: Content, frame: &[u8]) -> Message {
         let is_request = matches!(content, Content::Request(_));
         let digest = digest(&(is_request, frame));
         Message {
-            from: small(from),
-            to: small(to),
+            from: to_u8(from),
+            to: to_u8(to),
             id,
-            letter: Rc::new(Letter { content, digest }),
+            payload: Rc::new(Payload { content, digest }),
         }
     }
 
-    /// Who sent it.
+    /// Returns the sender's index.
     pub fn from(&self) -> usize {
         self.from.into()
     }
 
-    /// Whom to.
+    /// Returns the recipient's index.
     pub fn to(&self) -> usize {
         self.to.into()
     }
 
-    /// What it says.
+    /// Returns the content.
     pub fn content(&self) -> &Content {
-        &self.letter.content
+        &self.payload.content
     }
 
-    /// Whether it is a request.
+    /// Returns true if this is a request.
     pub fn is_request(&self) -> bool {
-        matches!(self.letter.content, Content::Request(_))
+        matches!(self.payload.content, Content::Request(_))
     }
 
-    /// Whether it is a request, or the answer to one, of this node under this name.
-    pub fn is_about(&self, node: usize, id: Name) -> bool {
-        self.id == Some(id) && self.asker() == node
+    /// Returns true if this is the given node's request in the given slot, or the response to it.
+    pub fn belongs_to(&self, node: usize, id: RequestSlot) -> bool {
+        self.id == Some(id) && self.requester() == node
     }
 
-    /// The node whose request it is, or answers.
-    pub fn asker(&self) -> usize {
-        match self.letter.content {
+    /// Returns the index of the node that sent the request.
+    pub fn requester(&self) -> usize {
+        match self.payload.content {
             Content::Request(_) => self.from(),
             Content::Response(_) => self.to(),
         }
     }
 
-    /// Whether it is a request that nobody waits for and that the node it goes to, `raft`, will never do anything about:
-    /// what it says is over for good.
-    pub fn is_void(&self, raft: &Raft) -> bool {
+    /// Returns true if this is an abandoned request that its recipient, `raft`, will always ignore as stale.
+    pub fn is_obsolete(&self, raft: &Raft) -> bool {
         let Content::Request(request) = self.content() else {
             return false;
         };
         if self.id.is_some() {
             return false;
         }
-        let (epoch, own) = (raft.epoch(), raft.replica().id);
-        let (of, is_settled) = match request {
+        let (epoch, node_id) = (raft.epoch(), raft.replica().id);
+        let (request_epoch, is_settled) = match request {
             AnyRequest::Vote(vote) => {
-                let asked = &vote.topics[0].partitions[0];
-                // Whoever knows the leader of an epoch votes for nobody else in it.
+                let partition = &vote.topics[0].partitions[0];
+                // A node that knows the leader of an epoch grants no other vote in that epoch.
                 let has_decided = raft.voted().is_some() || raft.leader().is_some();
-                (asked.replica_epoch, asked.pre_vote || has_decided)
+                (partition.replica_epoch, partition.pre_vote || has_decided)
             }
             AnyRequest::Fetch(fetch) => {
-                let may_lead = matches!(raft.role(), RoleName::Candidate | RoleName::Leader);
-                (fetch.topics[0].partitions[0].current_leader_epoch, !may_lead)
+                let can_be_leader = matches!(raft.role(), RoleName::Candidate | RoleName::Leader);
+                (fetch.topics[0].partitions[0].current_leader_epoch, !can_be_leader)
             }
             AnyRequest::BeginQuorumEpoch(begin) => {
-                let follows = raft.role() == RoleName::Follower && raft.leader() != Some(own);
+                let follows = raft.role() == RoleName::Follower && raft.leader() != Some(node_id);
                 (begin.topics[0].partitions[0].leader_epoch, follows)
             }
             AnyRequest::EndQuorumEpoch(end) => (end.topics[0].partitions[0].leader_epoch, false),
             _ => return false,
         };
-        of < epoch || of == epoch && is_settled
+        request_epoch < epoch || request_epoch == epoch && is_settled
     }
 
-    /// Whether it tells `asker`, the node it goes to, nothing but that its request arrived. When such an answer comes makes
-    /// no difference to anything else that happens.
-    pub fn is_receipt(&self, asker: &Raft) -> bool {
+    /// Returns true if this response only acknowledges the request. Its delivery time affects nothing else.
+    pub fn is_plain_ack(&self, requester: &Raft) -> bool {
         let Content::Response(Ok(response)) = self.content() else {
             return false;
         };
@@ -179,19 +183,19 @@ impl Message {
             AnyResponse::EndQuorumEpoch(ended) => (ended.error_code, &ended.topics),
             _ => return false,
         };
-        let answer = QuorumEpochTopic::only_metadata_log(topics);
+        let partition = QuorumEpochTopic::only_metadata_log(topics);
         error == ErrorCode::None
-            && answer.is_some_and(|answer| {
-                answer.error_code == ErrorCode::None && answer.leader_epoch == asker.epoch()
+            && partition.is_some_and(|partition| {
+                partition.error_code == ErrorCode::None && partition.leader_epoch == requester.epoch()
             })
     }
 
-    fn key(&self) -> (u8, u8, Option<Name>, u64) {
-        (self.from, self.to, self.id, self.letter.digest)
+    fn key(&self) -> (u8, u8, Option<RequestSlot>, u64) {
+        (self.from, self.to, self.id, self.payload.digest)
     }
 }
 
-/// The newest version of an answer that is known here, by the request of the same name.
+/// Returns the highest supported version of a response's API.
 fn newest_version(response: &AnyResponse) -> i16 {
     use kraft_bridge_protocol::messages::Message as _;
     use kraft_bridge_protocol::rpc::{
@@ -202,24 +206,24 @@ fn newest_version(response: &AnyResponse) -> i16 {
         AnyResponse::Vote(_) => *VoteRequest::VERSIONS.end(),
         AnyResponse::BeginQuorumEpoch(_) => *BeginQuorumEpochRequest::VERSIONS.end(),
         AnyResponse::EndQuorumEpoch(_) => *EndQuorumEpochRequest::VERSIONS.end(),
-        other => unreachable!("nodes of the model do not answer {other:?}"),
+        other => unreachable!("nodes in the model never send {other:?}"),
     }
 }
 
-/// The call under which a node is asked: who asks, and under which name.
-pub fn call(asker: usize, id: Option<Name>) -> CallId {
-    let named = id.map(|id| u64::from(small(asker)) * NAMES + id.id().0);
-    CallId(named.unwrap_or(u64::MAX))
+/// Returns the call id that encodes a requester and its request slot.
+pub fn call_id(requester: usize, id: Option<RequestSlot>) -> CallId {
+    let encoded = id.map(|id| u64::from(to_u8(requester)) * SLOTS_MAX + id.id().0);
+    CallId(encoded.unwrap_or(u64::MAX))
 }
 
-/// Who asked, and under which name, if anybody waits for the answer.
-pub fn asker(call: CallId) -> Option<(usize, Name)> {
-    let asker = usize::try_from(call.0 / NAMES).expect("a few nodes");
-    (call.0 != u64::MAX).then(|| (asker, Name::of(RequestId(call.0 % NAMES))))
+/// Decodes a call id into requester and slot. Returns `None` for an abandoned request.
+pub fn decode_call_id(call: CallId) -> Option<(usize, RequestSlot)> {
+    let requester = usize::try_from(call.0 / SLOTS_MAX).expect("the model has few nodes");
+    (call.0 != u64::MAX).then(|| (requester, RequestSlot::from_id(RequestId(call.0 % SLOTS_MAX))))
 }
 
-/// More names than a node has requests under way.
-pub const NAMES: u64 = 1 << 8;
+/// An upper bound on the number of a node's in-flight requests.
+pub const SLOTS_MAX: u64 = 1 << 8;
 
 impl PartialEq for Message {
     fn eq(&self, other: &Message) -> bool {

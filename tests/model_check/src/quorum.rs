@@ -1,4 +1,4 @@
-//! The whole quorum: its nodes, what is on its way between them, and what became of it.
+//! The global state: the nodes, the in-flight messages and the history.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -9,109 +9,109 @@ use kraft_bridge_raft::quorum::RoleName;
 use crate::bounds::Bounds;
 use crate::digest::digest;
 use crate::disk::Disk;
-use crate::history::{Change, History};
+use crate::history::{History, NodeTransition};
 use crate::member::{Event, Member};
-use crate::network::{self, Content, Message, Name};
-use crate::spent::Spent;
-use crate::steps::{Node, Step, Steps};
+use crate::network::{self, Content, Message, RequestSlot};
+use crate::steps::{Node, Step, StepCache};
+use crate::usage::BoundsUsage;
 
 /// A state of the quorum.
 #[derive(Clone, Debug)]
 pub struct Quorum {
     nodes: Vec<Rc<Node>>,
     history: Rc<(History, u64)>,
-    /// What is on its way, in order, each once.
+    /// The in-flight messages, sorted and deduplicated.
     pub network: Vec<Message>,
-    /// What has happened of what is bounded.
-    pub spent: Spent,
+    /// How much of each bound has been used.
+    pub usage: BoundsUsage,
 }
 
 impl Quorum {
-    /// All nodes started on empty disks.
-    pub fn start(steps: &mut Steps) -> Quorum {
-        let started: Vec<Rc<Step>> = (0..steps.bounds.voters).map(|at| steps.start(at)).collect();
+    /// Starts all nodes on empty disks.
+    pub fn start(steps: &mut StepCache) -> Quorum {
+        let started: Vec<Rc<Step>> = (0..steps.bounds.voters).map(|index| steps.start(index)).collect();
         let history = History::default();
         let digest = digest(&history);
         let mut quorum = Quorum {
             nodes: started.iter().map(|step| Rc::clone(&step.node)).collect(),
             history: Rc::new((history, digest)),
             network: Vec::new(),
-            spent: Spent::default(),
+            usage: BoundsUsage::default(),
         };
-        for (at, step) in started.iter().enumerate() {
-            quorum.put(steps, at, step);
+        for (index, step) in started.iter().enumerate() {
+            quorum.commit_step(steps, index, step);
         }
         quorum
     }
 
-    /// A node.
-    pub fn node(&self, at: usize) -> &Member {
-        &self.nodes[at].member
+    /// Returns a node.
+    pub fn node(&self, index: usize) -> &Member {
+        &self.nodes[index].member
     }
 
-    /// All of them.
+    /// Iterates over all nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &Member> {
         self.nodes.iter().map(|node| &node.member)
     }
 
-    /// What was once so.
+    /// Returns the history.
     pub fn history(&self) -> &History {
         &self.history.0
     }
 
-    /// A number that tells it from others, whatever was spent on the way to it.
+    /// Returns the state's digest, which excludes the usage of the bounds.
     pub fn digest(&self) -> u64 {
         let nodes: Vec<u64> = self.nodes.iter().map(|node| node.digest).collect();
         digest(&(nodes, self.history.1, &self.network))
     }
 
-    /// Delivers a message, which stays on its way if it is to arrive twice.
-    pub fn deliver(&mut self, steps: &mut Steps, message: &Message, arrives_again: bool) {
-        if !arrives_again {
+    /// Delivers a message. A duplicated message stays in flight.
+    pub fn deliver(&mut self, steps: &mut StepCache, message: &Message, duplicate: bool) {
+        if !duplicate {
             self.network.retain(|other| other != message);
         }
-        self.happen(steps, message.to(), &Event::Arrival(message.clone()));
+        self.apply(steps, message.to(), &Event::Arrival(message.clone()));
     }
 
-    /// Something happens to a node.
-    pub fn happen(&mut self, steps: &mut Steps, at: usize, event: &Event) {
+    /// Applies an event to a node.
+    pub fn apply(&mut self, steps: &mut StepCache, index: usize, event: &Event) {
         let is_crash = matches!(event, Event::Crash { .. });
         if is_crash {
-            self.rename_requests(steps, at, &BTreeMap::new());
+            self.remap_requests(steps, index, &BTreeMap::new());
         }
-        let before = Rc::clone(&self.nodes[at]);
-        let step = steps.take(at, &before, event);
-        self.spent.stands += u8::from(!stands(&before.member) && stands(&step.node.member));
+        let before = Rc::clone(&self.nodes[index]);
+        let step = steps.step(index, &before, event);
+        self.usage.elections += u8::from(!is_electing(&before.member) && is_electing(&step.node.member));
         if !step.is_quiet {
-            self.note(at, &step, is_crash);
+            self.record_history(index, &step, is_crash);
         }
-        self.put(steps, at, &step);
+        self.commit_step(steps, index, &step);
     }
 
-    /// Whether a request of a node may still be answered.
-    pub fn is_under_way(&self, at: usize, id: Name) -> bool {
-        let call = network::call(at, Some(id));
-        self.network.iter().any(|message| message.is_about(at, id))
+    /// Returns true if a node's request can still get a response.
+    pub fn is_in_flight(&self, index: usize, id: RequestSlot) -> bool {
+        let call = network::call_id(index, Some(id));
+        self.network.iter().any(|message| message.belongs_to(index, id))
             || self.nodes.iter().any(|node| node.calls.contains(&call))
     }
 
-    /// Whether a node knows no leader to fetch from.
-    fn is_lost(&self, at: usize) -> bool {
-        self.node(at).raft.role() == RoleName::Unattached
+    /// Returns true if a node has no known leader to fetch from.
+    fn is_unattached(&self, index: usize) -> bool {
+        self.node(index).raft.role() == RoleName::Unattached
     }
 
-    /// Whether nobody hears a node that looks for a leader any more.
-    pub fn is_unheard(&self, bounds: &Bounds, at: usize) -> bool {
-        self.is_lost(at) && self.spent.lookups >= bounds.lookups
+    /// Returns true if a node has no known leader and the bound on discovery requests is used up.
+    pub fn is_discovery_exhausted(&self, bounds: &Bounds, index: usize) -> bool {
+        self.is_unattached(index) && self.usage.lookups >= bounds.lookups
     }
 
-    fn note(&mut self, at: usize, step: &Step, restarted: bool) {
+    fn record_history(&mut self, index: usize, step: &Step, restarted: bool) {
         let disks: Vec<&Disk> = self
             .nodes
             .iter()
             .enumerate()
             .map(|(other, node)| {
-                if other == at {
+                if other == index {
                     &step.node.member.disk
                 } else {
                     &node.member.disk
@@ -119,9 +119,9 @@ impl Quorum {
             })
             .collect();
         let mut history = self.history().clone();
-        history.note(&Change {
-            at,
-            before: &self.nodes[at].member,
+        history.record(&NodeTransition {
+            index,
+            before: &self.nodes[index].member,
             after: &step.node.member,
             restarted,
             committed: &step.committed,
@@ -132,40 +132,42 @@ impl Quorum {
         self.history = Rc::new((history, digest));
     }
 
-    /// Takes a node as it is after a step, and what it said.
-    fn put(&mut self, steps: &mut Steps, at: usize, step: &Step) {
-        self.nodes[at] = Rc::clone(&step.node);
-        self.rename_requests(steps, at, &step.names);
-        let mut receipts = Vec::new();
+    /// Installs a node's state after a step and sends its messages.
+    fn commit_step(&mut self, steps: &mut StepCache, index: usize, step: &Step) {
+        self.nodes[index] = Rc::clone(&step.node);
+        self.remap_requests(steps, index, &step.slots);
+        let mut acks = Vec::new();
         for message in &step.messages {
-            if self.is_waited_for(&steps.bounds, message) {
-                self.spent.lookups += u8::from(self.is_lookup(message));
-                match message.is_receipt(&self.node(message.to()).raft) {
-                    true => receipts.push(message),
+            if self.is_deliverable(&steps.bounds, message) {
+                self.usage.lookups += u8::from(self.is_lookup(message));
+                match message.is_plain_ack(&self.node(message.to()).raft) {
+                    true => acks.push(message),
                     false => self.network.push(message.clone()),
                 }
             }
         }
-        // Nobody waits for a fetch that came after it was given up.
-        if self.nodes[at].calls.contains(&network::call(at, None)) {
-            self.forget_call(steps, at, at, None);
+        // No node waits for a fetch that arrives after it was abandoned.
+        if self.nodes[index].calls.contains(&network::call_id(index, None)) {
+            self.cancel_call(steps, index, index, None);
         }
         let nodes = &self.nodes;
         self.network
-            .retain(|message| !message.is_void(&nodes[message.to()].member.raft));
+            .retain(|message| !message.is_obsolete(&nodes[message.to()].member.raft));
         self.network.sort_unstable();
         self.network.dedup();
-        for receipt in receipts {
-            self.deliver(steps, receipt, false);
+        for ack in acks {
+            self.deliver(steps, ack, false);
         }
     }
 
-    /// Whether a message is of any use: answers are to those who wait, and lookups to be heard.
-    fn is_waited_for(&self, bounds: &Bounds, message: &Message) -> bool {
+    /// Returns false for responses that no node awaits, and for discovery requests beyond the bound.
+    fn is_deliverable(&self, bounds: &Bounds, message: &Message) -> bool {
         match (message.content(), message.id) {
-            (Content::Request(_), _) => !(self.is_lookup(message) && self.is_unheard(bounds, message.from())),
+            (Content::Request(_), _) => {
+                !(self.is_lookup(message) && self.is_discovery_exhausted(bounds, message.from()))
+            }
             (Content::Response(_), Some(id)) => {
-                let mut waiting = self.node(message.to()).raft.waiting_requests();
+                let mut waiting = self.node(message.to()).raft.in_flight_requests();
                 waiting.any(|waiting| waiting == id.id())
             }
             (Content::Response(_), None) => false,
@@ -173,36 +175,52 @@ impl Quorum {
     }
 
     fn is_lookup(&self, message: &Message) -> bool {
-        matches!(message.content(), Content::Request(AnyRequest::Fetch(_))) && self.is_lost(message.from())
+        matches!(message.content(), Content::Request(AnyRequest::Fetch(_)))
+            && self.is_unattached(message.from())
     }
 
-    /// Names the requests of a node anew; those without a new name are not waited for any more.
-    fn rename_requests(&mut self, steps: &mut Steps, at: usize, names: &BTreeMap<Name, Name>) {
+    /// Remaps a node's request slots. Requests without a new slot are abandoned.
+    fn remap_requests(
+        &mut self,
+        steps: &mut StepCache,
+        index: usize,
+        slots: &BTreeMap<RequestSlot, RequestSlot>,
+    ) {
         self.network.retain_mut(|message| {
-            if message.asker() != at {
+            if message.requester() != index {
                 return true;
             }
-            message.id = message.id.and_then(|id| names.get(&id).copied());
+            message.id = message.id.and_then(|id| slots.get(&id).copied());
             message.id.is_some() || message.is_request()
         });
         for other in 0..self.nodes.len() {
             let node = Rc::clone(&self.nodes[other]);
-            for (asker, id) in node.calls.iter().filter_map(|call| network::asker(*call)) {
-                if asker == at && !names.contains_key(&id) {
-                    self.forget_call(steps, other, at, Some(id));
+            for (requester, id) in node
+                .calls
+                .iter()
+                .filter_map(|call| network::decode_call_id(*call))
+            {
+                if requester == index && !slots.contains_key(&id) {
+                    self.cancel_call(steps, other, index, Some(id));
                 }
             }
         }
     }
 
-    /// A fetch that waits at a node will not be answered.
-    fn forget_call(&mut self, steps: &mut Steps, at: usize, asker: usize, id: Option<Name>) {
-        let event = Event::CallerGone(network::call(asker, id));
-        let step = steps.take(at, &Rc::clone(&self.nodes[at]), &event);
-        self.put(steps, at, &step);
+    /// Cancels a fetch that is pending at a node.
+    fn cancel_call(
+        &mut self,
+        steps: &mut StepCache,
+        index: usize,
+        requester: usize,
+        id: Option<RequestSlot>,
+    ) {
+        let event = Event::CallCancelled(network::call_id(requester, id));
+        let step = steps.step(index, &Rc::clone(&self.nodes[index]), &event);
+        self.commit_step(steps, index, &step);
     }
 }
 
-fn stands(member: &Member) -> bool {
+fn is_electing(member: &Member) -> bool {
     matches!(member.raft.role(), RoleName::Prospective | RoleName::Candidate)
 }

@@ -1,113 +1,115 @@
-//! The steps of single nodes. Each is taken once: in very many states a node is the same, and so is what happens to it.
+//! Memoized node steps. The same node state and event occur in many quorum states.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::rpc::AnyRequest;
-use kraft_bridge_raft::quorum::{CallId, NoAnswer, RequestId, RoleName};
+use kraft_bridge_raft::quorum::{CallId, RequestFailure, RequestId, RoleName};
 
 use crate::bounds::Bounds;
 use crate::digest::{Table, digest};
 use crate::disk::Disk;
-use crate::member::{self, Event, Member, Said};
-use crate::network::{self, Message, Name};
+use crate::member::{self, Event, Member, NodeOutput};
+use crate::network::{self, Message, RequestSlot};
 
-/// A node as many states have it.
+/// An interned node state, shared between quorum states.
 #[derive(Debug)]
 pub struct Node {
     /// The node.
     pub member: Member,
-    /// A number that tells it from others.
+    /// The digest of the node.
     pub digest: u64,
-    /// The calls that wait for an answer of it.
+    /// The calls that await a response from this node.
     pub calls: Vec<CallId>,
 }
 
-/// What becomes of a step.
+/// The result of a step.
 #[derive(Debug)]
 pub struct Step {
-    /// The node after it.
+    /// The node after the step.
     pub node: Rc<Node>,
-    /// What its requests under way were called, with their names from now on.
-    pub names: BTreeMap<Name, Name>,
-    /// What it sends.
+    /// Maps the old slots of the node's in-flight requests to their new slots.
+    pub slots: BTreeMap<RequestSlot, RequestSlot>,
+    /// The messages that the node sends.
     pub messages: Vec<Message>,
-    /// Up to where it called its log committed, one after the other.
+    /// The high watermarks that the node reported, in order.
     pub committed: Vec<Offset>,
-    /// Whether it found itself unable to go on.
+    /// Whether the node hit a fatal error.
     pub has_failed: bool,
-    /// Whether nothing changed that any law is about.
+    /// True if the step changed nothing that an invariant depends on.
     pub is_quiet: bool,
 }
 
-/// All steps that were taken.
+/// The cache of all computed steps.
 #[derive(Debug)]
-pub struct Steps {
-    /// How far is explored.
+pub struct StepCache {
+    /// The bounds of the search.
     pub bounds: Bounds,
-    taken: Table<(u64, u64), Rc<Step>>,
+    cache: Table<(u64, u64), Rc<Step>>,
     nodes: Table<u64, Rc<Node>>,
 }
 
-impl Steps {
-    /// None yet.
-    pub fn new(bounds: Bounds) -> Steps {
-        Steps {
+impl StepCache {
+    /// Creates an empty cache.
+    pub fn new(bounds: Bounds) -> StepCache {
+        StepCache {
             bounds,
-            taken: Table::default(),
+            cache: Table::default(),
             nodes: Table::default(),
         }
     }
 
-    /// A node starts on an empty disk.
-    pub fn start(&mut self, at: usize) -> Rc<Step> {
-        let (member, said) = Member::start(&self.bounds, at, Disk::default());
-        Rc::new(self.finish(at, member, said, false))
+    /// Starts a node on an empty disk.
+    pub fn start(&mut self, index: usize) -> Rc<Step> {
+        let (member, outputs) = Member::start(&self.bounds, index, Disk::default());
+        Rc::new(self.finish(index, member, outputs, false))
     }
 
-    /// Something happens to a node.
-    pub fn take(&mut self, at: usize, node: &Node, event: &Event) -> Rc<Step> {
+    /// Applies an event to a node, using the cached result if there is one.
+    pub fn step(&mut self, index: usize, node: &Node, event: &Event) -> Rc<Step> {
         let key = (node.digest, digest(event));
-        if let Some(step) = self.taken.get(&key) {
+        if let Some(step) = self.cache.get(&key) {
             return Rc::clone(step);
         }
         let mut member = node.member.clone();
-        let said = member.meet(&self.bounds, event);
-        let is_quiet = !matches!(event, Event::Crash { .. }) && is_same_to_laws(&node.member, &member);
-        let step = Rc::new(self.finish(at, member, said, is_quiet));
-        self.taken.insert(key, Rc::clone(&step));
+        let outputs = member.handle(&self.bounds, event);
+        let is_quiet = !matches!(event, Event::Crash { .. }) && is_same_for_invariants(&node.member, &member);
+        let step = Rc::new(self.finish(index, member, outputs, is_quiet));
+        self.cache.insert(key, Rc::clone(&step));
         step
     }
 
-    fn finish(&mut self, at: usize, mut member: Member, said: Vec<Said>, is_quiet: bool) -> Step {
-        let named = |to: &_, is_fetch| network::name(member::index(to), is_fetch).id();
-        let names = member.raft.forget_time(named);
-        member.raft.draw_from(0);
+    fn finish(&mut self, index: usize, mut member: Member, outputs: Vec<NodeOutput>, is_quiet: bool) -> Step {
+        let slot_id = |to: &_, is_fetch| network::request_slot(member::node_index(to), is_fetch).id();
+        let slots = member.raft.normalize_time(slot_id);
+        member.raft.reseed(0);
         if self.bounds.older == 0 {
-            member.raft.forget_older_peers();
+            member.raft.assume_pre_vote_support();
         }
         let mut step = Step {
-            node: self.known(member),
-            names: BTreeMap::new(),
+            node: self.intern(member),
+            slots: BTreeMap::new(),
             messages: Vec::new(),
             committed: Vec::new(),
             has_failed: false,
             is_quiet,
         };
-        for one in said {
-            self.note(at, one, &names, &mut step);
+        for output in outputs {
+            self.record_output(index, output, &slots, &mut step);
         }
         step.is_quiet &= step.committed.is_empty() && !step.has_failed;
-        let old = names.into_iter().filter(|(id, _)| id.0 < network::NAMES);
-        step.names = old.map(|(id, name)| (Name::of(id), Name::of(name))).collect();
+        let old = slots.into_iter().filter(|(id, _)| id.0 < network::SLOTS_MAX);
+        step.slots = old
+            .map(|(id, slot)| (RequestSlot::from_id(id), RequestSlot::from_id(slot)))
+            .collect();
         step
     }
 
-    fn known(&mut self, member: Member) -> Rc<Node> {
+    fn intern(&mut self, member: Member) -> Rc<Node> {
         let digest = digest(&member);
         let node = self.nodes.entry(digest).or_insert_with(|| {
-            let calls = member.raft.waiting_calls();
+            let calls = member.raft.pending_calls();
             Rc::new(Node {
                 member,
                 digest,
@@ -117,41 +119,50 @@ impl Steps {
         Rc::clone(node)
     }
 
-    fn note(&self, at: usize, said: Said, names: &BTreeMap<RequestId, RequestId>, step: &mut Step) {
-        match said {
-            Said::Send { id, to, request } => {
-                let id = names.get(&id).copied().map(Name::of);
-                let knows_no_better = is_pre_vote(&request) && self.bounds.is_older(to);
-                step.messages.extend(match (knows_no_better, id) {
-                    (false, id) => Some(Message::request(at, to, id, request)),
-                    (true, Some(id)) => Some(Message::response(to, at, id, Err(NoAnswer::Unsupported))),
+    fn record_output(
+        &self,
+        index: usize,
+        output: NodeOutput,
+        slots: &BTreeMap<RequestId, RequestId>,
+        step: &mut Step,
+    ) {
+        match output {
+            NodeOutput::Send { id, to, request } => {
+                let id = slots.get(&id).copied().map(RequestSlot::from_id);
+                let is_unsupported = is_pre_vote(&request) && self.bounds.is_older(to);
+                step.messages.extend(match (is_unsupported, id) {
+                    (false, id) => Some(Message::request(index, to, id, request)),
+                    (true, Some(id)) => {
+                        Some(Message::response(to, index, id, Err(RequestFailure::Unsupported)))
+                    }
                     (true, None) => None,
                 });
             }
-            Said::Answer { call, response } => {
-                let asker = network::asker(call);
-                let answer = asker.map(|(asker, id)| Message::response(at, asker, id, Ok(response)));
-                step.messages.extend(answer);
+            NodeOutput::Respond { call, response } => {
+                let requester = network::decode_call_id(call);
+                let message =
+                    requester.map(|(requester, id)| Message::response(index, requester, id, Ok(response)));
+                step.messages.extend(message);
             }
-            Said::Committed(end) => step.committed.push(end),
-            Said::Failed(_) => step.has_failed = true,
+            NodeOutput::Committed(end) => step.committed.push(end),
+            NodeOutput::Failed(_) => step.has_failed = true,
         }
     }
 }
 
-fn is_same_to_laws(before: &Member, after: &Member) -> bool {
-    let seen = |member: &Member| {
+fn is_same_for_invariants(before: &Member, after: &Member) -> bool {
+    let observable = |member: &Member| {
         let raft = &member.raft;
-        let leads = raft.role() == RoleName::Leader;
+        let is_leader = raft.role() == RoleName::Leader;
         (
             raft.epoch(),
             raft.voted(),
             raft.leader(),
-            leads,
+            is_leader,
             raft.high_watermark(),
         )
     };
-    seen(before) == seen(after)
+    observable(before) == observable(after)
         && (before.disk.synced, &before.disk.log) == (after.disk.synced, &after.disk.log)
 }
 

@@ -1,37 +1,37 @@
-//! What a small quorum can do is explored to its end; and nodes with faults are found out.
+//! Exhaustively checks small quorums, and verifies that injected bugs are detected.
 
-#![expect(clippy::print_stdout, reason = "how many states there are is for the reader")]
+#![expect(clippy::print_stdout, reason = "prints the number of states for information")]
 
-use kraft_bridge_model_check::bounds::{Bounds, Flaw};
+use kraft_bridge_model_check::bounds::{Bounds, InjectedBug};
 use kraft_bridge_model_check::exploration::Exploration;
-use kraft_bridge_model_check::history::Law;
+use kraft_bridge_model_check::history::Invariant;
 
-/// Explores and holds the outcome to: no law broken, all seen, and no fewer states than there were once.
+/// Runs a search and asserts that it is complete, finds no violation and visits at least `states_min` states.
 fn explore(bounds: Bounds, states_min: usize) -> Exploration {
-    let described = format!("{bounds:?}");
-    let exploration = Exploration::of(bounds, None);
-    println!("{described}\n{exploration}");
+    let description = format!("{bounds:?}");
+    let exploration = Exploration::run(bounds, None);
+    println!("{description}\n{exploration}");
     assert!(
-        exploration.broken.is_empty() && exploration.is_complete,
+        exploration.violations.is_empty() && exploration.is_complete,
         "{exploration}"
     );
     assert!(exploration.states >= states_min, "{exploration}");
     exploration
 }
 
-/// Holds that nodes with a fault break this law.
-fn assert_found(law: Law, bounds: Bounds) {
-    let exploration = Exploration::until_broken(law, bounds, 2_000_000);
-    assert!(exploration.broken.contains_key(&law), "{exploration}");
+/// Asserts that the injected bug violates the given invariant.
+fn assert_found(invariant: Invariant, bounds: Bounds) {
+    let exploration = Exploration::until_violated(invariant, bounds, 2_000_000);
+    assert!(exploration.violations.contains_key(&invariant), "{exploration}");
     println!(
-        "{} states until broken: {:?}",
+        "{} states until violation: {:?}",
         exploration.states,
-        exploration.broken.keys()
+        exploration.violations.keys()
     );
 }
 
 #[test]
-fn two_voters_keep_the_laws_whenever_one_of_them_crashes() {
+fn two_voters_are_safe_with_a_crash() {
     let bounds = Bounds {
         voters: 2,
         stands: 2,
@@ -44,7 +44,7 @@ fn two_voters_keep_the_laws_whenever_one_of_them_crashes() {
 }
 
 #[test]
-fn two_voters_keep_the_laws_where_one_knows_no_pre_votes_and_requests_are_given_up() {
+fn two_voters_are_safe_with_loss_and_no_pre_vote() {
     let bounds = Bounds {
         voters: 2,
         stands: 2,
@@ -57,7 +57,7 @@ fn two_voters_keep_the_laws_where_one_knows_no_pre_votes_and_requests_are_given_
 }
 
 #[test]
-fn two_voters_keep_the_laws_where_requests_come_twice_and_leaders_resign() {
+fn two_voters_are_safe_with_duplicates_and_resignation() {
     let bounds = Bounds {
         voters: 2,
         stands: 2,
@@ -70,7 +70,7 @@ fn two_voters_keep_the_laws_where_requests_come_twice_and_leaders_resign() {
 }
 
 #[test]
-fn three_voters_elect_one_and_commit_a_record_in_whatever_order_messages_come() {
+fn three_voters_elect_and_commit_in_any_message_order() {
     let bounds = Bounds {
         epochs: 1,
         stands: 1,
@@ -81,7 +81,7 @@ fn three_voters_elect_one_and_commit_a_record_in_whatever_order_messages_come() 
 }
 
 #[test]
-fn three_voters_elect_one_though_a_message_is_lost_another_comes_twice_and_one_of_them_crashes() {
+fn three_voters_elect_despite_loss_duplicate_and_crash() {
     let bounds = Bounds {
         epochs: 1,
         stands: 1,
@@ -96,26 +96,26 @@ fn three_voters_elect_one_though_a_message_is_lost_another_comes_twice_and_one_o
 }
 
 #[test]
-fn a_node_that_forgets_its_vote_makes_two_leaders_of_one_epoch() {
+fn unpersisted_vote_violates_election_safety() {
     let bounds = Bounds {
         epochs: 1,
         stands: 2,
         records: 0,
         crashes: 1,
-        flaw: Some(Flaw::ForgetsVotes),
+        flaw: Some(InjectedBug::ForgetsVotes),
         ..Bounds::default()
     };
-    assert_found(Law::OneLeader, bounds);
+    assert_found(Invariant::ElectionSafety, bounds);
 }
 
 #[test]
-fn nodes_that_count_what_they_have_not_flushed_lose_what_was_committed() {
+fn counting_unflushed_records_loses_committed_data() {
     let bounds = Bounds {
         voters: 2,
         stands: 2,
         crashes: 2,
-        flaw: Some(Flaw::CountsUnflushed),
+        flaw: Some(InjectedBug::CountsUnflushed),
         ..Bounds::default()
     };
-    assert_found(Law::CommittedStays, bounds);
+    assert_found(Invariant::LeaderCompleteness, bounds);
 }

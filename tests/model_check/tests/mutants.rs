@@ -1,23 +1,23 @@
-//! Faults of the machine that the exploration must find, however few of the states it looks at.
+//! Raft mutants that the model checker must detect, despite its state space reductions.
 
 #![cfg(feature = "mutants")]
 
 use kraft_bridge_model_check::bounds::Bounds;
 use kraft_bridge_model_check::exploration::Exploration;
-use kraft_bridge_model_check::history::Law;
+use kraft_bridge_model_check::history::Invariant;
 use kraft_bridge_raft::mutants::{Mutant, activate};
 
-/// Whether nodes with a fault break this law.
-fn is_found(mutant: Mutant, law: Law, bounds: &Bounds) -> bool {
+/// Returns true if the mutant violates the given invariant.
+fn is_found(mutant: Mutant, invariant: Invariant, bounds: &Bounds) -> bool {
     activate(Some(mutant));
-    let exploration = Exploration::until_broken(law, bounds.clone(), 4_000_000);
+    let exploration = Exploration::until_violated(invariant, bounds.clone(), 4_000_000);
     activate(None);
-    exploration.broken.contains_key(&law)
+    exploration.violations.contains_key(&invariant)
 }
 
 #[test]
-fn faults_of_voters_break_the_law_that_they_are_against() {
-    let two_that_crash = Bounds {
+fn each_mutant_violates_its_invariant() {
+    let two_with_crash = Bounds {
         voters: 2,
         stands: 2,
         crashes: 1,
@@ -28,24 +28,28 @@ fn faults_of_voters_break_the_law_that_they_are_against() {
         stands: 2,
         ..Bounds::default()
     };
-    for (mutant, law, bounds) in [
-        (Mutant::VotesTwice, Law::VotesStay, &three),
-        (Mutant::VotesForShorterLogs, Law::CommittedStays, &three),
-        (Mutant::CommitsByMinority, Law::CommittedIsDurable, &three),
-        (Mutant::HidesDivergence, Law::CommittedIsDurable, &three),
-        (Mutant::TakesStaleAnswers, Law::OneLeader, &three),
+    for (mutant, invariant, bounds) in [
+        (Mutant::VotesTwice, Invariant::MonotonicVotes, &three),
+        (Mutant::VotesForShorterLogs, Invariant::LeaderCompleteness, &three),
+        (Mutant::CommitsByMinority, Invariant::CommittedIsDurable, &three),
+        (Mutant::HidesDivergence, Invariant::CommittedIsDurable, &three),
+        (Mutant::TakesStaleAnswers, Invariant::ElectionSafety, &three),
         (
             Mutant::LeaderCountsUndurable,
-            Law::CommittedIsDurable,
-            &two_that_crash,
+            Invariant::CommittedIsDurable,
+            &two_with_crash,
         ),
         (
             Mutant::FetchesBeforeFlush,
-            Law::CommittedIsDurable,
-            &two_that_crash,
+            Invariant::CommittedIsDurable,
+            &two_with_crash,
         ),
-        (Mutant::LeadsOldEpochOn, Law::OneLeader, &two_that_crash),
+        (
+            Mutant::LeadsOldEpochOn,
+            Invariant::ElectionSafety,
+            &two_with_crash,
+        ),
     ] {
-        assert!(is_found(mutant, law, bounds), "{mutant}");
+        assert!(is_found(mutant, invariant, bounds), "{mutant}");
     }
 }

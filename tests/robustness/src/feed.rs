@@ -1,4 +1,4 @@
-//! The entry points: bytes in, an answer or an error that names the place out; anything else panics.
+//! Entry points of the parsers. Each succeeds or returns an error with a location; anything else panics.
 
 mod rpc;
 
@@ -15,70 +15,70 @@ use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
-pub(crate) use rpc::answer_header_bytes;
+pub(crate) use rpc::response_header_bytes;
 pub use rpc::{answer, request};
 
 use crate::paths::PATHS;
 
-/// Opens the sealed captures among the seeds.
+/// Passphrase of the encrypted seed captures.
 pub const PASSPHRASE: &str = "open sesame";
 
-/// Longer records are decoded alone: encoding takes memory of its own.
+/// Longer records are not re-encoded, because encoding needs additional memory.
 const ENCODED_BYTES_MAX: usize = 4 * 1024;
 
-/// What every entry point returns: the text of the error.
+/// Result of every entry point. The error is its message.
 type Outcome = Result<(), String>;
 
-/// A capture file.
+/// Reads a capture file.
 ///
 /// # Errors
 ///
-/// The reader's, as for all the others here.
+/// Returns the parser's error message, like every entry point in this module.
 pub fn capture(bytes: &[u8]) -> Outcome {
-    in_file(bytes, |path| {
-        let mut capture = CaptureFile::open(path, None).map_err(|error| of_capture(path, &error))?;
+    with_temp_file(bytes, |path| {
+        let mut capture = CaptureFile::open(path, None).map_err(|error| check_capture_error(path, &error))?;
         let read = capture.read(&mut Discard);
-        read.map_err(|error| of_capture(path, &error))?;
+        read.map_err(|error| check_capture_error(path, &error))?;
         Ok(())
     })
 }
 
-/// A capture file, with the passphrase of the sealed seeds.
+/// Reads a capture file with the passphrase of the encrypted seeds.
 pub fn sealed_capture(bytes: &[u8]) -> Outcome {
-    in_file(bytes, |path| {
+    with_temp_file(bytes, |path| {
         let opened = CaptureFile::open(path, Some(PASSPHRASE));
         let read = opened.and_then(|mut capture| capture.read(&mut Discard));
-        read.map_err(|error| of_capture(path, &error))?;
+        read.map_err(|error| check_capture_error(path, &error))?;
         Ok(())
     })
 }
 
-/// A ZooKeeper snapshot.
+/// Reads a ZooKeeper snapshot.
 pub fn snapshot(bytes: &[u8]) -> Outcome {
-    in_file(bytes, |path| {
+    with_temp_file(bytes, |path| {
         let read = || {
             let mut reader = SnapshotReader::open(path)?;
             let mut znode = StoredZnode::default();
             while reader.next_into(&mut znode)? {}
             Ok(())
         };
-        read().map_err(|error| of_capture(path, &error))
+        read().map_err(|error| check_capture_error(path, &error))
     })
 }
 
-/// A file of ZooKeeper's transaction log.
+/// Reads a ZooKeeper transaction log file.
 pub fn txn_log(bytes: &[u8]) -> Outcome {
-    in_file(bytes, |path| {
+    with_temp_file(bytes, |path| {
         let read = || {
             let mut reader = TxnLogReader::open(path, u64::MAX)?;
             while reader.next_txn()?.is_some() {}
             Ok(())
         };
-        read().map_err(|error| of_capture(path, &error))
+        read().map_err(|error| check_capture_error(path, &error))
     })
 }
 
-/// A ZooKeeper data directory with whatever files; what is read goes into the model.
+/// Reads a ZooKeeper data directory with arbitrary files and decodes it into the legacy model.
 pub fn data_dir(bytes: &[u8]) -> Outcome {
     let dir = tempfile::tempdir().unwrap();
     for (name, content) in files(bytes) {
@@ -87,13 +87,13 @@ pub fn data_dir(bytes: &[u8]) -> Outcome {
     let mut decoder = Decoder::new();
     let opened = DataDir::open(dir.path(), None, None);
     let read = opened.and_then(|mut capture| capture.read(&mut decoder));
-    let outcome = read.map_err(|error| of_capture(dir.path(), &error));
+    let outcome = read.map_err(|error| check_capture_error(dir.path(), &error));
     let (_cluster, findings) = decoder.finish();
     assert!(findings.iter().all(|finding| finding.path.starts_with('/')));
     outcome.map(drop)
 }
 
-/// The files in bytes: each a byte that selects its name, three bytes of length, and the content.
+/// Unpacks files from bytes. Each has one byte that selects its name, a 3-byte length, and the content.
 pub fn files(bytes: &[u8]) -> Vec<(&'static str, &[u8])> {
     let mut files = Vec::new();
     let mut rest = bytes;
@@ -106,7 +106,7 @@ pub fn files(bytes: &[u8]) -> Vec<(&'static str, &[u8])> {
     files
 }
 
-/// Names of the files in a data directory, as real ones have them; some name no file of ZooKeeper's.
+/// File names for a data directory. Some are realistic, and some are not valid ZooKeeper file names.
 pub const FILES: [&str; 12] = [
     "snapshot.0",
     "snapshot.1b",
@@ -122,9 +122,9 @@ pub const FILES: [&str; 12] = [
     "acceptedEpoch",
 ];
 
-/// A znode, delivered twice and then gone.
+/// Decodes a znode that is delivered twice, and one that is delivered and then deleted.
 ///
-/// The first byte selects the path; 255 says that it stands in the bytes, up to a zero.
+/// The first byte selects the path. 255 means that a NUL-terminated path follows.
 pub fn znode(bytes: &[u8]) -> Outcome {
     let (path, data) = path_and_data(bytes);
     let stat = Stat::default();
@@ -138,12 +138,12 @@ pub fn znode(bytes: &[u8]) -> Outcome {
     decoder.znode(&znode).unwrap();
     let (_cluster, findings) = decoder.finish();
     for finding in &findings {
-        let is_here = finding.path == path || ["foreign-znodes", "vendor-znodes"].contains(&finding.code);
-        assert!(is_here, "{path}: {finding}");
+        let is_expected = finding.path == path || ["foreign-znodes", "vendor-znodes"].contains(&finding.code);
+        assert!(is_expected, "{path}: {finding}");
     }
     let mut decoder = Decoder::new();
     decoder.znode(&znode).unwrap();
-    decoder.gone(&path).unwrap();
+    decoder.deleted(&path).unwrap();
     let undecodable = findings.iter().find(|finding| finding.code == "undecodable");
     undecodable.map_or(Ok(()), |finding| Err(finding.to_string()))
 }
@@ -163,23 +163,23 @@ fn path_and_data(bytes: &[u8]) -> (String, &[u8]) {
     }
 }
 
-/// A segment of the metadata log, down to its records.
+/// Reads a metadata log segment and decodes its records.
 pub fn segment(bytes: &[u8]) -> Outcome {
-    in_file(bytes, |path| {
-        let read = || BatchFile::open(path)?.for_each(|_, entry| each_record(entry));
-        read().map_err(|error| of_batches(path, &error))
+    with_temp_file(bytes, |path| {
+        let read = || BatchFile::open(path)?.for_each(|_, entry| decode_entry(entry));
+        read().map_err(|error| check_read_error(path, &error))
     })
 }
 
-/// A checkpoint, down to its records.
+/// Reads a KRaft snapshot and decodes its records.
 pub fn checkpoint(bytes: &[u8]) -> Outcome {
-    in_file(bytes, |path| {
-        let read = || BatchFile::open(path)?.for_each_of_checkpoint(|_, entry| each_record(entry));
-        read().map_err(|error| of_batches(path, &error))
+    with_temp_file(bytes, |path| {
+        let read = || BatchFile::open(path)?.for_each_in_snapshot(|_, entry| decode_entry(entry));
+        read().map_err(|error| check_read_error(path, &error))
     })
 }
 
-/// A record batch.
+/// Decodes a record batch.
 pub fn batch(bytes: &[u8]) -> Outcome {
     let (batch, length) = Batch::decode(bytes).map_err(|error| error.to_string())?;
     assert!(length <= bytes.len());
@@ -189,22 +189,22 @@ pub fn batch(bytes: &[u8]) -> Outcome {
     Ok(())
 }
 
-/// A control record.
+/// Decodes a control record and checks that it round-trips.
 pub fn control_record(bytes: &[u8]) -> Outcome {
     let (key, value) = bytes.split_at(bytes.len().min(4));
-    let record = ControlRecord::decode(key, value).map_err(of_wire)?;
+    let record = ControlRecord::decode(key, value).map_err(check_wire_error)?;
     if bytes.len() > ENCODED_BYTES_MAX {
         return Ok(());
     }
     let (key, value) = record.encode();
-    let again = ControlRecord::decode(&key, &value);
-    assert_eq!(again, Ok(record), "what was decoded can be encoded");
+    let decoded = ControlRecord::decode(&key, &value);
+    assert_eq!(decoded, Ok(record), "a decoded record must round-trip");
     Ok(())
 }
 
-/// A metadata record.
+/// Decodes a metadata record and checks that it round-trips.
 pub fn metadata_record(bytes: &[u8]) -> Outcome {
-    let (record, version) = MetadataRecord::decode(bytes).map_err(of_wire)?;
+    let (record, version) = MetadataRecord::decode(bytes).map_err(check_wire_error)?;
     if bytes.len() > ENCODED_BYTES_MAX {
         return Ok(());
     }
@@ -212,17 +212,17 @@ pub fn metadata_record(bytes: &[u8]) -> Outcome {
         let mut bytes = Vec::new();
         record
             .encode(version, &mut bytes)
-            .expect("what was decoded can be encoded");
+            .expect("a decoded record can be encoded");
         bytes
     };
     let canonical = encode(&record);
-    let (again, _) = MetadataRecord::decode(&canonical).expect("what was encoded can be decoded");
-    // Compared as bytes: a quota may be NaN, which equals nothing.
-    assert_eq!(encode(&again), canonical);
+    let (decoded, _) = MetadataRecord::decode(&canonical).expect("an encoded record can be decoded");
+    // Compare bytes, because a quota may be NaN.
+    assert_eq!(encode(&decoded), canonical);
     Ok(())
 }
 
-/// The content of `quorum-state`; whoever reads the file names it.
+/// Decodes the content of `quorum-state`. The caller adds the file name to errors.
 pub fn quorum_state(bytes: &[u8]) -> Outcome {
     let text = std::str::from_utf8(bytes).map_err(|error| error.to_string())?;
     let state = QuorumState::decode(text).map_err(|error| error.to_string())?;
@@ -230,14 +230,14 @@ pub fn quorum_state(bytes: &[u8]) -> Outcome {
     Ok(())
 }
 
-/// The content of `meta.properties`; whoever reads the file names it.
+/// Decodes the content of `meta.properties`. The caller adds the file name to errors.
 pub fn meta_properties(bytes: &[u8]) -> Outcome {
     let properties = MetaProperties::decode(bytes).map_err(|error| error.to_string())?;
     let _text = properties.encode();
     Ok(())
 }
 
-/// Takes everything and keeps nothing.
+/// A sink that discards everything.
 struct Discard;
 
 impl ZnodeSink for Discard {
@@ -245,7 +245,7 @@ impl ZnodeSink for Discard {
         Ok(())
     }
 
-    fn gone(&mut self, _: &str) -> Result<(), SinkError> {
+    fn deleted(&mut self, _: &str) -> Result<(), SinkError> {
         Ok(())
     }
 
@@ -254,51 +254,51 @@ impl ZnodeSink for Discard {
     }
 }
 
-fn in_file(bytes: &[u8], read: impl FnOnce(&Path) -> Outcome) -> Outcome {
+fn with_temp_file(bytes: &[u8], read: impl FnOnce(&Path) -> Outcome) -> Outcome {
     let dir = tempfile::tempdir().unwrap();
     let path: PathBuf = dir.path().join("input");
     fs::write(&path, bytes).unwrap();
     read(&path)
 }
 
-fn each_record(entry: Entry<'_>) -> Result<(), ReadError> {
+fn decode_entry(entry: Entry<'_>) -> Result<(), ReadError> {
     if let Entry::Data(bytes) = entry {
-        // Whoever reads the log names the place of a bad record; the log's reader knows no records.
+        // The log reader does not decode records, so its caller reports the location of a bad one.
         if let Err(error) = MetadataRecord::decode(bytes) {
-            of_wire(error);
+            check_wire_error(error);
         }
     }
     Ok(())
 }
 
-/// The error's text; it must name the file or directory, and the position of what is damaged.
-fn of_capture(path: &Path, error: &CaptureError) -> String {
+/// Returns the error's message, which must name the file or directory and the position of any corruption.
+fn check_capture_error(path: &Path, error: &CaptureError) -> String {
     let text = error.to_string();
-    let names = |part: &str| assert!(text.contains(part), "{text:?} does not name {part}");
-    names(&path.display().to_string());
+    let assert_names = |part: &str| assert!(text.contains(part), "{text:?} does not name {part}");
+    assert_names(&path.display().to_string());
     match error {
-        CaptureError::Damaged { .. } => names(", offset "),
+        CaptureError::Corrupt { .. } => assert_names(", offset "),
         CaptureError::Secrets(_) | CaptureError::Chroot { .. } | CaptureError::Incomplete { .. } => {}
         CaptureError::Io { .. } | CaptureError::Ensemble { .. } | CaptureError::Sink(_) => {
-            panic!("bytes alone are no reason for {error:?}")
+            panic!("input bytes must not cause {error:?}")
         }
     }
     text
 }
 
-fn of_batches(path: &Path, error: &ReadError) -> String {
+fn check_read_error(path: &Path, error: &ReadError) -> String {
     let text = error.to_string();
-    let names = |part: &str| assert!(text.contains(part), "{text:?} does not name {part}");
-    names(&path.display().to_string());
+    let assert_names = |part: &str| assert!(text.contains(part), "{text:?} does not name {part}");
+    assert_names(&path.display().to_string());
     match error {
-        ReadError::Batch { .. } | ReadError::Structure { .. } => names(", byte "),
-        ReadError::Control { .. } => names(", offset "),
-        ReadError::Io { .. } => panic!("bytes alone are no reason for {error:?}"),
+        ReadError::Batch { .. } | ReadError::Structure { .. } => assert_names(", byte "),
+        ReadError::Control { .. } => assert_names(", offset "),
+        ReadError::Io { .. } => panic!("input bytes must not cause {error:?}"),
     }
     text
 }
 
-fn of_wire(error: kraft_bridge_protocol::wire::WireError) -> String {
+fn check_wire_error(error: kraft_bridge_protocol::wire::WireError) -> String {
     let text = error.to_string();
     assert!(text.contains("at byte "), "{text:?} does not name the position");
     text

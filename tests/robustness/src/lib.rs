@@ -1,55 +1,55 @@
-//! Any bytes at all, given to everything that reads bytes from outside.
+//! Feeds arbitrary bytes to every parser of external input.
 //!
 //! ```text
-//!  fuzz/fuzz_targets/*    any bytes          ─┐
-//!  tests/any_bytes        any bytes           ├─ KINDS ─▶ feed: the reader must answer or fail, and name the place
-//!  tests/any_bytes        real files, damaged ┤
-//!  tests/any_bytes        the worst we know  ─┘
+//!  fuzz/fuzz_targets/*    arbitrary bytes       ─┐
+//!  tests/any_bytes        arbitrary bytes        ├─ KINDS ─▶ feed: succeed, or fail with a location
+//!  tests/any_bytes        corrupted real files   ┤
+//!  tests/any_bytes        known worst cases     ─┘
 //! ```
 //!
-//! A [`Kind`] is one kind of input. What its `feed` demands of every input: no panic, and an error that names the file
-//! with the place in it, or the znode. How much memory it may take is measured by `tests/any_bytes`.
+//! A [`InputKind`] is one kind of input. Its `feed` requires that no input panics, and that every error names
+//! the file and position, or the znode. `tests/any_bytes` also bounds the memory use.
 //!
-//! Damage rarely gets past a checksum, so `mend` makes the checksums right again where the damaged structure still
-//! lets them be found.
+//! Corruption rarely gets past a checksum, so the checksums are recomputed wherever the corrupted structure
+//! still allows finding them.
 
 #![expect(
     clippy::unwrap_used,
     reason = "this crate is part of the tests, which fail by panicking"
 )]
 
+pub mod checksums;
 pub mod feed;
-pub mod mend;
 pub mod paths;
 pub mod seeds;
 
-/// One kind of input from outside.
+/// One kind of external input.
 #[derive(Clone, Copy, Debug)]
-pub struct Kind {
+pub struct InputKind {
     /// Name of its fuzz target and of its corpus.
     pub name: &'static str,
-    /// Reads the bytes to their end; the text of the error if they are not what they should be.
+    /// Parses the whole input. Returns the error message if it is invalid.
     pub feed: fn(&[u8]) -> Result<(), String>,
-    /// Makes the checksums right.
-    pub mend: fn(&mut [u8]),
-    /// Inputs that are sound, most of them written by real servers.
+    /// Recomputes the checksums in place.
+    pub fix_checksums: fn(&mut [u8]),
+    /// Returns valid inputs, most of them written by real servers.
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-impl Kind {
-    /// Feeds the bytes as they are, and once more with their checksums mended.
+impl InputKind {
+    /// Feeds the bytes unchanged, and again with recomputed checksums.
     pub fn feed_twice(&self, bytes: &[u8]) {
-        let _as_it_is = (self.feed)(bytes);
-        let mut mended = bytes.to_vec();
-        (self.mend)(&mut mended);
-        if mended != bytes {
-            let _mended = (self.feed)(&mended);
+        let _outcome = (self.feed)(bytes);
+        let mut repaired = bytes.to_vec();
+        (self.fix_checksums)(&mut repaired);
+        if repaired != bytes {
+            let _outcome = (self.feed)(&repaired);
         }
     }
 }
 
 /// Every kind of input.
-pub const KINDS: [Kind; 15] = [
+pub const KINDS: [InputKind; 15] = [
     CAPTURE,
     SEALED_CAPTURE,
     SNAPSHOT,
@@ -68,12 +68,12 @@ pub const KINDS: [Kind; 15] = [
 ];
 
 macro_rules! kinds {
-    ($($(#[$doc:meta])* $kind:ident = $name:ident, $mend:ident;)*) => {$(
+    ($($(#[$doc:meta])* $kind:ident = $name:ident, $fix:ident;)*) => {$(
         $(#[$doc])*
-        pub const $kind: Kind = Kind {
+        pub const $kind: InputKind = InputKind {
             name: stringify!($name),
             feed: feed::$name,
-            mend: mend::$mend,
+            fix_checksums: checksums::$fix,
             seeds: seeds::$name,
         };
     )*};
@@ -82,32 +82,32 @@ macro_rules! kinds {
 kinds! {
     /// A capture file, plain or compressed.
     CAPTURE = capture, capture;
-    /// A capture file whose passphrase is known.
+    /// An encrypted capture file with a known passphrase.
     SEALED_CAPTURE = sealed_capture, capture;
     /// A ZooKeeper snapshot, plain or compressed.
     SNAPSHOT = snapshot, snapshot;
-    /// A file of ZooKeeper's transaction log.
+    /// A ZooKeeper transaction log file.
     TXN_LOG = txn_log, txn_log;
-    /// A ZooKeeper data directory, as [`feed::files`] makes one of bytes.
+    /// A ZooKeeper data directory, unpacked from bytes by [`feed::files`].
     DATA_DIR = data_dir, data_dir;
-    /// A znode's payload at one of [`paths::PATHS`] or at a path of its own, as [`feed::znode`] splits it.
-    ZNODE = znode, nothing;
+    /// A znode's data and its path, explicit or from [`paths::PATHS`], as split by [`feed::znode`].
+    ZNODE = znode, noop;
     /// A segment of the metadata log.
     SEGMENT = segment, batches;
-    /// A checkpoint.
+    /// A KRaft snapshot.
     CHECKPOINT = checkpoint, batches;
     /// A record batch.
     BATCH = batch, batches;
     /// A control record: four bytes of key, then the value.
-    CONTROL_RECORD = control_record, nothing;
+    CONTROL_RECORD = control_record, noop;
     /// A metadata record with its frame.
-    METADATA_RECORD = metadata_record, nothing;
+    METADATA_RECORD = metadata_record, noop;
     /// The content of `quorum-state`.
-    QUORUM_STATE = quorum_state, nothing;
+    QUORUM_STATE = quorum_state, noop;
     /// The content of `meta.properties`.
-    META_PROPERTIES = meta_properties, nothing;
-    /// A request to a node of the quorum, with its header.
-    REQUEST = request, nothing;
-    /// A node's answer, behind two bytes that say to which request, as [`feed::answer`] splits it.
-    ANSWER = answer, nothing;
+    META_PROPERTIES = meta_properties, noop;
+    /// A request to a quorum node, with its header.
+    REQUEST = request, noop;
+    /// A response, preceded by two bytes for the API key and version, as split by [`feed::answer`].
+    ANSWER = answer, noop;
 }

@@ -1,6 +1,6 @@
-//! Every kind of path that Kafka has in ZooKeeper, odd ones included.
+//! Every kind of path that Kafka has in ZooKeeper, including malformed ones.
 
-/// One path for each way in which a payload, or the path itself, is read.
+/// One path for each way of parsing a znode's data or path.
 pub const PATHS: [&str; 44] = [
     "/cluster/id",
     "/controller",

@@ -1,9 +1,9 @@
-//! Sound inputs of each kind to begin with: files of real servers from `fixtures/`, and captures of them.
+//! Valid seed inputs of each kind: files of real servers from `fixtures/`, and captures of them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
+use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::capture::{Capture, DataDir};
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 use kraft_bridge_protocol::Offset;
@@ -15,23 +15,23 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 
-use crate::feed::{FILES, PASSPHRASE, answer_header_bytes};
-use crate::mend;
+use crate::checksums;
+use crate::feed::{FILES, PASSPHRASE, response_header_bytes};
 use crate::paths::PATHS;
 
-/// The real cluster of `fixtures/zookeeper`, captured with its secrets and without.
+/// Returns captures of the cluster in `fixtures/zookeeper`, with and without secrets.
 pub fn capture() -> Vec<Vec<u8>> {
-    vec![captured(Secrets::Included), captured(Secrets::LeftOut)]
+    vec![captured(SecretsMode::Included), captured(SecretsMode::Redacted)]
 }
 
-/// The same, sealed.
+/// Returns an encrypted capture of the cluster in `fixtures/zookeeper`.
 pub fn sealed_capture() -> Vec<Vec<u8>> {
     let passphrase = PASSPHRASE;
     let salt = [7; 16];
-    vec![captured(Secrets::Sealed { passphrase, salt })]
+    vec![captured(SecretsMode::Encrypted { passphrase, salt })]
 }
 
-fn captured(secrets: Secrets<'_>) -> Vec<u8> {
+fn captured(secrets: SecretsMode<'_>) -> Vec<u8> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
     let mut writer = CaptureFileWriter::create(&path, secrets).unwrap();
@@ -44,19 +44,19 @@ fn captured(secrets: Secrets<'_>) -> Vec<u8> {
     fs::read(path).unwrap()
 }
 
-/// Snapshots of each version, plain, gzip and snappy.
+/// Returns ZooKeeper snapshots of each version: uncompressed, gzip and snappy.
 pub fn snapshot() -> Vec<Vec<u8>> {
     contents("zookeeper", |name| name.starts_with("snapshot."))
 }
 
-/// Transaction logs of each version.
+/// Returns transaction logs of each version.
 pub fn txn_log() -> Vec<Vec<u8>> {
     contents("zookeeper", |name| name.starts_with("log."))
 }
 
-/// Data directories: of each version those files that have a name of [`FILES`], up to the first snapshots.
+/// Returns a packed data directory per version, with the files that are named in [`FILES`].
 pub fn data_dir() -> Vec<Vec<u8>> {
-    let versions = below(&fixtures("zookeeper")).into_iter();
+    let versions = list_files(&fixtures("zookeeper")).into_iter();
     let mut dirs: Vec<PathBuf> = versions.map(|file| file.parent().unwrap().to_owned()).collect();
     dirs.dedup();
     let packed = dirs.iter().map(|dir| {
@@ -64,13 +64,13 @@ pub fn data_dir() -> Vec<Vec<u8>> {
             .iter()
             .filter_map(|name| Some((*name, fs::read(dir.join(name)).ok()?)));
         files
-            .flat_map(|(name, content)| mend::file(name, &content))
+            .flat_map(|(name, content)| checksums::file(name, &content))
             .collect()
     });
     packed.filter(|packed: &Vec<u8>| !packed.is_empty()).collect()
 }
 
-/// The payloads of the real cluster, each at the first path of [`PATHS`] that is of its kind, and at its own.
+/// Returns the real cluster's znodes with their own paths, and a sample payload for each of [`PATHS`].
 pub fn znode() -> Vec<Vec<u8>> {
     let mut payloads = Payloads::default();
     let source = fixtures("zookeeper/3.9.4");
@@ -92,7 +92,7 @@ pub fn znode() -> Vec<Vec<u8>> {
     seeds
 }
 
-/// Payloads as Kafka writes them, by the beginning of the path.
+/// Sample payloads in Kafka's format, by path prefix.
 const PAYLOADS: [(&str, &str); 17] = [
     ("/cluster/id", r#"{"version":"1","id":"I0WzDjMqQ0eYbH4v0yRaXw"}"#),
     ("/controller_epoch", "7"),
@@ -155,7 +155,7 @@ const PAYLOADS: [(&str, &str); 17] = [
     ("/consumers", "42"),
 ];
 
-/// Znodes as inputs of [`crate::ZNODE`] that bear their own path.
+/// Collects znodes as inputs of [`crate::ZNODE`] with explicit paths.
 #[derive(Default)]
 struct Payloads(Vec<Vec<u8>>);
 
@@ -166,7 +166,7 @@ impl ZnodeSink for Payloads {
         Ok(())
     }
 
-    fn gone(&mut self, _: &str) -> Result<(), SinkError> {
+    fn deleted(&mut self, _: &str) -> Result<(), SinkError> {
         Ok(())
     }
 
@@ -175,17 +175,17 @@ impl ZnodeSink for Payloads {
     }
 }
 
-/// Metadata logs of real nodes.
+/// Returns metadata log segments written by Kafka.
 pub fn segment() -> Vec<Vec<u8>> {
     contents("logs", |name| name.ends_with(".log"))
 }
 
-/// Checkpoints of real nodes.
+/// Returns KRaft snapshots written by Kafka.
 pub fn checkpoint() -> Vec<Vec<u8>> {
     contents("logs", |name| name.ends_with(".checkpoint"))
 }
 
-/// The batches of those.
+/// Returns the batches of the segments and snapshots.
 pub fn batch() -> Vec<Vec<u8>> {
     let mut batches = Vec::new();
     for file in [segment(), checkpoint()].concat() {
@@ -199,7 +199,7 @@ pub fn batch() -> Vec<Vec<u8>> {
     batches
 }
 
-/// The control records of those.
+/// Returns the control records of the segments and snapshots.
 pub fn control_record() -> Vec<Vec<u8>> {
     let encode = |entry: Entry<'_>| match entry {
         Entry::Control(record) => Some(record.encode()).map(|(key, value)| [key, value].concat()),
@@ -208,7 +208,7 @@ pub fn control_record() -> Vec<Vec<u8>> {
     entries(encode)
 }
 
-/// The metadata records of those.
+/// Returns the metadata records of the segments and snapshots.
 pub fn metadata_record() -> Vec<Vec<u8>> {
     entries(|entry| match entry {
         Entry::Control(_) => None,
@@ -216,15 +216,15 @@ pub fn metadata_record() -> Vec<Vec<u8>> {
     })
 }
 
-fn entries(take: impl Fn(Entry<'_>) -> Option<Vec<u8>>) -> Vec<Vec<u8>> {
+fn entries(extract: impl Fn(Entry<'_>) -> Option<Vec<u8>>) -> Vec<Vec<u8>> {
     let is_log = |name: &Path| {
         name.extension()
             .is_some_and(|kind| kind == "log" || kind == "checkpoint")
     };
     let mut entries = Vec::new();
-    for path in below(&fixtures("logs")).iter().filter(|path| is_log(path)) {
+    for path in list_files(&fixtures("logs")).iter().filter(|path| is_log(path)) {
         let each = |_, entry: Entry<'_>| {
-            entries.extend(take(entry));
+            entries.extend(extract(entry));
             Ok::<(), ReadError>(())
         };
         BatchFile::open(path).unwrap().for_each(each).unwrap();
@@ -234,12 +234,12 @@ fn entries(take: impl Fn(Entry<'_>) -> Option<Vec<u8>>) -> Vec<Vec<u8>> {
     entries
 }
 
-/// `quorum-state` of real nodes.
+/// Returns `quorum-state` files written by Kafka.
 pub fn quorum_state() -> Vec<Vec<u8>> {
     contents("logs", |name| name == "quorum-state")
 }
 
-/// `meta.properties` of real nodes.
+/// Returns `meta.properties` files written by Kafka.
 pub fn meta_properties() -> Vec<Vec<u8>> {
     contents("logs", |name| name == "meta.properties")
 }
@@ -250,22 +250,22 @@ fn fixtures(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// The files below a directory of fixtures whose names are wanted.
+/// Reads the files under a fixture directory whose names match.
 fn contents(directory: &str, is_wanted: impl Fn(&str) -> bool) -> Vec<Vec<u8>> {
-    let files = below(&fixtures(directory)).into_iter();
+    let files = list_files(&fixtures(directory)).into_iter();
     let wanted = files.filter(|path| is_wanted(&path.file_name().unwrap().to_string_lossy()));
     wanted.map(|path| fs::read(path).unwrap()).collect()
 }
 
-/// Every file below a directory, sorted.
-fn below(directory: &Path) -> Vec<PathBuf> {
+/// Lists every file under a directory, sorted.
+fn list_files(directory: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    let mut open = vec![directory.to_owned()];
-    while let Some(next) = open.pop() {
+    let mut pending = vec![directory.to_owned()];
+    while let Some(next) = pending.pop() {
         for entry in fs::read_dir(&next).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                open.push(path);
+                pending.push(path);
             } else {
                 files.push(path);
             }
@@ -275,34 +275,34 @@ fn below(directory: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Requests of every version as Kafka writes them.
+/// Returns requests of every version, as encoded by Kafka.
 pub fn request() -> Vec<Vec<u8>> {
     frames("Request").map(|(_, _, bytes)| bytes).collect()
 }
 
-/// Answers of every version as Kafka writes them, without their headers.
+/// Returns responses of every version, as encoded by Kafka, without headers.
 pub fn answer() -> Vec<Vec<u8>> {
     let without_header = |(name, version, bytes): (&str, i16, Vec<u8>)| {
         let name = name.strip_suffix("Response").unwrap();
         let api = APIS.iter().find(|api| api.name == name).unwrap();
         let key = i16::try_from(api.key).unwrap();
-        let header = answer_header_bytes(key, version);
-        [&to(key, version)[..], &bytes[header..]].concat()
+        let header = response_header_bytes(key, version);
+        [&prefix(key, version)[..], &bytes[header..]].concat()
     };
-    let with_records = segment().into_iter().map(answer_with_records);
+    let with_records = segment().into_iter().map(fetch_response);
     frames("Response")
         .map(without_header)
         .chain(with_records)
         .collect()
 }
 
-/// What stands before an answer: which API, and which version.
-fn to(api_key: i16, version: i16) -> [u8; 2] {
+/// Returns the prefix of a response seed: its API key and version.
+fn prefix(api_key: i16, version: i16) -> [u8; 2] {
     [api_key, version].map(|number| u8::try_from(number).unwrap())
 }
 
-/// What a leader would answer whose log is this segment.
-fn answer_with_records(segment: Vec<u8>) -> Vec<u8> {
+/// Returns a Fetch response that contains this segment.
+fn fetch_response(segment: Vec<u8>) -> Vec<u8> {
     let partition = FetchPartitionResponse {
         high_watermark: Offset(i64::MAX),
         records: Some(LogBytes(segment.into())),
@@ -312,30 +312,30 @@ fn answer_with_records(segment: Vec<u8>) -> Vec<u8> {
         responses: FetchTopicResponse::metadata_log(partition),
         ..Default::default()
     };
-    let mut bytes = to(1, 18).to_vec();
+    let mut bytes = prefix(1, 18).to_vec();
     response.encode(18, &mut bytes).unwrap();
     bytes
 }
 
-/// The one API that is not Kafka's.
-const OWN_FRAMES: &str = "\
+/// Frames of the only API that is not Kafka's.
+const BRIDGE_FRAMES: &str = "\
 OnlineMigrationRequest 0 007f000000000007000c6b726166742d6272696467650001053161326200
 OnlineMigrationResponse 0 000000070000000000000000000000002a000000000000002a010101010100000000000000ea600861206c6974746505316132620100
 ";
 
-/// Message, version and bytes of the frames that Kafka wrote, and of our own.
-fn frames(ending: &str) -> impl Iterator<Item = (&'static str, i16, Vec<u8>)> {
+/// Returns name, version and bytes of the frames encoded by Kafka, and of [`BRIDGE_FRAMES`].
+fn frames(suffix: &str) -> impl Iterator<Item = (&'static str, i16, Vec<u8>)> {
     let text: &'static str = concat!(
         include_str!("../../../fixtures/rpc/frames.hex"),
         include_str!("../../../fixtures/rpc/frames-3.9.2.hex")
     );
-    text.lines().chain(OWN_FRAMES.lines()).filter_map(move |line| {
+    text.lines().chain(BRIDGE_FRAMES.lines()).filter_map(move |line| {
         let [name, version, digits] = line.split(' ').collect::<Vec<_>>().try_into().unwrap();
         let bytes = (0..digits.len())
             .step_by(2)
-            .map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap())
+            .map(|index| u8::from_str_radix(&digits[index..index + 2], 16).unwrap())
             .collect();
-        name.ends_with(ending)
+        name.ends_with(suffix)
             .then(|| (name, version.parse().unwrap(), bytes))
     })
 }

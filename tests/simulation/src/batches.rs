@@ -1,4 +1,4 @@
-//! Batches as they stand in a log.
+//! Decoded batches read from a log.
 
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::ControlRecord;
@@ -7,37 +7,37 @@ use kraft_bridge_raft::log::Log;
 
 use crate::digest::Digest;
 
-/// One batch.
+/// A decoded batch.
 #[derive(Clone, Debug)]
 pub struct StoredBatch {
-    /// Offset of its first record.
+    /// Offset of the first record.
     pub base: Offset,
-    /// Behind its last record.
+    /// Offset after the last record.
     pub end: Offset,
-    /// Epoch of the leader that wrote it.
+    /// Epoch of the leader that wrote the batch.
     pub epoch: Epoch,
-    /// When it was appended.
+    /// Time at which the batch was appended.
     pub timestamp: Timestamp,
-    /// Of all its bytes.
+    /// Digest of the encoded batch.
     pub digest: u64,
-    /// What it holds.
-    pub records: Vec<Stored>,
+    /// The records.
+    pub records: Vec<StoredRecord>,
 }
 
-/// One record.
+/// A decoded record.
 #[derive(Clone, Debug)]
-pub enum Stored {
-    /// Of the quorum.
+pub enum StoredRecord {
+    /// A Raft control record.
     Control(ControlRecord),
-    /// Of the state machine.
+    /// A state machine payload.
     Data(Vec<u8>),
 }
 
-/// The batches from `from`, where one begins, to `end`, where one ends.
+/// Reads the batches in `from..end`. Both offsets must be batch boundaries.
 ///
 /// # Errors
 ///
-/// A sentence, when the log does not hold exactly that.
+/// Returns a message if the log does not contain exactly that range.
 pub fn read(log: &Log, from: Offset, end: Offset) -> Result<Vec<StoredBatch>, String> {
     let mut batches = Vec::new();
     let mut next = from;
@@ -48,34 +48,36 @@ pub fn read(log: &Log, from: Offset, end: Offset) -> Result<Vec<StoredBatch>, St
             let (batch, length) = Batch::decode(rest).map_err(|error| error.to_string())?;
             if batch.header.base_offset != next {
                 let base = batch.header.base_offset;
-                return Err(format!("a batch begins at {base} where {next} is expected"));
+                return Err(format!("batch starts at offset {base}, expected {next}"));
             }
             next = batch.end_offset();
-            batches.push(stored(&batch, &rest[..length])?);
+            batches.push(to_stored(&batch, &rest[..length])?);
             rest = &rest[length..];
         }
     }
     match next == end {
         true => Ok(batches),
-        false => Err(format!("no batch ends at {end}: one reaches to {next}")),
+        false => Err(format!(
+            "offset {end} is not a batch boundary; the batch ends at {next}"
+        )),
     }
 }
 
-/// A batch with its bytes.
+/// Converts a batch and its encoded bytes.
 ///
 /// # Errors
 ///
-/// A sentence, when a record is malformed.
-pub fn stored(batch: &Batch<'_>, bytes: &[u8]) -> Result<StoredBatch, String> {
+/// Returns a message if a record is malformed.
+pub fn to_stored(batch: &Batch<'_>, bytes: &[u8]) -> Result<StoredBatch, String> {
     let mut records = Vec::new();
     for record in batch.records() {
         let record = record.map_err(|error| error.to_string())?;
         records.push(match record.key.filter(|_| batch.header.control) {
             Some(key) => {
                 let control = ControlRecord::decode(key, record.value);
-                Stored::Control(control.map_err(|error| error.to_string())?)
+                StoredRecord::Control(control.map_err(|error| error.to_string())?)
             }
-            None => Stored::Data(record.value.to_vec()),
+            None => StoredRecord::Data(record.value.to_vec()),
         });
     }
     Ok(StoredBatch {
@@ -83,7 +85,7 @@ pub fn stored(batch: &Batch<'_>, bytes: &[u8]) -> Result<StoredBatch, String> {
         end: batch.end_offset(),
         epoch: batch.header.epoch,
         timestamp: batch.header.timestamp,
-        digest: Digest::of(bytes),
+        digest: Digest::compute(bytes),
         records,
     })
 }

@@ -1,76 +1,76 @@
-//! The two clocks of a node, neither of which runs as the world's does.
+//! A node's monotonic and wall clocks, which can both deviate from simulation time.
 
 use std::time::Duration;
 
 use kraft_bridge_protocol::{Now, Timestamp};
 
-/// What the wall clocks show when a world begins, in milliseconds.
-const BEGINNING: i64 = 1_700_000_000_000;
+/// Wall-clock time at the start of a simulation, in milliseconds since the Unix epoch.
+const START_MILLIS: i64 = 1_700_000_000_000;
 
 /// The clocks of one node.
 #[derive(Clone, Debug)]
 pub struct Clock {
-    /// What the monotonic clock showed at `since`.
-    shown: Duration,
-    /// By the world's time.
+    /// The monotonic clock's reading at `since`.
+    reading: Duration,
+    /// The simulation time of the last adjustment.
     since: Duration,
-    /// How fast it runs: 1000 as the world does.
+    /// Clock rate in permille of simulation time.
     permille: u64,
-    /// How far the wall clock is off, in milliseconds.
-    wall_off: i64,
+    /// Offset of the wall clock, in milliseconds.
+    wall_offset: i64,
 }
 
 impl Default for Clock {
-    /// A clock that is right.
+    /// Returns an accurate clock.
     fn default() -> Clock {
         Clock {
-            shown: Duration::ZERO,
+            reading: Duration::ZERO,
             since: Duration::ZERO,
             permille: 1000,
-            wall_off: 0,
+            wall_offset: 0,
         }
     }
 }
 
 impl Clock {
-    /// What both clocks show.
-    pub fn now(&self, world: Duration) -> Now {
-        let millis = i64::try_from(world.as_millis()).expect("a world is short");
+    /// Reads both clocks at the given simulation time.
+    pub fn now(&self, sim_time: Duration) -> Now {
+        let millis = i64::try_from(sim_time.as_millis()).expect("simulations are short");
         Now {
-            elapsed: self.elapsed(world),
-            wall: Timestamp(BEGINNING + millis + self.wall_off),
+            elapsed: self.elapsed(sim_time),
+            wall: Timestamp(START_MILLIS + millis + self.wall_offset),
         }
     }
 
-    fn elapsed(&self, world: Duration) -> Duration {
-        let passed = nanos(world.saturating_sub(self.since));
-        self.shown + Duration::from_nanos(passed * self.permille / 1000)
+    fn elapsed(&self, sim_time: Duration) -> Duration {
+        let passed = nanos(sim_time.saturating_sub(self.since));
+        self.reading + Duration::from_nanos(passed * self.permille / 1000)
     }
 
-    /// When, by the world's time, the monotonic clock will show this.
-    pub fn when(&self, shown: Duration) -> Duration {
-        let left = nanos(shown.saturating_sub(self.shown));
+    /// Returns the simulation time at which the monotonic clock reaches the given reading.
+    pub fn to_sim_time(&self, reading: Duration) -> Duration {
+        let left = nanos(reading.saturating_sub(self.reading));
         self.since + Duration::from_nanos((left * 1000).div_ceil(self.permille))
     }
 
-    /// Lets the monotonic clock jump forward, as after a suspension.
-    pub fn jump(&mut self, world: Duration, by: Duration) {
-        self.shown = self.elapsed(world) + by;
-        self.since = world;
+    /// Moves the monotonic clock forward, as after a suspend.
+    pub fn jump(&mut self, sim_time: Duration, by: Duration) {
+        self.reading = self.elapsed(sim_time) + by;
+        self.since = sim_time;
     }
 
-    /// Lets the monotonic clock run at another speed from now on.
-    pub fn run_at(&mut self, world: Duration, permille: u64) {
-        self.jump(world, Duration::ZERO);
+    /// Changes the rate of the monotonic clock.
+    pub fn set_rate(&mut self, sim_time: Duration, permille: u64) {
+        self.jump(sim_time, Duration::ZERO);
         self.permille = permille;
     }
 
-    /// Sets the wall clock, forward or back.
-    pub fn set_wall(&mut self, off_millis: i64) {
-        self.wall_off = off_millis;
+    /// Sets the offset of the wall clock.
+    pub fn set_wall_offset(&mut self, offset_millis: i64) {
+        self.wall_offset = offset_millis;
     }
 }
 
 fn nanos(duration: Duration) -> u64 {
-    u64::try_from(duration.as_nanos()).expect("a world is short")
+    u64::try_from(duration.as_nanos()).expect("simulations are short")
 }

@@ -1,4 +1,4 @@
-//! The command line, and playing many seeds at once.
+//! Command-line parsing and parallel execution of seeds.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,96 +6,95 @@ use std::sync::mpsc;
 use std::{fmt, thread};
 
 use crate::run::{Outcome, run};
-use crate::scenario::Cast;
+use crate::scenario::SimulationKind;
 
-/// What the command line says.
-pub const HELP: &str = "\
-Plays quorums on virtual clocks, networks and disks, and holds them to their invariants.
+/// The help text.
+pub const HELP: &str = "Simulate quorums on virtual clocks, networks and disks, and check their invariants.
 
-  --brokers                         lets the quorum decide for brokers and clients; goes with all of these
-  --migration                       plays the migration of a cluster that runs instead; goes with all of these
-  --seeds N [--from N] [--jobs N]   plays so many seeds, from 0 or the one named, on so many threads
-  --seed N                          plays one and says what came of it
-  --seed N --trace                  the same with its whole history
+  --brokers                         add brokers and clients (combines with the options below)
+  --migration                       simulate an online migration (combines with the options below)
+  --seeds N [--from N] [--jobs N]   run N seeds, starting at --from (default 0), on --jobs threads
+  --seed N                          run one seed and print the result
+  --seed N --trace                  run one seed and print its full history
 
-  mutants [--seeds N] [--jobs N]    puts in each fault that must be found, and plays up to so many seeds until it is
-                                    (only with the feature mutants)
+  mutants [--seeds N] [--jobs N]    inject each mutant and run up to N seeds until it is detected
+                                    (requires the mutants feature)
 
-Exits with 1 if an invariant was violated, or a fault was not found.
+Exits with 1 if an invariant was violated, or a mutant was not detected.
 ";
 
-/// Seeds after which a fault counts as not found.
-const SEEDS_FOR_A_MUTANT: u64 = 20_000;
+/// Default number of seeds after which a mutant counts as undetected.
+const MUTANT_SEEDS_MAX: u64 = 20_000;
 
-/// What to do.
+/// A parsed command line.
 #[derive(Debug)]
 pub enum Command {
-    /// Say how it is used.
+    /// Print the help text.
     Help,
-    /// Play one seed and print its history.
-    Trace(Cast, u64),
-    /// Play many.
+    /// Run one seed and print its history.
+    Trace(SimulationKind, u64),
+    /// Run a range of seeds.
     Seeds(Seeds),
-    /// Put faults in; up to so many seeds for each, on so many threads.
-    Mutants(Cast, u64, usize),
+    /// Test each mutant, with the given maximum number of seeds and number of threads.
+    Mutants(SimulationKind, u64, usize),
 }
 
-/// Seeds to play.
+/// A range of seeds to run.
 #[derive(Clone, Debug)]
 pub struct Seeds {
-    /// Who plays.
-    pub cast: Cast,
-    /// Which.
+    /// The kind of simulation.
+    pub kind: SimulationKind,
+    /// The seeds.
     pub seeds: Range<u64>,
-    /// On how many threads.
+    /// Number of threads.
     pub jobs: usize,
 }
 
-/// What many seeds came to.
+/// Totals over many seeds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Summary {
-    /// Seeds played.
+    /// Seeds run.
     pub seeds: u64,
-    /// Things that happened.
+    /// Events recorded.
     pub events: u64,
     /// Leaders elected.
     pub elections: u64,
-    /// Processes that ended against their will.
+    /// Processes terminated.
     pub crashes: u64,
-    /// Logs that were cut.
+    /// Log truncations.
     pub truncations: u64,
-    /// Checkpoints that replaced a log.
+    /// Logs replaced by a snapshot.
     pub resets: u64,
     /// Appends that were acknowledged.
     pub acknowledged: u64,
     /// Voter sets that were committed.
-    pub changes: u64,
+    pub voter_changes: u64,
     /// Metadata records that were committed.
-    pub decided: u64,
-    /// Records of partitions that producers were told of.
+    pub metadata_records: u64,
+    /// Records acknowledged to producers.
     pub produced: u64,
-    /// Requests of migrating controllers that have changed ZooKeeper.
-    pub written: u64,
+    /// ZooKeeper write requests that migrating controllers applied.
+    pub zk_writes: u64,
     /// Seeds that violated an invariant.
     pub violations: u64,
 }
 
-/// Reads the command line.
+/// Parses the command line.
 ///
 /// # Errors
 ///
-/// A sentence, when it cannot be understood.
+/// Returns a message if the arguments are invalid.
 pub fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, String> {
     let mut arguments = arguments.peekable();
-    let hunts = arguments.next_if(|argument| argument == "mutants").is_some();
-    let mut cast = Cast::Quorum;
+    let is_mutants = arguments.next_if(|argument| argument == "mutants").is_some();
+    let mut kind = SimulationKind::Quorum;
     let (mut count, mut from, mut jobs, mut seed, mut trace) = (None, 0, 1, None, false);
-    if arguments.peek().is_none() && !hunts {
+    if arguments.peek().is_none() && !is_mutants {
         return Ok(Command::Help);
     }
     while let Some(argument) = arguments.next() {
         let mut number = || {
-            let value = arguments.next().ok_or(format!("{argument} needs a number"))?;
+            let value = arguments.next().ok_or(format!("{argument} requires a number"))?;
             value
                 .parse::<u64>()
                 .map_err(|error| format!("{argument} {value}: {error}"))
@@ -106,35 +105,35 @@ pub fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, String>
             "--jobs" => jobs = number()?,
             "--seed" => seed = Some(number()?),
             "--trace" => trace = true,
-            "--brokers" => cast = Cast::Cluster,
-            "--migration" => cast = Cast::Migration,
+            "--brokers" => kind = SimulationKind::Cluster,
+            "--migration" => kind = SimulationKind::Migration,
             "--help" => return Ok(Command::Help),
-            other => return Err(format!("{other} is not understood")),
+            other => return Err(format!("unknown argument {other}")),
         }
     }
     let jobs = usize::try_from(jobs.max(1)).unwrap_or(1);
-    if hunts {
-        return Ok(Command::Mutants(cast, count.unwrap_or(SEEDS_FOR_A_MUTANT), jobs));
+    if is_mutants {
+        return Ok(Command::Mutants(kind, count.unwrap_or(MUTANT_SEEDS_MAX), jobs));
     }
     match (seed, count) {
-        (Some(seed), None) if trace => Ok(Command::Trace(cast, seed)),
+        (Some(seed), None) if trace => Ok(Command::Trace(kind, seed)),
         (Some(seed), None) => Ok(Command::Seeds(Seeds {
-            cast,
+            kind,
             seeds: seed..seed + 1,
             jobs,
         })),
         (None, Some(count)) => Ok(Command::Seeds(Seeds {
-            cast,
+            kind,
             seeds: from..from + count,
             jobs,
         })),
-        _ => Err("say --seeds or --seed, and not both".to_owned()),
+        _ => Err("specify exactly one of --seeds and --seed".to_owned()),
     }
 }
 
 impl Seeds {
-    /// Plays all of them; gives those that violated an invariant to `each` as they come.
-    pub fn play(&self, mut each: impl FnMut(&Outcome)) -> Summary {
+    /// Runs all seeds, and calls `each` for every outcome with a violation.
+    pub fn run(&self, mut each: impl FnMut(&Outcome)) -> Summary {
         let next = AtomicU64::new(self.seeds.start);
         let mut summary = Summary::default();
         thread::scope(|scope| {
@@ -144,8 +143,8 @@ impl Seeds {
                 scope.spawn(move || {
                     loop {
                         let seed = next.fetch_add(1, Ordering::Relaxed);
-                        let is_wanted = seed < self.seeds.end;
-                        if !is_wanted || sender.send(run(self.cast, seed, false)).is_err() {
+                        let in_range = seed < self.seeds.end;
+                        if !in_range || sender.send(run(self.kind, seed, false)).is_err() {
                             return;
                         }
                     }
@@ -171,12 +170,12 @@ impl Summary {
         self.elections += statistics.elections;
         self.crashes += statistics.crashes;
         self.truncations += statistics.truncations;
-        self.decided += statistics.decided;
+        self.metadata_records += statistics.metadata_records;
         self.produced += statistics.produced;
-        self.written += statistics.written;
+        self.zk_writes += statistics.zk_writes;
         self.resets += statistics.resets;
         self.acknowledged += statistics.acknowledged;
-        self.changes += statistics.changes;
+        self.voter_changes += statistics.voter_changes;
         self.violations += u64::from(outcome.violation.is_some());
     }
 }
@@ -191,29 +190,31 @@ impl fmt::Display for Summary {
             truncations,
             resets,
             acknowledged,
-            changes,
-            decided,
+            voter_changes,
+            metadata_records,
             produced,
-            written,
+            zk_writes,
             violations,
         } = self;
-        if *written > 0 {
+        if *zk_writes > 0 {
             return write!(
                 out,
-                "{seeds} seeds, {events} events, {elections} elections, {crashes} crashes, {decided} metadata records \
-                 committed, {written} requests that changed ZooKeeper, {violations} violations"
+                "{seeds} seeds, {events} events, {elections} elections, {crashes} crashes, \
+                 {metadata_records} metadata records committed, {zk_writes} ZooKeeper writes, {violations} \
+                 violations"
             );
         }
         write!(
             out,
-            "{seeds} seeds, {events} events, {elections} elections, {crashes} crashes, {truncations} truncations, \
-             {resets} logs replaced by a checkpoint, {acknowledged} appends acknowledged, {changes} \
-             voter sets committed"
+            "{seeds} seeds, {events} events, {elections} elections, {crashes} crashes, {truncations} \
+             truncations, {resets} logs replaced by a snapshot, {acknowledged} appends acknowledged, \
+             {voter_changes} voter sets committed"
         )?;
-        if *decided > 0 {
+        if *metadata_records > 0 {
             write!(
                 out,
-                ", {decided} metadata records committed, {produced} records acknowledged to producers"
+                ", {metadata_records} metadata records committed, {produced} records acknowledged to \
+                 producers"
             )?;
         }
         write!(out, ", {violations} violations")

@@ -1,4 +1,4 @@
-//! Requests and answers, as frames from host to host.
+//! Delivery of requests and responses between hosts, as encoded frames.
 
 use std::time::Duration;
 
@@ -8,145 +8,162 @@ use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ApiVersionsResponse, RequestHeader, SupportedFeature,
 };
 use kraft_bridge_protocol::wire::Reader;
-use kraft_bridge_raft::quorum::{CallId, Input, KRAFT_VERSIONS, NoAnswer, RequestId};
+use kraft_bridge_raft::quorum::{CallId, Input, KRAFT_VERSIONS, RequestFailure, RequestId};
 
-use crate::host::{Caller, LISTENER, Outstanding, Peer, Running, endpoint};
-use crate::invariants::{Seen, Violation};
-use crate::network::Passage;
-use crate::release::decode_answer;
-use crate::words::{of_request, of_response};
-use crate::world::{Event, Parcel, World};
+use crate::describe::{describe_request, describe_response};
+use crate::host::{LISTENER, OutstandingRequest, Peer, PendingCall, Process, endpoint};
+use crate::invariants::{Observation, Violation};
+use crate::network::Delivery;
+use crate::release::decode_response_to;
+use crate::world::{Event, InFlightFrame, World};
 
-/// Bytes before a frame's content.
+/// Size of a frame's length prefix in bytes.
 const LENGTH_PREFIX: usize = 4;
 
 impl World {
-    /// A node sends a request.
+    /// Sends a node's request.
     pub(crate) fn send(
         &mut self,
-        at: usize,
+        index: usize,
         id: RequestId,
         to: usize,
         request: AnyRequest,
     ) -> Result<(), Violation> {
-        self.see(at, &Seen::Sends { request: &request })?;
-        let releases = [at, to].map(|host| self.hosts[host].release);
+        self.observe(index, &Observation::RequestSent { request: &request })?;
+        let releases = [index, to].map(|host| self.hosts[host].release);
         let version = releases[0].version_between(releases[1], &request);
         let frame = version.map(|version| {
             (
                 version,
-                request.frame(version, correlation(id), Some("simulation")),
+                request.frame(version, correlation_id(id), Some("simulation")),
             )
         });
-        self.note(at, "send", || {
-            format!("asks host{to} in {version:?}: {}", of_request(&request))
+        self.record(index, "send", || {
+            format!(
+                "sends to host{to}, version {version:?}: {}",
+                describe_request(&request)
+            )
         });
-        let incarnation = self.hosts[at].incarnation;
-        if let Some(running) = &mut self.hosts[at].running {
-            running.outstanding.insert(id, Outstanding { to, request });
+        let incarnation = self.hosts[index].incarnation;
+        if let Some(process) = &mut self.hosts[index].process {
+            process.outstanding.insert(id, OutstandingRequest { to, request });
         }
         let (version, frame) = match frame {
             Some((version, Ok(frame))) => (version, frame),
             None | Some((_, Err(EncodeError::FieldNotInVersion { .. }))) => {
                 let delay = self.random.skewed_millis(2);
-                self.no_answer(at, incarnation, id, NoAnswer::Unsupported, delay);
+                self.schedule_request_failure(index, incarnation, id, RequestFailure::Unsupported, delay);
                 return Ok(());
             }
             Some((_, Err(error))) => return Err(Violation::new("codec", error.to_string())),
         };
-        let parcel = Parcel {
-            asker: at,
+        let message = InFlightFrame {
+            requester: index,
             incarnation,
             id,
             server: to,
             version,
-            connection: self.network.connection(at, to),
+            connection: self.network.connection(index, to),
             frame: frame.into(),
         };
-        self.dispatch_request(parcel);
+        self.dispatch_request(message);
         Ok(())
     }
 
-    fn dispatch_request(&mut self, parcel: Parcel) {
-        let (from, to) = (parcel.asker, parcel.server);
-        if self.network.doubles(&mut self.random)
-            && let Passage::Arrives(delay) = self.network.passage(&mut self.random, from, to)
+    fn dispatch_request(&mut self, message: InFlightFrame) {
+        let (from, to) = (message.requester, message.server);
+        if self.network.duplicates(&mut self.random)
+            && let Delivery::Arrives(delay) = self.network.delivery(&mut self.random, from, to)
         {
-            self.after(delay, Event::Request(parcel.clone()));
+            self.schedule(delay, Event::Request(message.clone()));
         }
-        match self.network.passage(&mut self.random, from, to) {
-            Passage::Arrives(delay) => self.after(delay, Event::Request(parcel)),
-            Passage::Lost(noticed) => self.lose(&parcel, noticed),
+        match self.network.delivery(&mut self.random, from, to) {
+            Delivery::Arrives(delay) => self.schedule(delay, Event::Request(message)),
+            Delivery::Lost(noticed) => self.report_loss(&message, noticed),
         }
     }
 
-    /// The asker learns that its request, and the connection, are lost; or not.
-    fn lose(&mut self, parcel: &Parcel, noticed: Option<Duration>) {
+    /// Notifies the requester that its request and connection were lost, if it notices.
+    fn report_loss(&mut self, message: &InFlightFrame, noticed: Option<Duration>) {
         let Some(delay) = noticed else { return };
-        let Parcel {
-            asker: at,
+        let InFlightFrame {
+            requester: index,
             incarnation,
             id,
             server: to,
             ..
-        } = *parcel;
-        self.no_answer(at, incarnation, id, NoAnswer::Disconnected, delay);
-        self.after(delay, Event::ConnectionLost { at, incarnation, to });
+        } = *message;
+        self.schedule_request_failure(index, incarnation, id, RequestFailure::Disconnected, delay);
+        self.schedule(
+            delay,
+            Event::ConnectionLost {
+                index,
+                incarnation,
+                to,
+            },
+        );
     }
 
-    fn no_answer(&mut self, at: usize, incarnation: u32, id: RequestId, why: NoAnswer, delay: Duration) {
-        let event = Event::NoAnswer {
-            at,
+    fn schedule_request_failure(
+        &mut self,
+        index: usize,
+        incarnation: u32,
+        id: RequestId,
+        reason: RequestFailure,
+        delay: Duration,
+    ) {
+        let event = Event::RequestFailed {
+            index,
             incarnation,
             id,
-            why,
+            reason,
         };
-        self.after(delay, event);
+        self.schedule(delay, event);
     }
 
-    pub(crate) fn deliver_request(&mut self, parcel: &Parcel) -> Result<(), Violation> {
-        let at = parcel.server;
-        if self.hosts[at].running.is_none() {
-            let noticed = self.network.report(&mut self.random);
-            self.lose(parcel, noticed);
+    pub(crate) fn deliver_request(&mut self, message: &InFlightFrame) -> Result<(), Violation> {
+        let index = message.server;
+        if self.hosts[index].process.is_none() {
+            let noticed = self.network.detection_delay(&mut self.random);
+            self.report_loss(message, noticed);
             return Ok(());
         }
-        let request = decode_request(&parcel.frame).map_err(|problem| Violation::new("codec", problem))?;
+        let request = decode_request(&message.frame).map_err(|problem| Violation::new("codec", problem))?;
         let peer = Peer {
-            from: parcel.asker,
-            incarnation: parcel.incarnation,
-            id: parcel.id,
-            version: parcel.version,
-            connection: parcel.connection,
+            from: message.requester,
+            incarnation: message.incarnation,
+            id: message.id,
+            version: message.version,
+            connection: message.connection,
         };
-        self.note(at, "request", || {
-            format!("is asked by host{}: {}", peer.from, of_request(&request))
+        self.record(index, "request", || {
+            format!("receives from host{}: {}", peer.from, describe_request(&request))
         });
         if matches!(request, AnyRequest::ApiVersions(_)) {
-            return self.answer_peer(at, peer, &supported_versions());
+            return self.respond_to_peer(index, peer, &supported_versions());
         }
-        self.call(at, request, Some(peer))
+        self.call(index, request, Some(peer))
     }
 
-    /// Asks a node for something.
+    /// Passes a request to a node.
     pub(crate) fn call(
         &mut self,
-        at: usize,
+        index: usize,
         request: AnyRequest,
         peer: Option<Peer>,
     ) -> Result<(), Violation> {
-        self.see(at, &Seen::Asked { request: &request })?;
+        self.observe(index, &Observation::RequestReceived { request: &request })?;
         let call = self.next_call();
-        let caller = Caller {
+        let pending = PendingCall {
             request: request.clone(),
             peer,
         };
-        if let Some(running) = &mut self.hosts[at].running {
-            running.calls.insert(call, caller);
+        if let Some(process) = &mut self.hosts[index].process {
+            process.calls.insert(call, pending);
         }
         let listener = LISTENER.to_owned();
         self.step(
-            at,
+            index,
             Input::Request {
                 call,
                 listener,
@@ -155,77 +172,82 @@ impl World {
         )
     }
 
-    /// A node answers a request.
-    pub(crate) fn answer(
+    /// Sends a node's response.
+    pub(crate) fn respond(
         &mut self,
-        at: usize,
+        index: usize,
         call: CallId,
         response: &AnyResponse,
     ) -> Result<(), Violation> {
-        let running = self.hosts[at].running.as_mut();
-        let Some(caller) = running.and_then(|running| running.calls.remove(&call)) else {
-            let problem = format!("host{at} answers a call that nobody waits for: {response:?}");
-            return Err(Violation::new("one answer to each request", problem));
+        let process = self.hosts[index].process.as_mut();
+        let Some(pending) = process.and_then(|process| process.calls.remove(&call)) else {
+            let problem = format!("host{index} responds to a call that is not pending: {response:?}");
+            return Err(Violation::new("each request gets at most one response", problem));
         };
-        let request = &caller.request;
-        self.see(at, &Seen::Answers { request, response })?;
-        match caller.peer {
-            Some(peer) => self.answer_peer(at, peer, response),
+        let request = &pending.request;
+        self.observe(index, &Observation::ResponseSent { request, response })?;
+        match pending.peer {
+            Some(peer) => self.respond_to_peer(index, peer, response),
             None => {
-                self.note(at, "answer", || format!("answers an operator: {response:?}"));
+                self.record(index, "answer", || {
+                    format!("responds to an operator: {response:?}")
+                });
                 Ok(())
             }
         }
     }
 
-    fn answer_peer(&mut self, at: usize, peer: Peer, response: &AnyResponse) -> Result<(), Violation> {
+    fn respond_to_peer(&mut self, index: usize, peer: Peer, response: &AnyResponse) -> Result<(), Violation> {
         let to = peer.from;
-        self.note(at, "answer", || {
-            format!("answers host{to}: {}", of_response(response))
+        self.record(index, "answer", || {
+            format!("responds to host{to}: {}", describe_response(response))
         });
-        let frame = response.frame(peer.version, correlation(peer.id));
-        let parcel = Parcel {
-            asker: to,
+        let frame = response.frame(peer.version, correlation_id(peer.id));
+        let message = InFlightFrame {
+            requester: to,
             incarnation: peer.incarnation,
             id: peer.id,
-            server: at,
+            server: index,
             version: peer.version,
             connection: peer.connection,
             frame: frame
                 .map_err(|error| Violation::new("codec", error.to_string()))?
                 .into(),
         };
-        match self.network.passage(&mut self.random, at, to) {
-            Passage::Arrives(delay) => self.after(delay, Event::Answer(parcel)),
-            Passage::Lost(noticed) => self.lose(&parcel, noticed),
+        match self.network.delivery(&mut self.random, index, to) {
+            Delivery::Arrives(delay) => self.schedule(delay, Event::Response(message)),
+            Delivery::Lost(noticed) => self.report_loss(&message, noticed),
         }
         Ok(())
     }
 
-    pub(crate) fn deliver_answer(&mut self, parcel: &Parcel) -> Result<(), Violation> {
-        let (at, from) = (parcel.asker, parcel.server);
-        if parcel.connection != self.network.connection(at, from) {
+    pub(crate) fn deliver_response(&mut self, message: &InFlightFrame) -> Result<(), Violation> {
+        let (index, from) = (message.requester, message.server);
+        if message.connection != self.network.connection(index, from) {
             return Ok(());
         }
-        let Some(running) = self.process(at, parcel.incarnation) else {
+        let Some(process) = self.process(index, message.incarnation) else {
             return Ok(());
         };
-        // What the node has forgotten arrives all the same: it must not be taken for anything.
-        let outstanding = running.outstanding.remove(&parcel.id);
-        let late = running.forgotten.get(&parcel.id).cloned();
-        let Some(request) = outstanding.clone().or(late).map(|asked| asked.request) else {
+        // Responses to abandoned requests are still delivered; the node must ignore them.
+        let outstanding = process.outstanding.remove(&message.id);
+        let abandoned = process.abandoned.get(&message.id).cloned();
+        let Some(request) = outstanding.clone().or(abandoned).map(|pending| pending.request) else {
             return Ok(());
         };
-        let content = parcel.frame.slice(LENGTH_PREFIX..);
-        let response = decode_answer(&request, &content, parcel.version, correlation(parcel.id));
+        let content = message.frame.slice(LENGTH_PREFIX..);
+        let response = decode_response_to(&request, &content, message.version, correlation_id(message.id));
         let response = response.map_err(|error| Violation::new("codec", error.to_string()))?;
-        self.note(at, "response", || {
-            format!("is answered by host{from}: {}", of_response(&response))
+        self.record(index, "response", || {
+            format!(
+                "gets a response from host{from}: {}",
+                describe_response(&response)
+            )
         });
         if outstanding.is_some() {
-            self.see(
-                at,
-                &Seen::Receives {
+            self.observe(
+                index,
+                &Observation::ResponseReceived {
                     from,
                     request: &request,
                     response: &response,
@@ -234,119 +256,121 @@ impl World {
         }
         let outcome = Ok(response);
         self.step(
-            at,
+            index,
             Input::Response {
-                id: parcel.id,
+                id: message.id,
                 outcome,
             },
         )
     }
 
-    pub(crate) fn deliver_no_answer(
+    pub(crate) fn deliver_request_failure(
         &mut self,
-        at: usize,
+        index: usize,
         incarnation: u32,
         id: RequestId,
-        why: NoAnswer,
+        reason: RequestFailure,
     ) -> Result<(), Violation> {
-        let Some(running) = self.process(at, incarnation) else {
+        let Some(process) = self.process(index, incarnation) else {
             return Ok(());
         };
-        if running.outstanding.remove(&id).is_none() {
+        if process.outstanding.remove(&id).is_none() {
             return Ok(());
         }
-        self.note(at, "no answer", || format!("gets no answer to {id:?}: {why:?}"));
+        self.record(index, "request failed", || {
+            format!("gets no response to {id:?}: {reason:?}")
+        });
         self.step(
-            at,
+            index,
             Input::Response {
                 id,
-                outcome: Err(why),
+                outcome: Err(reason),
             },
         )
     }
 
     pub(crate) fn deliver_connection_lost(
         &mut self,
-        at: usize,
+        index: usize,
         incarnation: u32,
         to: usize,
     ) -> Result<(), Violation> {
-        if self.process(at, incarnation).is_none() {
+        if self.process(index, incarnation).is_none() {
             return Ok(());
         }
-        self.note(at, "connection lost", || {
+        self.record(index, "connection lost", || {
             format!("loses its connection to host{to}")
         });
         let endpoint: Endpoint = endpoint(to);
-        self.step(at, Input::ConnectionLost { endpoint })
+        self.step(index, Input::ConnectionLost { endpoint })
     }
 
-    pub(crate) fn deliver_caller_gone(
+    pub(crate) fn deliver_call_cancelled(
         &mut self,
-        at: usize,
+        index: usize,
         incarnation: u32,
         call: CallId,
     ) -> Result<(), Violation> {
-        let Some(running) = self.process(at, incarnation) else {
+        let Some(process) = self.process(index, incarnation) else {
             return Ok(());
         };
-        if running.calls.remove(&call).is_none() {
+        if process.calls.remove(&call).is_none() {
             return Ok(());
         }
-        self.note(at, "caller gone", || format!("answers {call:?} no more"));
-        self.step(at, Input::CallerGone { call })
+        self.record(index, "call cancelled", || format!("cancels {call:?}"));
+        self.step(index, Input::ClientDisconnected { call })
     }
 
-    /// Breaks the connection from one host to another: what is under way by it is lost, and each side may notice.
+    /// Breaks the connection from one host to another. In-flight messages are lost, and each side may notice.
     pub(crate) fn break_connection(&mut self, from: usize, to: usize) {
         self.network.reconnect(from, to);
         let incarnation = self.hosts[from].incarnation;
-        let asked: Vec<RequestId> = match &self.hosts[from].running {
-            Some(running) => running.asked_of(to).collect(),
+        let requests: Vec<RequestId> = match &self.hosts[from].process {
+            Some(process) => process.requests_to(to).collect(),
             None => Vec::new(),
         };
-        if let Some(delay) = self.network.report(&mut self.random) {
-            for id in asked {
-                self.no_answer(from, incarnation, id, NoAnswer::Disconnected, delay);
+        if let Some(delay) = self.network.detection_delay(&mut self.random) {
+            for id in requests {
+                self.schedule_request_failure(from, incarnation, id, RequestFailure::Disconnected, delay);
             }
-            self.after(
+            self.schedule(
                 delay,
                 Event::ConnectionLost {
-                    at: from,
+                    index: from,
                     incarnation,
                     to,
                 },
             );
         }
         let incarnation = self.hosts[to].incarnation;
-        let calls: Vec<CallId> = match &self.hosts[to].running {
-            Some(running) => running.called_by(from).collect(),
+        let calls: Vec<CallId> = match &self.hosts[to].process {
+            Some(process) => process.calls_from(from).collect(),
             None => Vec::new(),
         };
-        if let Some(delay) = self.network.report(&mut self.random) {
+        if let Some(delay) = self.network.detection_delay(&mut self.random) {
             for call in calls {
-                let event = Event::CallerGone {
-                    at: to,
+                let event = Event::CallCancelled {
+                    index: to,
                     incarnation,
                     call,
                 };
-                self.after(delay, event);
+                self.schedule(delay, event);
             }
         }
     }
 
-    /// The process, if it is still the same.
-    fn process(&mut self, at: usize, incarnation: u32) -> Option<&mut Running> {
-        let host = &mut self.hosts[at];
-        host.running.as_mut().filter(|_| host.incarnation == incarnation)
+    /// Returns the host's process if it is still the given incarnation.
+    fn process(&mut self, index: usize, incarnation: u32) -> Option<&mut Process> {
+        let host = &mut self.hosts[index];
+        host.process.as_mut().filter(|_| host.incarnation == incarnation)
     }
 }
 
-fn correlation(id: RequestId) -> i32 {
-    i32::try_from(id.0).expect("a run is short")
+fn correlation_id(id: RequestId) -> i32 {
+    i32::try_from(id.0).expect("simulations are short")
 }
 
-/// What a node's listener says of it.
+/// Returns the ApiVersions response that a node's listener would send.
 fn supported_versions() -> AnyResponse {
     AnyResponse::ApiVersions(ApiVersionsResponse {
         supported_features: vec![SupportedFeature {
@@ -360,7 +384,7 @@ fn supported_versions() -> AnyResponse {
 }
 
 fn decode_request(frame: &[u8]) -> Result<AnyRequest, String> {
-    let mut reader = Reader::of_frame(&frame[LENGTH_PREFIX..]);
+    let mut reader = Reader::for_frame(&frame[LENGTH_PREFIX..]);
     let header = RequestHeader::decode(&mut reader).map_err(|error| error.to_string())?;
     AnyRequest::decode(&header, &mut reader).map_err(|error| error.to_string())
 }

@@ -1,4 +1,4 @@
-//! One number for anything that can be hashed: FNV-1a, the same in every run.
+//! Deterministic hashing with FNV-1a.
 
 use std::hash::{Hash, Hasher};
 
@@ -7,13 +7,13 @@ use std::hash::{Hash, Hasher};
 pub struct Digest(u64);
 
 impl Digest {
-    /// Of nothing.
+    /// The initial state.
     pub const EMPTY: Digest = Digest(0xcbf2_9ce4_8422_2325);
 
-    /// Of one thing.
-    pub fn of(thing: &(impl Hash + ?Sized)) -> u64 {
+    /// Returns the digest of a value.
+    pub fn compute(value: &(impl Hash + ?Sized)) -> u64 {
         let mut digest = Digest::EMPTY;
-        thing.hash(&mut digest);
+        value.hash(&mut digest);
         digest.finish()
     }
 }

@@ -1,4 +1,4 @@
-//! What breaks, when, and for how long.
+//! Fault injection and repair.
 
 use std::time::Duration;
 
@@ -7,49 +7,49 @@ use kraft_bridge_raft::quorum::Input;
 
 use crate::host::Host;
 use crate::invariants::Violation;
-use crate::life::End;
+use crate::lifecycle::Termination;
 use crate::world::{Event, World};
 
-/// Longest that a flush takes once all is well.
-const QUICK_FLUSH_MILLIS: u64 = 2;
+/// Maximum flush duration after healing, in milliseconds.
+const HEALED_FLUSH_MILLIS_MAX: u64 = 2;
 
-/// Something that breaks.
+/// A fault to inject.
 #[derive(Clone, Copy, Debug)]
 pub enum Fault {
     /// A process is killed.
     Kill,
-    /// A machine loses its power.
+    /// A host loses power.
     PowerCut,
-    /// A machine loses its power in the midst of what it writes next.
+    /// A host loses power during an upcoming disk operation.
     PowerCutWhileWriting,
     /// A sync fails.
     SyncFails,
     /// A disk is full.
     DiskFull,
-    /// A process stands still.
+    /// A process is paused.
     Pause,
-    /// Nothing comes through from one host to another.
+    /// Traffic from one host to another is blocked.
     BlockOneWay,
-    /// Nothing comes through to a host, or from it.
+    /// Traffic to a host, from it, or both is blocked.
     Isolate,
     /// A connection breaks.
     BreakConnection,
     /// A monotonic clock jumps forward.
     ClockJumps,
-    /// A monotonic clock runs at another speed.
+    /// A monotonic clock changes its rate.
     ClockDrifts,
-    /// A wall clock is set.
+    /// A wall clock jumps.
     WallClockIsSet,
-    /// A process is told to stop.
+    /// A process starts a graceful shutdown.
     ShutDown,
-    /// A state machine gives leadership up.
+    /// A leader resigns.
     Resign,
-    /// A directory is emptied, and gets a new id.
+    /// A log directory is wiped and gets a new id.
     Wipe,
 }
 
 impl Fault {
-    /// All, the more frequent ones more than once.
+    /// All faults, repeated according to their weight.
     const ALL: [Fault; 22] = [
         Fault::Kill,
         Fault::Kill,
@@ -76,214 +76,218 @@ impl Fault {
     ];
 }
 
-/// Something that is mended.
+/// An action that ends a fault.
 #[derive(Clone, Copy, Debug)]
 pub enum Repair {
-    /// A process is started, if there is none.
+    /// Starts the host's process if it is not running.
     Start(usize),
-    /// A direction lets through again.
+    /// Unblocks one direction of a link.
     Unblock(usize, usize),
-    /// A process that was told to stop and has not is killed.
+    /// Kills a process whose graceful shutdown timed out.
     KillSlow(usize, u32),
 }
 
 impl World {
-    /// Draws the next fault.
+    /// Schedules the next random fault.
     pub(crate) fn schedule_fault(&mut self) {
         if self.is_healed {
             return;
         }
         let delay = self.random.millis(0, self.scenario.fault_millis * 2);
         let fault = self.random.pick(&Fault::ALL);
-        self.after(delay, Event::Fault(fault));
+        self.schedule(delay, Event::Fault(fault));
     }
 
-    pub(crate) fn break_something(&mut self, fault: Fault) -> Result<(), Violation> {
+    pub(crate) fn inject_fault(&mut self, fault: Fault) -> Result<(), Violation> {
         self.schedule_fault();
         if self.is_healed {
             return Ok(());
         }
-        let at = self.victim();
-        self.note(at, "fault", || format!("suffers: {fault:?}"));
+        let index = self.victim();
+        self.record(index, "fault", || format!("fault: {fault:?}"));
         match fault {
-            Fault::Kill => self.end_if_running(at, End::Killed),
-            Fault::PowerCut => self.end_if_running(at, End::PowerCut),
-            Fault::PowerCutWhileWriting => self.arm(at, log::Fault::Stop),
-            Fault::SyncFails => self.arm(at, log::Fault::SyncFails),
-            Fault::DiskFull => self.arm(at, log::Fault::Full),
+            Fault::Kill => self.terminate_if_running(index, Termination::Killed),
+            Fault::PowerCut => self.terminate_if_running(index, Termination::PowerCut),
+            Fault::PowerCutWhileWriting => self.arm(index, log::DiskFault::Crash),
+            Fault::SyncFails => self.arm(index, log::DiskFault::SyncFails),
+            Fault::DiskFull => self.arm(index, log::DiskFault::Full),
             Fault::Pause => {
                 let pause = self.random.skewed_millis(5000);
-                self.hosts[at].paused_until = self.time + pause;
+                self.hosts[index].paused_until = self.time + pause;
             }
             Fault::BlockOneWay => {
                 let other = self.random.index(self.hosts.len());
-                self.block_for_a_while(at, other);
+                self.block_for_a_while(index, other);
             }
-            Fault::Isolate => self.isolate(at),
+            Fault::Isolate => self.isolate(index),
             Fault::BreakConnection => {
                 let other = self.random.index(self.hosts.len());
-                self.break_connection(at, other);
+                self.break_connection(index, other);
             }
             Fault::ClockJumps => {
                 let by = self.random.skewed_millis(8000);
-                self.hosts[at].clock.jump(self.time, by);
+                self.hosts[index].clock.jump(self.time, by);
             }
             Fault::ClockDrifts => {
                 let permille = self.random.between(700, 1400);
-                self.hosts[at].clock.run_at(self.time, permille);
+                self.hosts[index].clock.set_rate(self.time, permille);
             }
             Fault::WallClockIsSet => {
-                let off = i64::try_from(self.random.between(0, 7_200_000)).expect("hours");
-                self.hosts[at].clock.set_wall(off - 3_600_000);
+                let offset = i64::try_from(self.random.between(0, 7_200_000)).expect("hours");
+                self.hosts[index].clock.set_wall_offset(offset - 3_600_000);
             }
-            Fault::ShutDown => return self.shut_down(at),
-            Fault::Resign => return self.resign(at),
-            Fault::Wipe => self.wipe_if_safe(at),
+            Fault::ShutDown => return self.shut_down(index),
+            Fault::Resign => return self.resign(index),
+            Fault::Wipe => self.wipe_if_safe(index),
         }
         Ok(())
     }
 
-    /// A host, the leader rather than another.
+    /// Picks a random host, with a bias towards the leader.
     fn victim(&mut self) -> usize {
-        let leader = self.hosts.iter().find(|host| host.leads()).map(|host| host.index);
+        let leader = self
+            .hosts
+            .iter()
+            .find(|host| host.is_leader())
+            .map(|host| host.index);
         match leader.filter(|_| self.random.chance(300)) {
             Some(leader) => leader,
             None => self.random.index(self.hosts.len()),
         }
     }
 
-    fn end_if_running(&mut self, at: usize, end: End) {
-        if self.hosts[at].running.is_some() {
-            // A process that is killed before it acts upon a failed sync leaves what the next one cannot tell from what is
-            // on disk; that no program can help.
-            let end = if self.hosts[at].has_failed() {
-                End::PowerCut
+    fn terminate_if_running(&mut self, index: usize, termination: Termination) {
+        if self.hosts[index].process.is_some() {
+            // If a process is killed before it handles a failed sync, its successor cannot distinguish
+            // unsynced from durable data. No program can handle that, so cut the power instead.
+            let termination = if self.hosts[index].has_failed() {
+                Termination::PowerCut
             } else {
-                end
+                termination
             };
-            self.end(at, end);
+            self.terminate(index, termination);
         }
     }
 
-    fn arm(&mut self, at: usize, fault: log::Fault) {
+    fn arm(&mut self, index: usize, fault: log::DiskFault) {
         let steps = self.random.between(0, 30);
-        self.hosts[at].arm(steps, fault);
+        self.hosts[index].arm(steps, fault);
     }
 
-    fn isolate(&mut self, at: usize) {
+    fn isolate(&mut self, index: usize) {
         let [outwards, inwards] = match self.random.between(0, 3) {
             0 => [true, false],
             1 => [false, true],
             _ => [true, true],
         };
-        let length = self.random.skewed_millis(10_000);
-        for other in (0..self.hosts.len()).filter(|other| *other != at) {
+        let duration = self.random.skewed_millis(10_000);
+        for other in (0..self.hosts.len()).filter(|other| *other != index) {
             if outwards {
-                self.block(at, other, length);
+                self.block(index, other, duration);
             }
             if inwards {
-                self.block(other, at, length);
+                self.block(other, index, duration);
             }
         }
     }
 
     fn block_for_a_while(&mut self, from: usize, to: usize) {
-        let length = self.random.skewed_millis(10_000);
-        self.block(from, to, length);
+        let duration = self.random.skewed_millis(10_000);
+        self.block(from, to, duration);
     }
 
-    fn block(&mut self, from: usize, to: usize, length: Duration) {
+    fn block(&mut self, from: usize, to: usize, duration: Duration) {
         self.network.block(from, to, true);
-        self.after(length, Event::Repair(Repair::Unblock(from, to)));
+        self.schedule(duration, Event::Repair(Repair::Unblock(from, to)));
     }
 
-    fn shut_down(&mut self, at: usize) -> Result<(), Violation> {
-        if self.hosts[at].paused_until > self.time {
+    fn shut_down(&mut self, index: usize) -> Result<(), Violation> {
+        if self.hosts[index].paused_until > self.time {
             return Ok(());
         }
-        let host = &mut self.hosts[at];
+        let host = &mut self.hosts[index];
         let incarnation = host.incarnation;
-        let Some(running) = host.running.as_mut().filter(|running| !running.is_shutting_down) else {
+        let Some(process) = host.process.as_mut().filter(|process| !process.is_shutting_down) else {
             return Ok(());
         };
-        running.is_shutting_down = true;
-        let patience = Duration::from_secs(5);
-        self.after(patience, Event::Repair(Repair::KillSlow(at, incarnation)));
-        self.step(at, Input::ShutDown)
+        process.is_shutting_down = true;
+        let timeout = Duration::from_secs(5);
+        self.schedule(timeout, Event::Repair(Repair::KillSlow(index, incarnation)));
+        self.step(index, Input::ShutDown)
     }
 
-    fn resign(&mut self, at: usize) -> Result<(), Violation> {
-        match self.hosts[at].node() {
-            Some(node) if self.hosts[at].paused_until <= self.time => {
+    fn resign(&mut self, index: usize) -> Result<(), Violation> {
+        match self.hosts[index].node() {
+            Some(node) if self.hosts[index].paused_until <= self.time => {
                 let epoch = node.raft().epoch();
-                self.step(at, Input::Resign { epoch })
+                self.step(index, Input::Resign { epoch })
             }
             _ => Ok(()),
         }
     }
 
-    /// Ends a node that has handed over what it led, as a clean stop does.
-    pub(crate) fn close_if_done(&mut self, at: usize) -> Result<(), Violation> {
+    /// Closes a node that has completed its graceful shutdown.
+    pub(crate) fn close_if_done(&mut self, index: usize) -> Result<(), Violation> {
         let is_done = |host: &Host| {
-            let running = host.running.as_ref();
-            running.is_some_and(|running| running.is_shutting_down && running.node.raft().has_shut_down())
+            let process = host.process.as_ref();
+            process.is_some_and(|process| process.is_shutting_down && process.node.raft().has_shut_down())
         };
-        if !is_done(&self.hosts[at]) {
+        if !is_done(&self.hosts[index]) {
             return Ok(());
         }
-        let Some(running) = self.hosts[at].running.take() else {
+        let Some(process) = self.hosts[index].process.take() else {
             return Ok(());
         };
-        self.note(at, "close", || "has shut down".to_owned());
-        let closed = running.node.close();
+        self.record(index, "close", || "has shut down".to_owned());
+        let closed = process.node.close();
         if let Err(error) = closed
-            && !self.hosts[at].has_failed()
+            && !self.hosts[index].has_failed()
         {
             return Err(Violation::new(
-                "nodes go on",
-                format!("host{at} cannot close: {error}"),
+                "nodes do not fail",
+                format!("host{index} failed to close: {error}"),
             ));
         }
-        let end = self.random.pick(&[End::Killed, End::PowerCut]);
-        self.end(at, end);
+        let termination = self.random.pick(&[Termination::Killed, Termination::PowerCut]);
+        self.terminate(index, termination);
         Ok(())
     }
 
     pub(crate) fn repair(&mut self, repair: Repair) -> Result<(), Violation> {
         match repair {
-            Repair::Start(at) if self.hosts[at].running.is_none() => self.start(at),
+            Repair::Start(index) if self.hosts[index].process.is_none() => self.start(index),
             Repair::Start(_) => Ok(()),
             Repair::Unblock(from, to) => {
                 self.network.block(from, to, false);
                 Ok(())
             }
-            Repair::KillSlow(at, incarnation) => {
-                if self.hosts[at].incarnation == incarnation {
-                    self.end_if_running(at, End::Killed);
+            Repair::KillSlow(index, incarnation) => {
+                if self.hosts[index].incarnation == incarnation {
+                    self.terminate_if_running(index, Termination::Killed);
                 }
                 Ok(())
             }
         }
     }
 
-    /// Ends all faults: everything comes through, every node runs, disks are quick, clocks right.
+    /// Ends all faults: unblocks the network, starts every node, and restores disks and clock rates.
     pub(crate) fn heal(&mut self) -> Result<(), Violation> {
         self.is_healed = true;
         self.network.heal();
-        self.scenario.flush_millis_max = QUICK_FLUSH_MILLIS;
-        for at in 0..self.hosts.len() {
-            let running = self.hosts[at].running.as_ref();
-            let is_leaving = running.is_some_and(|running| running.is_shutting_down);
-            // One whose disk has failed may not have noticed yet.
-            if is_leaving || self.hosts[at].has_failed() {
-                self.end_if_running(at, End::Killed);
+        self.scenario.flush_millis_max = HEALED_FLUSH_MILLIS_MAX;
+        for index in 0..self.hosts.len() {
+            let process = self.hosts[index].process.as_ref();
+            let is_stopping = process.is_some_and(|process| process.is_shutting_down);
+            // A node may not have noticed yet that its disk failed.
+            if is_stopping || self.hosts[index].has_failed() {
+                self.terminate_if_running(index, Termination::Killed);
             }
-            let host = &mut self.hosts[at];
+            let host = &mut self.hosts[index];
             host.disarm();
             host.paused_until = self.time;
-            host.clock.run_at(self.time, 1000);
-            if host.running.is_none() {
-                self.start(at)?;
+            host.clock.set_rate(self.time, 1000);
+            if host.process.is_none() {
+                self.start(index)?;
             }
         }
         self.heal_cluster();

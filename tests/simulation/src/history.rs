@@ -1,4 +1,4 @@
-//! What happened, as one number to compare runs by, and on request as text to read.
+//! The history of a run: a digest to compare runs, and optionally a readable trace.
 
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
@@ -9,41 +9,40 @@ use crate::digest::Digest;
 #[derive(Debug)]
 pub struct History {
     digest: Digest,
-    /// Things that happened.
+    /// Number of events recorded.
     pub events: u64,
     lines: Option<Vec<String>>,
 }
 
-/// What a readable history shows.
-const LEGEND: &str =
-    "milliseconds, host [role of epoch, high watermark/durable end/end of the log], what happens";
+/// The header line of a trace.
+const LEGEND: &str = "milliseconds, host [role of epoch, high watermark/durable end/log end], event";
 
 impl History {
-    /// An empty one; with text if it is to be read.
-    pub fn new(readable: bool) -> History {
+    /// Creates an empty history, which keeps a text trace if requested.
+    pub fn new(trace: bool) -> History {
         History {
             digest: Digest::EMPTY,
             events: 0,
-            lines: readable.then(|| vec![LEGEND.to_owned()]),
+            lines: trace.then(|| vec![LEGEND.to_owned()]),
         }
     }
 
-    /// Takes note of something: `what` for the number, `text` for readers.
-    pub fn note(&mut self, time: Duration, what: &(impl Hash + ?Sized), text: impl FnOnce() -> String) {
+    /// Records an event. `key` is added to the digest and `text` to the trace.
+    pub fn record(&mut self, time: Duration, key: &(impl Hash + ?Sized), text: impl FnOnce() -> String) {
         self.events += 1;
         time.hash(&mut self.digest);
-        what.hash(&mut self.digest);
+        key.hash(&mut self.digest);
         if let Some(lines) = &mut self.lines {
             lines.push(format!("{:>10.3} {}", time.as_secs_f64() * 1000.0, text()));
         }
     }
 
-    /// One number for all of it.
+    /// Returns the digest of all events.
     pub fn digest(&self) -> u64 {
         self.digest.finish()
     }
 
-    /// The text, empty unless asked for.
+    /// Returns the trace, which is empty unless it was requested.
     pub fn into_lines(self) -> Vec<String> {
         self.lines.unwrap_or_default()
     }

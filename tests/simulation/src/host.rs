@@ -1,4 +1,4 @@
-//! A host: a disk, clocks, and the node that runs on it, if it runs.
+//! A simulated host: a disk, clocks and an optional running process.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,138 +8,140 @@ use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::AnyRequest;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Uuid};
-use kraft_bridge_raft::log::{Fault, LogOutline, MemoryDisk};
+use kraft_bridge_raft::log::{DiskFault, LogOutline, MemoryDisk};
 use kraft_bridge_raft::node::{Node, NodeError, Outgoing};
 use kraft_bridge_raft::quorum::{
     CallId, LeaderAndEpoch, Listener, RaftConfig, ReplicaKey, RequestId, RoleName, Voter, VoterSet,
 };
 
 use crate::clock::Clock;
+use crate::controller::SimController;
 use crate::release::Release;
 use crate::replica::Replica;
 use crate::scenario::Scenario;
-use crate::seat::Seat;
 
-/// The cluster that all belong to.
-pub const CLUSTER: &str = "simulated";
-/// The one listener of every host.
+/// The cluster id.
+pub const CLUSTER_ID: &str = "simulated";
+/// The name of each host's only listener.
 pub const LISTENER: &str = "CONTROLLER";
-/// Its port.
+/// The listener's port.
 const PORT: u16 = 9093;
 
 /// A host.
 #[derive(Debug)]
 pub struct Host {
-    /// Which.
+    /// Index of the host.
     pub index: usize,
-    /// The directory on its disk.
+    /// The directory id of its disk.
     pub directory: Uuid,
-    /// The release that it passes for.
+    /// The Kafka release that the host emulates.
     pub release: Release,
-    /// What time it is there.
+    /// The host's clocks.
     pub clock: Clock,
-    /// Its disk.
+    /// The host's disk.
     pub disk: MemoryDisk,
-    /// Until when it stands still.
+    /// Simulation time until which the host is paused.
     pub paused_until: Duration,
-    /// How often it was started; a message to an earlier process does not reach a later one.
+    /// Number of starts. Messages for an earlier incarnation are not delivered to a later one.
     pub incarnation: u32,
-    /// The process, while there is one.
-    pub running: Option<Running>,
-    /// What is on the disk for sure; as the process said last, or found when it started.
-    pub kept: Kept,
-    /// What was on disks that were wiped: it did count when it was acknowledged.
-    pub wiped: Vec<Kept>,
+    /// The process, if it is running.
+    pub process: Option<Process>,
+    /// The durable state, as last reported by the process or recovered at startup.
+    pub durable: DurableState,
+    /// The durable state of wiped disks, which counted towards earlier commits.
+    pub wiped: Vec<DurableState>,
     armed: Option<u64>,
 }
 
-/// What a disk holds durably.
+/// The durable state of a disk.
 #[derive(Clone, Debug)]
-pub struct Kept {
-    /// Whose it is.
+pub struct DurableState {
+    /// The replica that owns the disk.
     pub key: ReplicaKey,
-    /// The log; what is behind `durable_end` may be lost.
+    /// The log. Records from `durable_end` on may be lost.
     pub log: LogOutline,
-    /// All below it is durable.
+    /// Records below this offset are durable.
     pub durable_end: Offset,
 }
 
-/// A process.
+/// A running process.
 #[derive(Debug)]
-pub struct Running {
+pub struct Process {
     /// The node.
     pub node: Node,
-    /// The state machine above it.
+    /// The replicated state machine.
     pub replica: Replica,
-    /// Requests that it has not answered.
-    pub calls: BTreeMap<CallId, Caller>,
-    /// Requests that were not answered to it.
-    pub outstanding: BTreeMap<RequestId, Outstanding>,
-    /// Requests that it forgot: an answer may come all the same.
-    pub forgotten: BTreeMap<RequestId, Outstanding>,
-    /// Who leads, as it said last.
-    pub told: Option<LeaderAndEpoch>,
-    /// Appends that it accepted and that wait for the high watermark: append, epoch, and where it stands.
+    /// Inbound requests that await a response.
+    pub calls: BTreeMap<CallId, PendingCall>,
+    /// Outbound requests that await a response.
+    pub outstanding: BTreeMap<RequestId, OutstandingRequest>,
+    /// Abandoned outbound requests, whose responses may still arrive.
+    pub abandoned: BTreeMap<RequestId, OutstandingRequest>,
+    /// The leader and epoch that the node last reported.
+    pub known_leader: Option<LeaderAndEpoch>,
+    /// Accepted appends that await the high watermark, as (append id, epoch, base offset, end offset).
     pub accepted: Vec<(u64, Epoch, Offset, Offset)>,
-    /// The controller, while it decides for brokers.
-    pub(crate) seat: Option<Seat>,
-    /// Whether it is writing a checkpoint of its own.
-    pub is_taking_checkpoint: bool,
-    /// Whether it was told to stop.
+    /// The controller, while it is active.
+    pub(crate) controller: Option<SimController>,
+    /// Whether a snapshot is being written.
+    pub is_snapshotting: bool,
+    /// Whether a graceful shutdown is in progress.
     pub is_shutting_down: bool,
 }
 
-/// Who waits for an answer.
+/// An inbound request that awaits a response.
 #[derive(Clone, Debug)]
-pub struct Caller {
-    /// What it asked.
+pub struct PendingCall {
+    /// The request.
     pub request: AnyRequest,
-    /// The node that asked; `None` for an operator.
+    /// The requesting node, or `None` for an operator.
     pub peer: Option<Peer>,
 }
 
-/// A node that waits for an answer.
+/// The node that sent an inbound request.
 #[derive(Clone, Copy, Debug)]
 pub struct Peer {
-    /// Its host.
+    /// Index of the requesting host.
     pub from: usize,
-    /// Its process.
+    /// Incarnation of the requesting process.
     pub incarnation: u32,
-    /// How it names the request.
+    /// The requester's id for the request.
     pub id: RequestId,
     /// Version of the request.
     pub version: i16,
-    /// The connection that the request came by.
+    /// The connection on which the request arrived.
     pub connection: u32,
 }
 
-/// A request that waits for its answer.
+/// An outbound request that awaits a response.
 #[derive(Clone, Debug)]
-pub struct Outstanding {
-    /// The host that is asked.
+pub struct OutstandingRequest {
+    /// Index of the destination host.
     pub to: usize,
-    /// What it is asked.
+    /// The request.
     pub request: AnyRequest,
 }
 
-impl Running {
-    /// What it asked another host and was not answered.
-    pub fn asked_of(&self, to: usize) -> impl Iterator<Item = RequestId> {
-        let asked = self.outstanding.iter();
-        asked.filter(move |(_, asked)| asked.to == to).map(|(id, _)| *id)
+impl Process {
+    /// Returns the outstanding requests to another host.
+    pub fn requests_to(&self, to: usize) -> impl Iterator<Item = RequestId> {
+        let requests = self.outstanding.iter();
+        requests
+            .filter(move |(_, requests)| requests.to == to)
+            .map(|(id, _)| *id)
     }
 
-    /// What another host asked it, and it did not answer.
-    pub fn called_by(&self, from: usize) -> impl Iterator<Item = CallId> {
+    /// Returns the pending calls from another host.
+    pub fn calls_from(&self, from: usize) -> impl Iterator<Item = CallId> {
         let calls = self.calls.iter();
         calls
-            .filter(move |(_, caller)| caller.peer.is_some_and(|peer| peer.from == from))
+            .filter(move |(_, pending)| pending.peer.is_some_and(|peer| peer.from == from))
             .map(|(call, _)| *call)
     }
 }
 
 impl Host {
-    /// One with an empty disk.
+    /// Creates a host with an empty disk.
     pub fn new(index: usize, release: Release) -> Host {
         let directory = directory(index, 0);
         Host {
@@ -150,8 +152,8 @@ impl Host {
             disk: MemoryDisk::default(),
             paused_until: Duration::ZERO,
             incarnation: 0,
-            running: None,
-            kept: Kept {
+            process: None,
+            durable: DurableState {
                 key: ReplicaKey {
                     id: id(index),
                     directory,
@@ -164,7 +166,7 @@ impl Host {
         }
     }
 
-    /// The node's id and directory.
+    /// Returns the node's id and directory id.
     pub fn key(&self) -> ReplicaKey {
         ReplicaKey {
             id: id(self.index),
@@ -172,47 +174,47 @@ impl Host {
         }
     }
 
-    /// The node, while it runs.
+    /// Returns the node, if it is running.
     pub fn node(&self) -> Option<&Node> {
-        Some(&self.running.as_ref()?.node)
+        Some(&self.process.as_ref()?.node)
     }
 
-    /// Its controller, while it has one.
-    pub(crate) fn seat(&self) -> Option<&Seat> {
-        self.running.as_ref()?.seat.as_ref()
+    /// Returns the controller, if it is active.
+    pub(crate) fn controller(&self) -> Option<&SimController> {
+        self.process.as_ref()?.controller.as_ref()
     }
 
-    /// Whether it leads, as it believes.
-    pub fn leads(&self) -> bool {
+    /// Returns true if the node considers itself the leader.
+    pub fn is_leader(&self) -> bool {
         self.node()
             .is_some_and(|node| node.raft().role() == RoleName::Leader)
     }
 
-    /// Starts a process on the disk as it is; it must not run.
+    /// Starts a process on the current disk. The host must not be running.
     ///
     /// # Errors
     ///
-    /// [`NodeError`].
+    /// Returns [`NodeError`] if the node fails to start.
     pub fn start(
         &mut self,
         scenario: &Scenario,
-        world: Duration,
+        sim_time: Duration,
         seed: u64,
     ) -> Result<Vec<Outgoing>, NodeError> {
         self.incarnation += 1;
         let config = self.config(scenario, seed);
-        let now = self.clock.now(world);
+        let now = self.clock.now(sim_time);
         let (node, outgoing) = Node::start(config, Arc::new(self.disk.clone()), scenario.log, now)?;
-        self.running = Some(Running {
+        self.process = Some(Process {
             node,
             replica: Replica::default(),
             calls: BTreeMap::new(),
             outstanding: BTreeMap::new(),
-            forgotten: BTreeMap::new(),
-            told: None,
+            abandoned: BTreeMap::new(),
+            known_leader: None,
             accepted: Vec::new(),
-            seat: None,
-            is_taking_checkpoint: false,
+            controller: None,
+            is_snapshotting: false,
             is_shutting_down: false,
         });
         Ok(outgoing)
@@ -221,7 +223,7 @@ impl Host {
     fn config(&self, scenario: &Scenario, seed: u64) -> RaftConfig {
         let hosts = 0..scenario.releases.len();
         RaftConfig {
-            cluster_id: CLUSTER.to_owned(),
+            cluster_id: CLUSTER_ID.to_owned(),
             replica: self.key(),
             listeners: listeners(self.index),
             voters: match scenario.is_dynamic {
@@ -244,12 +246,12 @@ impl Host {
         }
     }
 
-    /// Remembers what is durable.
-    pub fn keep(&mut self) {
+    /// Records the node's current durable state.
+    pub fn record_durable_state(&mut self) {
         let key = self.key();
-        if let Some(running) = &self.running {
-            let raft = running.node.raft();
-            self.kept = Kept {
+        if let Some(process) = &self.process {
+            let raft = process.node.raft();
+            self.durable = DurableState {
                 key,
                 log: raft.log().clone(),
                 durable_end: raft.durable_end(),
@@ -257,53 +259,59 @@ impl Host {
         }
     }
 
-    /// Lets the disk fail so many steps from now, unless it has failed already.
-    pub fn arm(&mut self, steps: u64, fault: Fault) {
+    /// Schedules a disk fault after `steps` more operations, unless the disk has already failed.
+    pub fn arm(&mut self, steps: u64, fault: DiskFault) {
         if self.has_failed() {
             return;
         }
-        let at = self.disk.steps() + steps;
-        self.disk.fail_at(at, fault);
-        self.armed = Some(at);
+        let step = self.disk.steps() + steps;
+        self.disk.fail_at(step, fault);
+        self.armed = Some(step);
     }
 
-    /// Lets the disk be well again.
+    /// Clears any disk fault.
     pub fn disarm(&mut self) {
-        self.disk.fail_at(u64::MAX, Fault::Full);
+        self.disk.fail_at(u64::MAX, DiskFault::Full);
         self.armed = None;
     }
 
-    /// Whether the disk has failed, so that the node has reason to stop.
+    /// Returns true if the disk has failed, in which case the node is allowed to stop.
     pub fn has_failed(&self) -> bool {
-        self.armed.is_some_and(|at| self.disk.steps() > at)
+        self.armed.is_some_and(|step| self.disk.steps() > step)
     }
 
-    /// Replaces the disk by an empty one, which gets a directory of its own.
+    /// Replaces the disk with an empty one that has a new directory id.
     pub fn wipe(&mut self) {
-        self.keep();
-        self.wiped.push(self.kept.clone());
+        self.record_durable_state();
+        self.wiped.push(self.durable.clone());
         self.disk = MemoryDisk::default();
         self.armed = None;
         self.directory = directory(self.index, self.wiped.len());
-        self.kept = Kept {
+        self.durable = DurableState {
             key: self.key(),
             log: LogOutline::default(),
             durable_end: Offset(0),
         };
     }
 
-    /// When its node wants to be told the time, by the world's.
-    pub fn wakes(&self) -> Option<Duration> {
-        let running = self.running.as_ref()?;
-        let seat = running.seat.as_ref().map(Seat::deadline);
-        let deadline = running.node.raft().deadline().into_iter().chain(seat).min()?;
-        Some(self.clock.when(deadline).max(self.paused_until))
+    /// Returns the simulation time of the next node or controller timer.
+    pub fn next_deadline(&self) -> Option<Duration> {
+        let process = self.process.as_ref()?;
+        let controller = process.controller.as_ref().map(SimController::deadline);
+        let deadline = process
+            .node
+            .raft()
+            .deadline()
+            .into_iter()
+            .chain(controller)
+            .min()?;
+        Some(self.clock.to_sim_time(deadline).max(self.paused_until))
     }
 }
 
-/// A node's id.
+/// Returns the node id of a host.
 pub fn id(index: usize) -> NodeId {
-    NodeId(i32::try_from(index + 1).expect("few hosts"))
+    NodeId(i32::try_from(index + 1).expect("there are few hosts"))
 }
 
 fn directory(index: usize, wiped: usize) -> Uuid {
@@ -313,7 +321,7 @@ fn directory(index: usize, wiped: usize) -> Uuid {
     Uuid(bytes)
 }
 
-/// Where a host is reached.
+/// Returns a host's endpoint.
 pub fn endpoint(index: usize) -> Endpoint {
     Endpoint {
         host: format!("host{index}"),
@@ -321,13 +329,13 @@ pub fn endpoint(index: usize) -> Endpoint {
     }
 }
 
-/// The host that is reached there.
+/// Returns the index of the host at an endpoint.
 pub fn host_at(endpoint: &Endpoint) -> usize {
     let index = endpoint
         .host
         .strip_prefix("host")
         .and_then(|index| index.parse().ok());
-    index.expect("nobody else was ever named")
+    index.expect("nodes only know simulated hosts")
 }
 
 fn listeners(index: usize) -> Vec<Listener> {
@@ -337,7 +345,7 @@ fn listeners(index: usize) -> Vec<Listener> {
     }]
 }
 
-/// The same, as requests name it.
+/// Returns a host's listeners in their wire representation.
 pub fn endpoints(index: usize) -> Vec<VoterEndpoint> {
     let named = listeners(index).into_iter().map(|listener| VoterEndpoint {
         name: listener.name,
@@ -348,7 +356,7 @@ pub fn endpoints(index: usize) -> Vec<VoterEndpoint> {
     named.collect()
 }
 
-/// A host as a voter.
+/// Returns a host's voter entry.
 pub fn voter(index: usize, directory: Uuid) -> Voter {
     Voter {
         directory,

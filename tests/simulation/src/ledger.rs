@@ -1,54 +1,54 @@
-//! What was committed, as the first node that said so had it, and what the workload was told.
+//! The reference log: each record as first reported committed, and the status of each append.
 //!
-//! Every other node is held to it, and so is every later moment: what is in the ledger never changes.
+//! All nodes are checked against the ledger for the rest of the run. Its entries never change.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
-use crate::batches::{Stored, StoredBatch};
+use crate::batches::{StoredBatch, StoredRecord};
 use crate::digest::Digest;
 use crate::replica::{Contents, append_of};
 
-/// What became of an append.
+/// The status of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
-    /// The node has not said anything.
+pub enum AppendStatus {
+    /// The node has not reported a result yet.
     Unknown,
-    /// It was not appended, and must never be seen.
-    Refused,
-    /// It was appended here; it may be committed or not.
+    /// Rejected. The records must never be committed.
+    Rejected,
+    /// Appended at these offsets, but not necessarily committed.
     Accepted(Offset, Offset),
-    /// It was acknowledged, and must never be lost.
+    /// Acknowledged. The records must never be lost.
     Acknowledged(Offset, Offset),
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Committed {
+struct CommittedRecord {
     epoch: Epoch,
     digest: u64,
-    /// Of the contents behind the batch, if it ends here.
+    /// Digest of the state after this record, if it is the last one in its batch.
     contents: Option<u64>,
 }
 
-/// All that was committed.
+/// All committed records.
 #[derive(Debug, Default)]
 pub struct Ledger {
-    committed: Vec<Committed>,
+    committed: Vec<CommittedRecord>,
     batches: Vec<StoredBatch>,
     contents: Contents,
-    appends: BTreeMap<u64, Fate>,
-    /// Records of each append.
+    appends: BTreeMap<u64, AppendStatus>,
+    /// Number of records in each append.
     lengths: BTreeMap<u64, i64>,
-    /// Where the records of an append were committed.
-    found: BTreeMap<u64, Offset>,
+    /// The base offset at which each append was committed.
+    base_offsets: BTreeMap<u64, Offset>,
     acknowledged: u64,
     voter_sets: u64,
 }
 
 impl Ledger {
-    /// End of what is committed, with the epoch of the last record.
+    /// Returns the committed end offset and the epoch of the last record.
     pub fn end(&self) -> OffsetAndEpoch {
         OffsetAndEpoch {
             epoch: self.committed.last().map_or(Epoch(0), |last| last.epoch),
@@ -56,17 +56,17 @@ impl Ledger {
         }
     }
 
-    /// All of it, in order.
+    /// Returns all committed batches in order.
     pub fn batches(&self) -> &[StoredBatch] {
         &self.batches
     }
 
-    /// Epoch of a committed record.
+    /// Returns the epoch of a committed record.
     pub fn epoch_at(&self, at: Offset) -> Option<Epoch> {
         Some(self.committed.get(index(at)?)?.epoch)
     }
 
-    /// Digest of the contents behind the committed batch that ends here.
+    /// Returns the digest of the state after the committed batch that ends at `end`.
     pub fn contents_at(&self, end: Offset) -> Option<u64> {
         match index(end)?.checked_sub(1) {
             None => Some(Contents::default().digest()),
@@ -74,41 +74,47 @@ impl Ledger {
         }
     }
 
-    /// Appends that were acknowledged.
+    /// Returns the number of acknowledged appends.
     pub fn acknowledged(&self) -> u64 {
         self.acknowledged
     }
 
-    /// Voters records that were committed.
+    /// Returns the number of committed Voters records.
     pub fn voter_sets(&self) -> u64 {
         self.voter_sets
     }
 
-    /// What became of an append.
-    pub fn fate(&self, append: u64) -> Fate {
-        self.appends.get(&append).copied().unwrap_or(Fate::Unknown)
+    /// Returns the status of an append.
+    pub fn status(&self, append: u64) -> AppendStatus {
+        self.appends
+            .get(&append)
+            .copied()
+            .unwrap_or(AppendStatus::Unknown)
     }
 
-    /// The workload begins an append of so many records.
+    /// Registers a new append with the given number of records.
     pub fn begin(&mut self, append: u64, records: usize) {
-        self.appends.insert(append, Fate::Unknown);
+        self.appends.insert(append, AppendStatus::Unknown);
         self.lengths.insert(append, offset(records).0);
     }
 
-    /// A node says what it did with an append.
-    pub fn settle(&mut self, append: u64, fate: Fate) {
-        self.appends.insert(append, fate);
+    /// Records the result that a node reported for an append.
+    pub fn set_status(&mut self, append: u64, status: AppendStatus) {
+        self.appends.insert(append, status);
     }
 
-    /// A node says that a batch is committed.
+    /// Records a batch that a node reports as committed.
     ///
     /// # Errors
     ///
-    /// A sentence, when another one was committed there.
+    /// Returns a message if it conflicts with what was committed before.
     pub fn commit(&mut self, batch: &StoredBatch) -> Result<(), String> {
         let first = index(batch.base).expect("offsets are not negative");
         if first > self.committed.len() {
-            return Err(format!("{} is committed before what comes before", batch.base));
+            return Err(format!(
+                "offset {} is committed before the preceding offsets",
+                batch.base
+            ));
         }
         if first == self.committed.len() {
             self.batches.push(batch.clone());
@@ -117,9 +123,10 @@ impl Ledger {
             let digest = digest(record);
             match self.committed.get(first + at) {
                 Some(known) if known.epoch != batch.epoch || known.digest != digest => {
-                    let (was, is, at) = (known.epoch, batch.epoch, offset(first + at));
+                    let (old_epoch, new_epoch, at) = (known.epoch, batch.epoch, offset(first + at));
                     return Err(format!(
-                        "another record of epoch {is} is committed at {at}, where one of epoch {was} was"
+                        "a record of epoch {new_epoch} is committed at {at}, replacing a different one of \
+                         epoch {old_epoch}"
                     ));
                 }
                 Some(_) => {}
@@ -134,14 +141,14 @@ impl Ledger {
         Ok(())
     }
 
-    fn add(&mut self, epoch: Epoch, record: &Stored, digest: u64) -> Result<(), String> {
+    fn add(&mut self, epoch: Epoch, record: &StoredRecord, digest: u64) -> Result<(), String> {
         let at = offset(self.committed.len());
-        if let Stored::Data(payload) = record {
+        if let StoredRecord::Data(payload) = record {
             let append = append_of(payload);
-            if self.fate(append) == Fate::Refused {
-                return Err(format!("append {append} was refused, and is committed at {at}"));
+            if self.status(append) == AppendStatus::Rejected {
+                return Err(format!("append {append} was rejected but is committed at {at}"));
             }
-            let first = *self.found.entry(append).or_insert(at);
+            let first = *self.base_offsets.entry(append).or_insert(at);
             if at.0 - first.0 >= self.lengths.get(&append).copied().unwrap_or(0) {
                 return Err(format!(
                     "append {append} is committed at {first} and again at {at}"
@@ -149,8 +156,8 @@ impl Ledger {
             }
             self.contents.apply(at, payload);
         }
-        self.voter_sets += u64::from(matches!(record, Stored::Control(ControlRecord::Voters(_))));
-        self.committed.push(Committed {
+        self.voter_sets += u64::from(matches!(record, StoredRecord::Control(ControlRecord::Voters(_))));
+        self.committed.push(CommittedRecord {
             epoch,
             digest,
             contents: None,
@@ -158,35 +165,35 @@ impl Ledger {
         Ok(())
     }
 
-    /// The workload is told that its append is committed.
+    /// Records that an append was acknowledged to the workload.
     ///
     /// # Errors
     ///
-    /// A sentence, when something else is committed there.
+    /// Returns a message if the append is not committed at these offsets.
     pub fn acknowledge(&mut self, append: u64, base: Offset, end: Offset) -> Result<(), String> {
         self.acknowledged += 1;
-        self.appends.insert(append, Fate::Acknowledged(base, end));
-        match self.found.get(&append) {
+        self.appends.insert(append, AppendStatus::Acknowledged(base, end));
+        match self.base_offsets.get(&append) {
             Some(found) if *found == base && end <= self.end().offset => Ok(()),
             found => Err(format!(
-                "append {append} is acknowledged at {base}, and committed at {found:?}"
+                "append {append} is acknowledged at {base} but committed at {found:?}"
             )),
         }
     }
 }
 
-fn digest(record: &Stored) -> u64 {
+fn digest(record: &StoredRecord) -> u64 {
     match record {
-        Stored::Control(control) => {
+        StoredRecord::Control(control) => {
             let (key, value) = control.encode();
-            Digest::of(&(key, value))
+            Digest::compute(&(key, value))
         }
-        Stored::Data(payload) => Digest::of(payload),
+        StoredRecord::Data(payload) => Digest::compute(payload),
     }
 }
 
 fn offset(index: usize) -> Offset {
-    Offset(i64::try_from(index).expect("a log in memory"))
+    Offset(i64::try_from(index).expect("an in-memory log is small"))
 }
 
 fn index(offset: Offset) -> Option<usize> {

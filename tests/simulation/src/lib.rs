@@ -1,4 +1,4 @@
-//! Whole quorums, played out deterministically: virtual clocks, networks and disks around the very node that serves.
+//! Deterministic simulation of whole quorums: the production node on virtual clocks, networks and disks.
 //!
 //! ```text
 //!  seed ─▶ Scenario ─▶ World ─▶ Outcome: digest, statistics, violation
@@ -6,39 +6,40 @@
 //!     faults, workload ──┴── invariants, ledger
 //! ```
 //!
-//! The quorum keeps keys and values, or metadata: then the very controller that serves decides ([`seat`]), for models of brokers
-//! and clients ([`cluster`]), or for a cluster that leaves ZooKeeper while it runs ([`migration`]).
+//! The quorum replicates either a key-value store or cluster metadata. With metadata, the production
+//! controller ([`controller`]) serves modeled brokers and clients ([`cluster`]) or runs an online migration
+//! from ZooKeeper ([`migration`]).
 //!
-//! One seed gives one history. Faults of every kind go on for a while; what must always be so is checked after every
-//! event; then everything is mended, and the quorum has to come right. The nodes share nothing with the world but their
-//! inputs and what they say: votes, fetches and answers go as encoded frames, logs are written to disks that forget what
-//! was not synced.
+//! A seed determines the entire history. Faults are injected for a while, and the invariants are checked
+//! after every event. Then all faults are healed and the quorum must converge. Nodes interact with the
+//! simulation only through their inputs and outputs: requests and responses travel as encoded frames, and
+//! disks lose unsynced writes.
 
 pub mod batches;
-pub mod checkpoints;
 pub mod clock;
 pub mod cluster;
 pub mod command;
+pub mod controller;
 mod delivery;
+mod describe;
 pub mod digest;
 pub mod faults;
 pub mod history;
 pub mod host;
 pub mod invariants;
-pub mod kept;
 pub mod ledger;
-mod life;
+mod lifecycle;
 pub mod migration;
 #[cfg(feature = "mutants")]
 pub mod mutants;
 pub mod network;
 mod operators;
 pub mod random;
+pub mod regression;
 pub mod release;
 pub mod replica;
 pub mod run;
 pub mod scenario;
-pub mod seat;
-mod words;
+pub mod snapshots;
 pub mod workload;
 pub mod world;

@@ -1,9 +1,9 @@
-//! Plays seeds, many or one; see `--help`.
+//! Command line for the simulation; see `--help`.
 
 #![expect(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a command line tool answers there"
+    reason = "a command-line tool prints its output"
 )]
 
 use std::process::ExitCode;
@@ -13,34 +13,34 @@ use kraft_bridge_simulation::command::{self, Command};
 use kraft_bridge_simulation::mutants;
 
 fn main() -> ExitCode {
-    // What a node panics with is part of what came of its seed.
+    // Panics are reported as violations of their seed, so silence the default hook.
     std::panic::set_hook(Box::new(|_| {}));
     match command::parse(std::env::args().skip(1)) {
         Ok(Command::Help) => {
             print!("{}", command::HELP);
             ExitCode::SUCCESS
         }
-        Ok(Command::Trace(cast, seed)) => {
-            let outcome = kraft_bridge_simulation::run::run(cast, seed, true);
+        Ok(Command::Trace(kind, seed)) => {
+            let outcome = kraft_bridge_simulation::run::run(kind, seed, true);
             outcome.lines.iter().for_each(|line| println!("{line}"));
             println!("{outcome}");
             ExitCode::from(u8::from(outcome.violation.is_some()))
         }
         Ok(Command::Seeds(seeds)) => {
-            let summary = seeds.play(|outcome| println!("{outcome}"));
+            let summary = seeds.run(|outcome| println!("{outcome}"));
             println!("{summary}");
             ExitCode::from(u8::from(summary.violations > 0))
         }
         #[cfg(feature = "mutants")]
-        Ok(Command::Mutants(cast, seeds, jobs)) => {
-            let table = mutants::hunt(&mutants::of(cast), seeds, jobs);
-            println!("| fault | seeds | found by |\n|---|---|---|");
-            table.iter().for_each(|caught| println!("{caught}"));
-            ExitCode::from(u8::from(table.iter().any(|caught| caught.found.is_none())))
+        Ok(Command::Mutants(kind, seeds, jobs)) => {
+            let table = mutants::test_mutants(&mutants::for_kind(kind), seeds, jobs);
+            println!("| mutant | seeds | found by |\n|---|---|---|");
+            table.iter().for_each(|result| println!("{result}"));
+            ExitCode::from(u8::from(table.iter().any(|result| result.found.is_none())))
         }
         #[cfg(not(feature = "mutants"))]
         Ok(Command::Mutants(..)) => {
-            eprintln!("faults are put in only with --features mutants");
+            eprintln!("the mutants command requires --features mutants");
             ExitCode::from(2)
         }
         Err(problem) => {

@@ -1,5 +1,5 @@
-//! Whether the simulation finds what it is for: faults are put into the protocol, one after the other, and seeds played until
-//! an invariant is violated.
+//! Mutation testing of the simulation: injects one bug at a time and runs seeds until an invariant is
+//! violated.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -10,30 +10,30 @@ use kraft_bridge_migration::mutants as migration;
 use kraft_bridge_raft::mutants as raft;
 
 use crate::run::run;
-use crate::scenario::Cast;
+use crate::scenario::SimulationKind;
 
-/// A fault of one of the machines.
+/// A bug injected into one of the state machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// Of the quorum's.
+    /// A bug in Raft.
     Raft(raft::Mutant),
-    /// Of the controller.
+    /// A bug in the controller.
     Controller(controller::Mutant),
-    /// Of the migration of a cluster that runs.
+    /// A bug in the online migration.
     Migration(migration::Mutant),
 }
 
-/// Each fault that shows with a cast.
-pub fn of(cast: Cast) -> Vec<Mutant> {
+/// Returns the mutants that this kind of simulation detects.
+pub fn for_kind(kind: SimulationKind) -> Vec<Mutant> {
     let raft = raft::Mutant::ALL.iter().copied().map(Mutant::Raft);
     let controller = controller::Mutant::ALL.iter().copied().map(Mutant::Controller);
     let migration = migration::Mutant::ALL.iter().copied().map(Mutant::Migration);
     let all = raft.chain(controller).chain(migration);
-    all.filter(|mutant| mutant.cast() == cast).collect()
+    all.filter(|mutant| mutant.kind() == kind).collect()
 }
 
 impl Mutant {
-    /// Puts it into all that runs on this thread, or takes it out.
+    /// Activates or deactivates the mutant on the current thread.
     fn activate(self, is_active: bool) {
         match self {
             Mutant::Raft(mutant) => raft::activate(is_active.then_some(mutant)),
@@ -42,13 +42,13 @@ impl Mutant {
         }
     }
 
-    /// Whom it shows with.
-    fn cast(self) -> Cast {
+    /// Returns the kind of simulation that detects the mutant.
+    fn kind(self) -> SimulationKind {
         match self {
-            Mutant::Raft(_) => Cast::Quorum,
-            Mutant::Controller(controller::Mutant::LeadsBeforeTheCopy) => Cast::Migration,
-            Mutant::Controller(_) => Cast::Cluster,
-            Mutant::Migration(_) => Cast::Migration,
+            Mutant::Raft(_) => SimulationKind::Quorum,
+            Mutant::Controller(controller::Mutant::LeadsBeforeTheCopy) => SimulationKind::Migration,
+            Mutant::Controller(_) => SimulationKind::Cluster,
+            Mutant::Migration(_) => SimulationKind::Migration,
         }
     }
 }
@@ -63,49 +63,49 @@ impl fmt::Display for Mutant {
     }
 }
 
-/// How a mutant fared.
+/// The result of testing one mutant.
 #[derive(Clone, Debug)]
-pub struct Caught {
-    /// The fault.
+pub struct MutantResult {
+    /// The mutant.
     pub mutant: Mutant,
-    /// Seeds played until it was found, and the invariant that it violated; `None` if it was not.
+    /// The number of seeds run and the violated invariant, or `None` if the mutant was not detected.
     pub found: Option<(u64, &'static str)>,
 }
 
-/// Plays up to so many seeds against each mutant, on so many threads; the table comes in the order of the mutants.
-pub fn hunt(mutants: &[Mutant], seeds: u64, jobs: usize) -> Vec<Caught> {
+/// Runs up to `seeds` seeds per mutant on `jobs` threads. Results are in the order of `mutants`.
+pub fn test_mutants(mutants: &[Mutant], seeds: u64, jobs: usize) -> Vec<MutantResult> {
     let next = AtomicUsize::new(0);
-    let table: Mutex<Vec<(usize, Caught)>> = Mutex::default();
+    let table: Mutex<Vec<(usize, MutantResult)>> = Mutex::default();
     thread::scope(|scope| {
         for _ in 0..jobs {
             scope.spawn(|| {
-                while let Some((at, mutant)) = take(&next, mutants) {
-                    let found = hunt_one(mutant, seeds);
+                while let Some((index, mutant)) = next_mutant(&next, mutants) {
+                    let found = test_mutant(mutant, seeds);
                     let mut table = table.lock().unwrap_or_else(PoisonError::into_inner);
-                    table.push((at, Caught { mutant, found }));
+                    table.push((index, MutantResult { mutant, found }));
                 }
             });
         }
     });
     let mut table = table.into_inner().unwrap_or_else(PoisonError::into_inner);
-    table.sort_by_key(|(at, _)| *at);
-    table.into_iter().map(|(_, caught)| caught).collect()
+    table.sort_by_key(|(index, _)| *index);
+    table.into_iter().map(|(_, result)| result).collect()
 }
 
-fn take(next: &AtomicUsize, mutants: &[Mutant]) -> Option<(usize, Mutant)> {
-    let at = next.fetch_add(1, Ordering::Relaxed);
-    Some((at, *mutants.get(at)?))
+fn next_mutant(next: &AtomicUsize, mutants: &[Mutant]) -> Option<(usize, Mutant)> {
+    let index = next.fetch_add(1, Ordering::Relaxed);
+    Some((index, *mutants.get(index)?))
 }
 
-fn hunt_one(mutant: Mutant, seeds: u64) -> Option<(u64, &'static str)> {
+fn test_mutant(mutant: Mutant, seeds: u64) -> Option<(u64, &'static str)> {
     mutant.activate(true);
-    let play = |seed| Some((seed + 1, run(mutant.cast(), seed, false).violation?.invariant));
-    let found = (0..seeds).find_map(play);
+    let run_seed = |seed| Some((seed + 1, run(mutant.kind(), seed, false).violation?.invariant));
+    let found = (0..seeds).find_map(run_seed);
     mutant.activate(false);
     found
 }
 
-impl fmt::Display for Caught {
+impl fmt::Display for MutantResult {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mutant = self.mutant;
         match self.found {

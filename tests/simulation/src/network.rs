@@ -1,4 +1,4 @@
-//! What happens to messages between two hosts.
+//! The simulated network between hosts.
 
 use std::time::Duration;
 
@@ -8,26 +8,26 @@ use crate::scenario::NetworkQuality;
 /// The network.
 #[derive(Debug)]
 pub struct Network {
-    /// How it behaves where nothing is broken.
+    /// Baseline delay, loss and duplication.
     pub quality: NetworkQuality,
     hosts: usize,
-    /// From which host nothing comes through to which.
+    /// Whether each directed link is blocked.
     blocked: Vec<bool>,
-    /// The connection from which host to which is in use: nothing comes back by an older one.
+    /// The current connection number of each directed link. Responses on older connections are dropped.
     connections: Vec<u32>,
 }
 
-/// What becomes of a message.
+/// The outcome of sending a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Passage {
-    /// It arrives after so long.
+pub enum Delivery {
+    /// The message arrives after this delay.
     Arrives(Duration),
-    /// It does not; the sender of the request learns that the connection broke after so long, if ever.
+    /// The message is lost. The requester notices the broken connection after this delay, or never.
     Lost(Option<Duration>),
 }
 
 impl Network {
-    /// Between so many hosts.
+    /// Creates a network for the given number of hosts.
     pub fn new(quality: NetworkQuality, hosts: usize) -> Network {
         Network {
             quality,
@@ -37,54 +37,54 @@ impl Network {
         }
     }
 
-    fn at(&self, from: usize, to: usize) -> usize {
+    fn link_index(&self, from: usize, to: usize) -> usize {
         from * self.hosts + to
     }
 
-    /// Draws what becomes of a message.
-    pub fn passage(&self, random: &mut Random, from: usize, to: usize) -> Passage {
-        let is_lost = random.chance(self.quality.lost) || self.blocked[self.at(from, to)];
+    /// Randomly decides the outcome of sending a message.
+    pub fn delivery(&self, random: &mut Random, from: usize, to: usize) -> Delivery {
+        let is_lost = random.chance(self.quality.loss_rate) || self.blocked[self.link_index(from, to)];
         match is_lost {
-            true => Passage::Lost(self.report(random)),
-            false => Passage::Arrives(self.delay(random)),
+            true => Delivery::Lost(self.detection_delay(random)),
+            false => Delivery::Arrives(self.delay(random)),
         }
     }
 
-    /// How long a message is on its way.
+    /// Returns a random message delay.
     pub fn delay(&self, random: &mut Random) -> Duration {
         random.skewed_millis(self.quality.delay_millis_max) + Duration::from_micros(20)
     }
 
-    /// How long it takes until a broken connection is noticed, if it is.
-    pub fn report(&self, random: &mut Random) -> Option<Duration> {
+    /// Returns the delay until a broken connection is noticed, or `None` if it never is.
+    pub fn detection_delay(&self, random: &mut Random) -> Option<Duration> {
         random
             .chance(600)
             .then(|| random.skewed_millis(self.quality.delay_millis_max * 4))
     }
 
-    /// Whether a request arrives a second time.
-    pub fn doubles(&self, random: &mut Random) -> bool {
-        random.chance(self.quality.doubled)
+    /// Randomly decides whether a request is duplicated.
+    pub fn duplicates(&self, random: &mut Random) -> bool {
+        random.chance(self.quality.duplicate_rate)
     }
 
-    /// The connection in use.
+    /// Returns the current connection number.
     pub fn connection(&self, from: usize, to: usize) -> u32 {
-        self.connections[self.at(from, to)]
+        self.connections[self.link_index(from, to)]
     }
 
-    /// Another connection is used from now on.
+    /// Replaces the current connection with a new one.
     pub fn reconnect(&mut self, from: usize, to: usize) {
-        let at = self.at(from, to);
-        self.connections[at] += 1;
+        let link = self.link_index(from, to);
+        self.connections[link] += 1;
     }
 
-    /// Blocks one direction, or lets it through again.
+    /// Blocks or unblocks one direction of a link.
     pub fn block(&mut self, from: usize, to: usize, is_blocked: bool) {
-        let at = self.at(from, to);
-        self.blocked[at] = is_blocked;
+        let link = self.link_index(from, to);
+        self.blocked[link] = is_blocked;
     }
 
-    /// Everything comes through again, at once.
+    /// Unblocks all links and removes loss and duplication.
     pub fn heal(&mut self) {
         self.blocked.fill(false);
         self.quality = NetworkQuality::GOOD;

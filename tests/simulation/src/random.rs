@@ -1,50 +1,50 @@
-//! All chance of a run: one seed, one sequence.
+//! The seeded RNG that supplies all randomness in a run.
 
 use std::time::Duration;
 
-/// Pseudo-random numbers.
+/// A pseudo-random number generator.
 #[derive(Clone, Debug)]
 pub struct Random(kraft_bridge_raft::random::Random);
 
 impl Random {
-    /// The sequence of a seed.
+    /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Random {
         Random(kraft_bridge_raft::random::Random::new(seed))
     }
 
-    /// The next number.
+    /// Returns the next number.
     pub fn number(&mut self) -> u64 {
-        self.0.number()
+        self.0.next_u64()
     }
 
-    /// A number from `least` to `most`, both included.
-    pub fn between(&mut self, least: u64, most: u64) -> u64 {
-        least + self.number() % (most - least + 1)
+    /// Returns a number in `least..=most`.
+    pub fn between(&mut self, min: u64, max: u64) -> u64 {
+        min + self.number() % (max - min + 1)
     }
 
-    /// An index into something of this length, which is not 0.
+    /// Returns an index below `length`, which must not be 0.
     pub fn index(&mut self, length: usize) -> usize {
-        usize::try_from(self.number() % length as u64).expect("below a length in memory")
+        usize::try_from(self.number() % length as u64).expect("the index is below a usize")
     }
 
-    /// True `permille` times of a thousand.
+    /// Returns true with a probability of `permille` / 1000.
     pub fn chance(&mut self, permille: u64) -> bool {
         self.number() % 1000 < permille
     }
 
-    /// One of these.
+    /// Picks one of the choices.
     pub fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[self.index(choices.len())]
     }
 
-    /// So many milliseconds, in steps of a microsecond.
-    pub fn millis(&mut self, least: u64, most: u64) -> Duration {
-        Duration::from_micros(self.between(least * 1000, most * 1000))
+    /// Returns a duration between the given milliseconds, with microsecond resolution.
+    pub fn millis(&mut self, min: u64, max: u64) -> Duration {
+        Duration::from_micros(self.between(min * 1000, max * 1000))
     }
 
-    /// A time that is mostly short and sometimes very long: each bound is reached as often as its half.
-    pub fn skewed_millis(&mut self, most: u64) -> Duration {
+    /// Returns a long-tailed duration: the upper bound is halved a random 0 to 10 times.
+    pub fn skewed_millis(&mut self, max: u64) -> Duration {
         let shrink = self.between(0, 10);
-        Duration::from_micros(self.between(0, most * 1000) >> shrink)
+        Duration::from_micros(self.between(0, max * 1000) >> shrink)
     }
 }

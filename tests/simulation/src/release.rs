@@ -1,6 +1,6 @@
-//! Which versions of a request two nodes speak with each other, as releases of Kafka announce them.
+//! API version negotiation between nodes that emulate different Kafka releases.
 //!
-//! All nodes run the same machine; the older of two decides what of it gets through.
+//! All nodes run the same state machine. The older of two releases determines the request version.
 
 use bytes::Bytes;
 use kraft_bridge_protocol::rpc::{
@@ -9,14 +9,14 @@ use kraft_bridge_protocol::rpc::{
     UpdateRaftVoterRequest, VoteRequest, decode_response,
 };
 
-/// A release that a node passes for.
+/// A Kafka release that a node emulates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Release {
     /// No directory ids, no endpoints: static voters only.
     Kafka3_7,
-    /// No pre-votes.
+    /// No pre-vote.
     Kafka3_9,
-    /// All of it.
+    /// All features.
     Kafka4_3,
 }
 
@@ -37,18 +37,18 @@ impl Release {
         }
     }
 
-    /// The version in which nodes of these releases send such a request, if they can.
+    /// Returns the version that two releases negotiate for a request, or `None` if it is unsupported.
     pub fn version_between(self, other: Release, request: &AnyRequest) -> Option<i16> {
         self.min(other).newest_version(request)
     }
 }
 
-/// Reads the answer to a request.
+/// Decodes the response to a request.
 ///
 /// # Errors
 ///
-/// [`ResponseError`] when the bytes are no such answer.
-pub fn decode_answer(
+/// Returns [`ResponseError`] if the response is malformed.
+pub fn decode_response_to(
     request: &AnyRequest,
     content: &Bytes,
     version: i16,

@@ -1,4 +1,4 @@
-//! One run: faults for a while, then none, and then everything has to come right.
+//! A single run: inject faults for a while, heal them, and require convergence.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -6,44 +6,44 @@ use std::time::Duration;
 use kraft_bridge_protocol::Epoch;
 
 use crate::invariants::Violation;
-use crate::ledger::Fate;
-use crate::scenario::Cast;
+use crate::ledger::AppendStatus;
+use crate::scenario::SimulationKind;
 use crate::world::{Statistics, World};
 use crate::{batches, migration};
 
-/// How long a quorum may take to come right once nothing breaks any more.
-const PATIENCE: Duration = Duration::from_secs(40);
-/// How often is looked whether it has.
-const LOOK: Duration = Duration::from_millis(100);
+/// Maximum time for a quorum to converge after healing.
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(40);
+/// Interval between convergence checks.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// What a run came to.
+/// The result of a run.
 #[derive(Debug)]
 pub struct Outcome {
     /// The seed.
     pub seed: u64,
-    /// One number for all that happened.
+    /// Digest of the history.
     pub digest: u64,
-    /// Things that happened.
+    /// Number of events recorded.
     pub events: u64,
-    /// How much of what.
+    /// Event counters.
     pub statistics: Statistics,
-    /// What went wrong, if anything did.
+    /// The first violation, if any.
     pub violation: Option<Violation>,
-    /// The history, if it was asked for.
+    /// The trace, if it was requested.
     pub lines: Vec<String>,
 }
 
-/// Plays one seed.
-pub fn run(cast: Cast, seed: u64, readable: bool) -> Outcome {
-    if cast == Cast::Migration {
-        return migration::run(seed, readable);
+/// Runs one seed.
+pub fn run(kind: SimulationKind, seed: u64, trace: bool) -> Outcome {
+    if kind == SimulationKind::Migration {
+        return migration::run(seed, trace);
     }
-    let mut world = World::of_seed(cast == Cast::Cluster, seed, readable);
-    let violation = violation_of(|| play(&mut world));
+    let mut world = World::from_seed(kind == SimulationKind::Cluster, seed, trace);
+    let violation = catch_violation(|| simulate(&mut world));
     world.statistics.acknowledged = world.ledger.acknowledged();
-    world.statistics.changes = world.ledger.voter_sets();
+    world.statistics.voter_changes = world.ledger.voter_sets();
     if let Some(cluster) = &world.cluster {
-        world.statistics.decided = cluster.records();
+        world.statistics.metadata_records = cluster.records();
         world.statistics.produced = cluster.acknowledged();
     }
     Outcome {
@@ -56,47 +56,47 @@ pub fn run(cast: Cast, seed: u64, readable: bool) -> Outcome {
     }
 }
 
-/// What went wrong in a run; a panic is as bad as anything.
-pub(crate) fn violation_of(play: impl FnOnce() -> Result<(), Violation>) -> Option<Violation> {
-    match catch_unwind(AssertUnwindSafe(play)) {
-        Ok(played) => played.err(),
+/// Runs a simulation and returns its violation. A panic counts as a violation.
+pub(crate) fn catch_violation(body: impl FnOnce() -> Result<(), Violation>) -> Option<Violation> {
+    match catch_unwind(AssertUnwindSafe(body)) {
+        Ok(result) => result.err(),
         Err(panic) => {
             let message = panic.downcast_ref::<String>().cloned();
             let message = message.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
             Some(Violation::new(
-                "nodes go on",
+                "nodes do not fail",
                 format!("panic: {}", message.unwrap_or_default()),
             ))
         }
     }
 }
 
-fn play(world: &mut World) -> Result<(), Violation> {
+fn simulate(world: &mut World) -> Result<(), Violation> {
     world.begin()?;
-    world.run_until(world.scenario.length)?;
+    world.run_until(world.scenario.duration)?;
     world.heal()?;
-    settle(world)
+    await_convergence(world)
 }
 
-/// Liveness (L1, L2, L6): somebody leads, an append commits, and everybody has all of it.
-fn settle(world: &mut World) -> Result<(), Violation> {
-    let deadline = world.time + PATIENCE;
+/// Checks liveness: a leader is elected, an append commits, and every node catches up.
+fn await_convergence(world: &mut World) -> Result<(), Violation> {
+    let deadline = world.time + CONVERGENCE_TIMEOUT;
     let mut probe = None;
-    let mut missing = String::new();
+    let mut unmet = String::new();
     while world.time < deadline {
-        world.run_until(world.time + LOOK)?;
-        match missing_after_healing(world, &mut probe)? {
+        world.run_until(world.time + POLL_INTERVAL)?;
+        match unmet_condition(world, &mut probe)? {
             None => {
                 world.check_cluster()?;
                 return compare_logs(world);
             }
-            Some(still) => missing = still,
+            Some(reason) => unmet = reason,
         }
     }
-    Err(Violation::new("a healed quorum comes right", missing))
+    Err(Violation::new("a healed quorum converges", unmet))
 }
 
-/// An append after healing, with the leader and the epoch that it was given to.
+/// An append sent after healing, with the leader and epoch that received it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Probe {
     append: u64,
@@ -104,15 +104,18 @@ struct Probe {
     epoch: Option<Epoch>,
 }
 
-fn missing_after_healing(world: &mut World, probe: &mut Option<Probe>) -> Result<Option<String>, Violation> {
-    let epoch = |at: usize| world.hosts[at].node().map(|node| node.raft().epoch());
-    let Some(leader) = world.leading().max_by_key(|at| epoch(*at)) else {
-        return Ok(Some("nobody leads".to_owned()));
+fn unmet_condition(world: &mut World, probe: &mut Option<Probe>) -> Result<Option<String>, Violation> {
+    let epoch = |index: usize| world.hosts[index].node().map(|node| node.raft().epoch());
+    let Some(leader) = world.leaders().max_by_key(|index| epoch(*index)) else {
+        return Ok(Some("there is no leader".to_owned()));
     };
     let epoch = epoch(leader);
     let current = probe.filter(|probe| probe.leader == leader && probe.epoch == epoch);
-    let fate = current.map(|probe| world.ledger.fate(probe.append));
-    if !matches!(fate, Some(Fate::Accepted(..) | Fate::Acknowledged(..))) {
+    let status = current.map(|probe| world.ledger.status(probe.append));
+    if !matches!(
+        status,
+        Some(AppendStatus::Accepted(..) | AppendStatus::Acknowledged(..))
+    ) {
         let append = world.append_at(leader)?;
         *probe = Some(Probe {
             append,
@@ -123,25 +126,27 @@ fn missing_after_healing(world: &mut World, probe: &mut Option<Probe>) -> Result
     let committed = world.ledger.end().offset;
     for host in &world.hosts {
         let Some(raft) = host.node().map(|node| node.raft()) else {
-            return Ok(Some(format!("host{} does not run", host.index)));
+            return Ok(Some(format!("host{} is not running", host.index)));
         };
         if raft.high_watermark() < committed || raft.log().end != committed {
-            let (end, known) = (raft.log().end, raft.high_watermark());
+            let (end, high_watermark) = (raft.log().end, raft.high_watermark());
             let lag = format!(
-                "host{} has {end}, knows {known} of {committed} committed",
+                "host{} has log end offset {end} and high watermark {high_watermark}, but {committed} is \
+                 committed",
                 host.index
             );
             return Ok(Some(lag));
         }
     }
-    if let Some(missing) = world.missing_of_cluster() {
-        return Ok(Some(missing));
+    if let Some(unmet) = world.unmet_cluster_condition() {
+        return Ok(Some(unmet));
     }
-    let is_acknowledged = matches!(fate, Some(Fate::Acknowledged(..)));
-    Ok((!is_acknowledged).then(|| format!("host{leader} leads, and no append is acknowledged: {fate:?}")))
+    let is_acknowledged = matches!(status, Some(AppendStatus::Acknowledged(..)));
+    Ok((!is_acknowledged)
+        .then(|| format!("host{leader} is the leader, but no append is acknowledged: {status:?}")))
 }
 
-/// Byte for byte, from wherever both logs start.
+/// Compares all logs byte for byte, from the highest log start offset.
 fn compare_logs(world: &World) -> Result<(), Violation> {
     let logs: Vec<_> = world
         .hosts
@@ -155,12 +160,12 @@ fn compare_logs(world: &World) -> Result<(), Violation> {
         Ok(batches.iter().map(|batch| batch.digest).collect::<Vec<_>>())
     });
     let digests: Result<Vec<_>, String> = digests.collect();
-    let digests = digests.map_err(|problem| Violation::new("a healed quorum comes right", problem))?;
+    let digests = digests.map_err(|problem| Violation::new("a healed quorum converges", problem))?;
     match digests.windows(2).all(|pair| pair[0] == pair[1]) {
         true => Ok(()),
         false => {
-            let problem = "the logs are not the same byte for byte".to_owned();
-            Err(Violation::new("a healed quorum comes right", problem))
+            let problem = "the logs are not identical".to_owned();
+            Err(Violation::new("a healed quorum converges", problem))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a seed decides before anything happens: who there is, how patient, on which network and disks.
+//! The parameters that a seed selects up front: hosts, timeouts, network and disks.
 
 use std::time::Duration;
 
@@ -8,79 +8,79 @@ use kraft_bridge_raft::quorum::Timeouts;
 use crate::random::Random;
 use crate::release::Release;
 
-/// Who plays.
+/// The kind of simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cast {
-    /// A quorum alone, which keeps keys and values.
+pub enum SimulationKind {
+    /// A quorum that replicates a key-value store.
     Quorum,
-    /// A quorum that decides for brokers and clients.
+    /// A quorum whose controller serves brokers and clients.
     Cluster,
-    /// Controllers that migrate a cluster from ZooKeeper while it runs.
+    /// Controllers that run an online migration from ZooKeeper.
     Migration,
 }
 
-/// One world's constants.
+/// The parameters of one simulation.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    /// Voters when the world begins; the hosts that follow them are observers.
+    /// Number of initial voters. The remaining hosts are observers.
     pub voters: usize,
-    /// The release that each host passes for.
+    /// The Kafka release that each host emulates.
     pub releases: Vec<Release>,
-    /// Whether the log says who votes (kraft.version 1).
+    /// Whether the voter set is stored in the log (`kraft.version` 1).
     pub is_dynamic: bool,
-    /// Whether nodes that do not vote make themselves voters.
+    /// Whether observers automatically join the voter set.
     pub auto_join: bool,
-    /// Whether operators make static voters dynamic.
+    /// Whether operators upgrade a static quorum to a dynamic one.
     pub upgrades: bool,
-    /// Mean time between changes of the voters, in milliseconds.
+    /// Mean time between voter changes, in milliseconds.
     pub operate_millis: u64,
-    /// How patient all are.
+    /// The Raft timeouts of all nodes.
     pub timeouts: Timeouts,
-    /// How their logs are cut up.
+    /// Segment and retention settings.
     pub log: LogConfig,
-    /// Most bytes that a Fetch asks for.
+    /// Maximum size of a Fetch response, in bytes.
     pub fetch_bytes_max: i32,
-    /// Most bytes that a FetchSnapshot asks for.
+    /// Maximum size of a FetchSnapshot response, in bytes.
     pub snapshot_bytes_max: i32,
     /// See `RaftConfig`.
     pub uncommitted_bytes_max: usize,
-    /// How the network behaves when it is well.
+    /// Baseline network behavior.
     pub network: NetworkQuality,
-    /// Longest that a flush takes, in milliseconds; most are far faster.
+    /// Maximum flush duration in milliseconds. Most flushes are much faster.
     pub flush_millis_max: u64,
     /// Mean time between faults, in milliseconds.
     pub fault_millis: u64,
     /// Mean time between appends, in milliseconds.
     pub append_millis: u64,
-    /// Mean time between checkpoints of one host, in milliseconds.
-    pub checkpoint_millis: u64,
-    /// How long faults go on.
-    pub length: Duration,
+    /// Mean time between snapshots on one host, in milliseconds.
+    pub snapshot_millis: u64,
+    /// Duration of the fault injection phase.
+    pub duration: Duration,
 }
 
-/// How the network behaves.
+/// Network delay, loss and duplication.
 #[derive(Clone, Copy, Debug)]
 pub struct NetworkQuality {
-    /// Longest delay, in milliseconds; most are far shorter.
+    /// Maximum delay in milliseconds. Most delays are much shorter.
     pub delay_millis_max: u64,
-    /// Messages lost, of a thousand.
-    pub lost: u64,
-    /// Requests that arrive twice, of a thousand.
-    pub doubled: u64,
+    /// Message loss rate, in permille.
+    pub loss_rate: u64,
+    /// Request duplication rate, in permille.
+    pub duplicate_rate: u64,
 }
 
 impl NetworkQuality {
-    /// One that loses nothing.
+    /// A fast network without loss or duplication.
     pub const GOOD: NetworkQuality = NetworkQuality {
         delay_millis_max: 5,
-        lost: 0,
-        doubled: 0,
+        loss_rate: 0,
+        duplicate_rate: 0,
     };
 }
 
 impl Scenario {
-    /// Draws one.
-    pub fn draw(random: &mut Random) -> Scenario {
+    /// Generates a random scenario.
+    pub fn generate(random: &mut Random) -> Scenario {
         let voters = random.pick(&[3, 3, 3, 4, 5, 5]);
         let hosts = voters + random.pick(&[0, 0, 1, 2]);
         let is_dynamic = random.chance(500);
@@ -97,7 +97,7 @@ impl Scenario {
             auto_join: is_dynamic && random.chance(400),
             upgrades,
             operate_millis: random.pick(&[400, 1500, 6000]),
-            timeouts: draw_timeouts(random),
+            timeouts: generate_timeouts(random),
             log: LogConfig {
                 segment_bytes: random.pick(&[300, 1000, 4000, 1 << 30]),
                 segment_ms: random.pick(&[500, 7 * 24 * 60 * 60 * 1000]),
@@ -109,36 +109,36 @@ impl Scenario {
             uncommitted_bytes_max: random.pick(&[200, 1000, 1 << 20]),
             network: NetworkQuality {
                 delay_millis_max: random.pick(&[2, 20, 200, 1500]),
-                lost: random.pick(&[0, 5, 30, 150]),
-                doubled: random.pick(&[0, 20, 150]),
+                loss_rate: random.pick(&[0, 5, 30, 150]),
+                duplicate_rate: random.pick(&[0, 20, 150]),
             },
             flush_millis_max: random.pick(&[1, 10, 100, 1500]),
             fault_millis: random.pick(&[150, 400, 1000, 3000]),
             append_millis: random.pick(&[20, 60, 200]),
-            checkpoint_millis: random.pick(&[200, 1000, 5000]),
-            length: Duration::from_secs(random.pick(&[5, 10, 20])),
+            snapshot_millis: random.pick(&[200, 1000, 5000]),
+            duration: Duration::from_secs(random.pick(&[5, 10, 20])),
         }
     }
 }
 
 impl Scenario {
-    /// One in which brokers get to do something: the quorum has a leader most of the time.
-    pub fn draw_for_brokers(random: &mut Random) -> Scenario {
-        let mut scenario = Scenario::draw(random);
+    /// Generates a milder scenario in which the quorum usually has a leader, so brokers make progress.
+    pub fn generate_for_brokers(random: &mut Random) -> Scenario {
+        let mut scenario = Scenario::generate(random);
         scenario.uncommitted_bytes_max = 1 << 20;
         scenario.fetch_bytes_max = scenario.fetch_bytes_max.max(300);
         scenario.snapshot_bytes_max = scenario.snapshot_bytes_max.max(300);
         scenario.network.delay_millis_max = scenario.network.delay_millis_max.min(100);
-        scenario.network.lost = scenario.network.lost.min(30);
+        scenario.network.loss_rate = scenario.network.loss_rate.min(30);
         scenario.flush_millis_max = scenario.flush_millis_max.min(100);
         scenario.fault_millis = random.pick(&[1000, 3000, 6000]);
         scenario.operate_millis = 6000;
-        scenario.length = Duration::from_secs(random.pick(&[15, 30]));
+        scenario.duration = Duration::from_secs(random.pick(&[15, 30]));
         scenario
     }
 
-    /// One in which a cluster is migrated: the voters are fixed, as brokers in ZooKeeper mode need them.
-    pub fn draw_for_migration(random: &mut Random) -> Scenario {
+    /// Generates a migration scenario. The voters are static, as ZooKeeper-mode brokers require.
+    pub fn generate_for_migration(random: &mut Random) -> Scenario {
         let voters = random.pick(&[1, 2, 3, 3, 3]);
         Scenario {
             voters,
@@ -147,14 +147,14 @@ impl Scenario {
             auto_join: false,
             upgrades: false,
             fault_millis: random.pick(&[500, 1500, 4000]),
-            checkpoint_millis: random.pick(&[2000, 8000]),
-            length: Duration::from_secs(random.pick(&[10, 30])),
-            ..Scenario::draw_for_brokers(random)
+            snapshot_millis: random.pick(&[2000, 8000]),
+            duration: Duration::from_secs(random.pick(&[10, 30])),
+            ..Scenario::generate_for_brokers(random)
         }
     }
 }
 
-fn draw_timeouts(random: &mut Random) -> Timeouts {
+fn generate_timeouts(random: &mut Random) -> Timeouts {
     let mut timeouts = Timeouts::default();
     if random.chance(300) {
         timeouts.election = Duration::from_millis(random.between(100, 400));

@@ -1,4 +1,4 @@
-//! A world: hosts, a network, a workload, and the one queue of all that is going to happen.
+//! The simulation world: hosts, a network, a workload and a single event queue.
 //!
 //! ```text
 //!  queue ─▶ event ─▶ a node steps ─▶ invariants ─▶ its outgoing ─▶ queue
@@ -6,170 +6,170 @@
 //!    └── faults, workload                               └─▶ ledger: committed, acknowledged
 //! ```
 //!
-//! Virtual time jumps to the next event; of two at one moment the earlier queued comes first.
+//! Virtual time jumps to the next event. Simultaneous events run in the order in which they were queued.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kraft_bridge_raft::log::{Flush, Flushed};
+use kraft_bridge_raft::log::{Flush, FlushResult};
 use kraft_bridge_raft::node::Outgoing;
-use kraft_bridge_raft::quorum::{CallId, Input, NoAnswer, RequestId, VoterSet};
+use kraft_bridge_raft::quorum::{CallId, Input, RequestFailure, RequestId, VoterSet};
 
-use crate::checkpoints::Draft;
-use crate::cluster::{Cluster, Happening};
+use crate::cluster::{Cluster, ClusterEvent};
+use crate::controller::ControllerConfig;
 use crate::faults::{Fault, Repair};
 use crate::history::History;
-use crate::host::{Host, Kept, host_at, voter};
-use crate::invariants::{Invariants, Seen, View, Violation};
+use crate::host::{DurableState, Host, host_at, voter};
+use crate::invariants::{CheckContext, Invariants, Observation, Violation};
 use crate::ledger::Ledger;
 use crate::network::Network;
 use crate::random::Random;
 use crate::replica;
 use crate::scenario::Scenario;
-use crate::seat::Office;
+use crate::snapshots::PendingSnapshot;
 
-/// Steps of one host without time going on, after which its timers count as stuck.
-const STUCK: u32 = 10_000;
+/// Maximum number of steps without time advancing before a busy loop is reported.
+const STEPS_IN_PLACE_MAX: u32 = 10_000;
 
-/// Something that is going to happen.
+/// A scheduled event.
 #[derive(Debug)]
 pub enum Event {
     /// A request arrives.
-    Request(Parcel),
-    /// An answer arrives.
-    Answer(Parcel),
-    /// A host learns that a request of its is not answered.
-    NoAnswer {
-        /// The host that asked.
-        at: usize,
-        /// Its process.
+    Request(InFlightFrame),
+    /// A response arrives.
+    Response(InFlightFrame),
+    /// A host detects that one of its requests failed.
+    RequestFailed {
+        /// Index of the requesting host.
+        index: usize,
+        /// The process incarnation.
         incarnation: u32,
-        /// What it asked.
+        /// The request id.
         id: RequestId,
-        /// Why.
-        why: NoAnswer,
+        /// The cause of the failure.
+        reason: RequestFailure,
     },
-    /// A host learns that its connection to another broke.
+    /// A host detects that its connection to another host broke.
     ConnectionLost {
-        /// The host.
-        at: usize,
-        /// Its process.
+        /// Index of the host.
+        index: usize,
+        /// The process incarnation.
         incarnation: u32,
-        /// The other host.
+        /// Index of the other host.
         to: usize,
     },
-    /// A host learns that nobody waits for an answer of its any more.
-    CallerGone {
-        /// The host.
-        at: usize,
-        /// Its process.
+    /// A host detects that the client of a pending call disconnected.
+    CallCancelled {
+        /// Index of the host.
+        index: usize,
+        /// The process incarnation.
         incarnation: u32,
         /// The call.
         call: CallId,
     },
-    /// A flush ends.
+    /// A flush completes.
     Flush {
-        /// The host.
-        at: usize,
-        /// Its process.
+        /// Index of the host.
+        index: usize,
+        /// The process incarnation.
         incarnation: u32,
         /// The flush.
-        flush: Waiting,
+        flush: PendingFlush,
     },
-    /// A host thinks about taking a checkpoint.
-    Checkpoint(usize),
-    /// A checkpoint is written.
-    CheckpointWritten(Draft),
+    /// A host starts a snapshot if it needs one.
+    Snapshot(usize),
+    /// A snapshot write completes.
+    SnapshotWritten(PendingSnapshot),
     /// The workload appends.
     Append,
     /// An operator changes the voters.
     Operate,
-    /// Something happens to brokers and clients.
-    Cluster(Happening),
-    /// Something breaks.
+    /// A broker or client event.
+    Cluster(ClusterEvent),
+    /// A fault is injected.
     Fault(Fault),
-    /// Something is mended.
+    /// A fault is repaired.
     Repair(Repair),
 }
 
-/// A frame on its way.
+/// A request or response frame in flight.
 #[derive(Clone, Debug)]
-pub struct Parcel {
-    /// The host that asked.
-    pub asker: usize,
-    /// Its process.
+pub struct InFlightFrame {
+    /// Index of the requesting host.
+    pub requester: usize,
+    /// Incarnation of the requesting process.
     pub incarnation: u32,
-    /// How it names the request.
+    /// The requester's id for the request.
     pub id: RequestId,
-    /// The host that answers.
+    /// Index of the responding host.
     pub server: usize,
-    /// Version of request and answer.
+    /// Version of the request and response.
     pub version: i16,
-    /// The connection that it goes by.
+    /// The connection that carries the frame.
     pub connection: u32,
-    /// The bytes.
+    /// The encoded frame.
     pub frame: Bytes,
 }
 
-/// The part of a flush that waits for the disk.
+/// A flush that is waiting for the disk.
 #[derive(Debug)]
-pub enum Waiting {
-    /// The disk is slow to do it.
-    ToBegin(Flush),
-    /// The disk has done it and is slow to say so.
-    ToReport(Flushed),
+pub enum PendingFlush {
+    /// The flush has not been performed yet.
+    NotStarted(Flush),
+    /// The flush has been performed but not reported yet.
+    Unreported(FlushResult),
 }
 
-/// How much happened.
+/// Event counters for a run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Statistics {
-    /// Leaders of an epoch.
+    /// Leaders elected.
     pub elections: u64,
-    /// Processes that ended against their will.
+    /// Processes terminated.
     pub crashes: u64,
-    /// Checkpoints that replaced a log.
+    /// Logs replaced by a snapshot.
     pub resets: u64,
-    /// Logs that were cut.
+    /// Log truncations.
     pub truncations: u64,
     /// Appends that were acknowledged.
     pub acknowledged: u64,
     /// Voter sets that were committed.
-    pub changes: u64,
+    pub voter_changes: u64,
     /// Metadata records that were committed.
-    pub decided: u64,
-    /// Records of partitions that producers were told of.
+    pub metadata_records: u64,
+    /// Records acknowledged to producers.
     pub produced: u64,
-    /// Requests of migrating controllers that have changed ZooKeeper.
-    pub written: u64,
+    /// ZooKeeper write requests that migrating controllers applied.
+    pub zk_writes: u64,
 }
 
-/// A world.
+/// The complete state of a simulation.
 #[derive(Debug)]
 pub struct World {
-    /// Its constants.
+    /// The scenario parameters.
     pub scenario: Scenario,
-    /// All chance.
+    /// The source of all randomness.
     pub random: Random,
-    /// What time it is.
+    /// The current simulation time.
     pub time: Duration,
-    /// Hosts: voters first.
+    /// The hosts, with the initial voters first.
     pub hosts: Vec<Host>,
-    /// Between them.
+    /// The network between the hosts.
     pub network: Network,
-    /// What was committed.
+    /// The committed records.
     pub ledger: Ledger,
-    /// What must always be so.
+    /// The invariant checkers.
     pub invariants: Invariants,
-    /// What happened.
+    /// The event history.
     pub history: History,
-    /// How much happened.
+    /// Event counters.
     pub statistics: Statistics,
-    /// What controllers begin with, unless the quorum keeps keys and values.
-    pub office: Option<Office>,
+    /// The controller configuration, or `None` if the quorum replicates a key-value store.
+    pub controller_config: Option<ControllerConfig>,
     /// Brokers and clients, if there are any.
     pub cluster: Option<Cluster>,
-    /// Whether faults are over.
+    /// Whether the fault injection phase is over.
     pub is_healed: bool,
     queue: BTreeMap<(Duration, u64), Event>,
     queued: u64,
@@ -179,25 +179,30 @@ pub struct World {
 }
 
 impl World {
-    /// The world of a seed, before its beginning.
-    pub fn of_seed(has_brokers: bool, seed: u64, readable: bool) -> World {
+    /// Creates the world for a seed, without starting it.
+    pub fn from_seed(has_brokers: bool, seed: u64, trace: bool) -> World {
         let mut random = Random::new(seed);
         let scenario = match has_brokers {
-            false => Scenario::draw(&mut random),
-            true => Scenario::draw_for_brokers(&mut random),
+            false => Scenario::generate(&mut random),
+            true => Scenario::generate_for_brokers(&mut random),
         };
         let cluster = has_brokers.then(|| Cluster::new(&mut random));
-        let office = cluster.as_ref().map(Cluster::office);
-        let mut world = World::new(scenario, office, random, readable);
+        let controller_config = cluster.as_ref().map(Cluster::controller_config);
+        let mut world = World::new(scenario, controller_config, random, trace);
         world.cluster = cluster;
         world
             .history
-            .note(Duration::ZERO, &seed, || format!("seed {seed}"));
+            .record(Duration::ZERO, &seed, || format!("seed {seed}"));
         world
     }
 
-    /// A quorum before its beginning, with nobody around it.
-    pub fn new(scenario: Scenario, office: Option<Office>, random: Random, readable: bool) -> World {
+    /// Creates a quorum without brokers or clients, and without starting it.
+    pub fn new(
+        scenario: Scenario,
+        controller_config: Option<ControllerConfig>,
+        random: Random,
+        trace: bool,
+    ) -> World {
         let hosts = hosts(&scenario);
         World {
             network: Network::new(scenario.network, hosts.len()),
@@ -207,9 +212,9 @@ impl World {
             hosts,
             ledger: Ledger::default(),
             invariants: Invariants::default(),
-            history: History::new(readable),
+            history: History::new(trace),
             statistics: Statistics::default(),
-            office,
+            controller_config,
             cluster: None,
             is_healed: false,
             queue: BTreeMap::new(),
@@ -220,14 +225,14 @@ impl World {
         }
     }
 
-    /// Formats and starts all hosts, and lets workload and faults begin.
+    /// Formats and starts all hosts, and schedules the workload and faults.
     ///
     /// # Errors
     ///
-    /// [`Violation`], as everything here.
+    /// Returns the first [`Violation`].
     pub fn begin(&mut self) -> Result<(), Violation> {
         let text = format!("{:?}", self.scenario);
-        self.history.note(self.time, "scenario", || text);
+        self.history.record(self.time, "scenario", || text);
         if self.scenario.is_dynamic {
             let hosts = &self.hosts[..self.scenario.voters];
             let voters = VoterSet::new(
@@ -237,16 +242,16 @@ impl World {
             );
             hosts.iter().for_each(|host| replica::format(&host.disk, &voters));
         }
-        for at in 0..self.hosts.len() {
-            self.start(at)?;
-            let delay = self.random.millis(0, self.scenario.checkpoint_millis);
-            self.after(delay, Event::Checkpoint(at));
+        for index in 0..self.hosts.len() {
+            self.start(index)?;
+            let delay = self.random.millis(0, self.scenario.snapshot_millis);
+            self.schedule(delay, Event::Snapshot(index));
         }
-        match self.office {
-            None => self.after(Duration::ZERO, Event::Append),
+        match self.controller_config {
+            None => self.schedule(Duration::ZERO, Event::Append),
             Some(_) => self.begin_cluster(),
         }
-        self.after(
+        self.schedule(
             Duration::from_millis(self.scenario.operate_millis),
             Event::Operate,
         );
@@ -254,12 +259,12 @@ impl World {
         Ok(())
     }
 
-    /// Stops all hosts at once, and begins another quorum on empty disks.
+    /// Stops all hosts and starts a new quorum on empty disks.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub fn begin_anew(&mut self) -> Result<(), Violation> {
+    /// Returns the first [`Violation`].
+    pub fn recreate_quorum(&mut self) -> Result<(), Violation> {
         self.queue.clear();
         self.hosts = hosts(&self.scenario);
         self.network = Network::new(self.network.quality, self.hosts.len());
@@ -267,64 +272,64 @@ impl World {
         self.begin()
     }
 
-    /// Queues an event.
-    pub fn after(&mut self, delay: Duration, event: Event) {
+    /// Schedules an event after a delay.
+    pub fn schedule(&mut self, delay: Duration, event: Event) {
         self.queued += 1;
         self.queue.insert((self.time + delay, self.queued), event);
     }
 
-    /// Lets happen what happens up to a moment.
+    /// Runs the simulation until time `end`.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
+    /// Returns the first [`Violation`].
     pub fn run_until(&mut self, end: Duration) -> Result<(), Violation> {
-        while self.go_on_until(end)? {}
+        while self.run_next(end)? {}
         Ok(())
     }
 
-    /// Lets the next thing happen, if that is no later than `end`; returns whether it was. Otherwise it is `end` now.
+    /// Runs the next event and returns true if it is due by `end`. Otherwise advances the time to `end`.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub fn go_on_until(&mut self, end: Duration) -> Result<bool, Violation> {
+    /// Returns the first [`Violation`].
+    pub fn run_next(&mut self, end: Duration) -> Result<bool, Violation> {
         let queued = self.queue.first_key_value().map(|((time, _), _)| *time);
-        let wakes = self
+        let deadlines = self
             .hosts
             .iter()
-            .filter_map(|host| Some((host.wakes()?, host.index)));
-        let timer = wakes.min();
+            .filter_map(|host| Some((host.next_deadline()?, host.index)));
+        let timer = deadlines.min();
         let timer = timer.filter(|(time, _)| queued.is_none_or(|queued| *time < queued));
         let next = timer.map(|(time, _)| time).or(queued);
         let Some(next) = next.filter(|next| *next <= end) else {
             self.time = end;
             return Ok(false);
         };
-        self.go_on_to(next)?;
+        self.advance_time(next)?;
         match timer {
-            Some((_, at)) => {
-                self.note(at, "tick", || "time goes on".to_owned());
-                self.step(at, Input::Tick)?;
-                self.tick_seat(at)?;
+            Some((_, index)) => {
+                self.record(index, "tick", || "timer fires".to_owned());
+                self.step(index, Input::Tick)?;
+                self.tick_controller(index)?;
             }
             None => {
-                let (_, event) = self.queue.pop_first().expect("it was there");
-                self.happen(event)?;
+                let (_, event) = self.queue.pop_first().expect("the queue is not empty");
+                self.handle_event(event)?;
             }
         }
         Ok(true)
     }
 
-    fn go_on_to(&mut self, next: Duration) -> Result<(), Violation> {
+    fn advance_time(&mut self, next: Duration) -> Result<(), Violation> {
         if next > self.time {
             self.time = next;
             self.steps_in_place = 0;
         }
         self.steps_in_place += 1;
-        if self.steps_in_place > STUCK {
+        if self.steps_in_place > STEPS_IN_PLACE_MAX {
             let problem = format!(
-                "timers and answers go round at {:?} without time going on",
+                "timers and messages loop at {:?} without time advancing",
                 self.time
             );
             return Err(Violation::new("busy loop", problem));
@@ -332,119 +337,121 @@ impl World {
         Ok(())
     }
 
-    fn happen(&mut self, event: Event) -> Result<(), Violation> {
-        if let Some(at) = event.host()
-            && self.hosts[at].paused_until > self.time
+    fn handle_event(&mut self, event: Event) -> Result<(), Violation> {
+        if let Some(index) = event.host()
+            && self.hosts[index].paused_until > self.time
         {
-            let delay = self.hosts[at].paused_until - self.time;
-            self.after(delay, event);
+            let delay = self.hosts[index].paused_until - self.time;
+            self.schedule(delay, event);
             return Ok(());
         }
         match event {
-            Event::Request(parcel) => self.deliver_request(&parcel),
-            Event::Answer(parcel) => self.deliver_answer(&parcel),
-            Event::NoAnswer {
-                at,
+            Event::Request(message) => self.deliver_request(&message),
+            Event::Response(message) => self.deliver_response(&message),
+            Event::RequestFailed {
+                index,
                 incarnation,
                 id,
-                why,
-            } => self.deliver_no_answer(at, incarnation, id, why),
-            Event::ConnectionLost { at, incarnation, to } => {
-                self.deliver_connection_lost(at, incarnation, to)
-            }
-            Event::CallerGone {
-                at,
+                reason,
+            } => self.deliver_request_failure(index, incarnation, id, reason),
+            Event::ConnectionLost {
+                index,
+                incarnation,
+                to,
+            } => self.deliver_connection_lost(index, incarnation, to),
+            Event::CallCancelled {
+                index,
                 incarnation,
                 call,
-            } => self.deliver_caller_gone(at, incarnation, call),
+            } => self.deliver_call_cancelled(index, incarnation, call),
             Event::Flush {
-                at,
+                index,
                 incarnation,
                 flush,
-            } => self.finish_flush(at, incarnation, flush),
-            Event::Checkpoint(at) => self.begin_checkpoint(at),
-            Event::CheckpointWritten(draft) => self.finish_checkpoint(draft),
+            } => self.finish_flush(index, incarnation, flush),
+            Event::Snapshot(index) => self.begin_snapshot(index),
+            Event::SnapshotWritten(pending) => self.finish_snapshot(pending),
             Event::Append => self.append(),
             Event::Operate => self.operate(),
-            Event::Cluster(happening) => self.happen_to_cluster(happening),
-            Event::Fault(fault) => self.break_something(fault),
+            Event::Cluster(cluster_event) => self.handle_cluster_event(cluster_event),
+            Event::Fault(fault) => self.inject_fault(fault),
             Event::Repair(repair) => self.repair(repair),
         }
     }
 
-    /// Gives a node an input, if it runs.
+    /// Passes an input to a node, if it is running.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub fn step(&mut self, at: usize, input: Input) -> Result<(), Violation> {
-        let host = &mut self.hosts[at];
+    /// Returns the first [`Violation`].
+    pub fn step(&mut self, index: usize, input: Input) -> Result<(), Violation> {
+        let host = &mut self.hosts[index];
         let now = host.clock.now(self.time);
-        let Some(running) = &mut host.running else {
+        let Some(process) = &mut host.process else {
             return Ok(());
         };
-        match running.node.step(now, input) {
-            Ok(outgoing) => self.take(at, outgoing),
-            Err(error) => self.fail(at, &error),
+        match process.node.step(now, input) {
+            Ok(outgoing) => self.process_outgoing(index, outgoing),
+            Err(error) => self.fail(index, &error),
         }
     }
 
-    /// Checks a node that has stepped, and carries out what it wants.
+    /// Checks a node after a step and executes its outputs.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub fn take(&mut self, at: usize, outgoing: Vec<Outgoing>) -> Result<(), Violation> {
-        let end = self.hosts[at].kept.log.end;
-        self.hosts[at].keep();
-        self.statistics.truncations += u64::from(self.hosts[at].kept.log.end < end);
-        self.see(at, &Seen::Stepped)?;
-        for one in outgoing {
-            match one {
-                Outgoing::Flush(flush) => self.begin_flush(at, flush),
-                Outgoing::Send { id, to, request } => self.send(at, id, host_at(&to), request)?,
-                Outgoing::Forget(id) => {
-                    if let Some(running) = &mut self.hosts[at].running
-                        && let Some(asked) = running.outstanding.remove(&id)
+    /// Returns the first [`Violation`].
+    pub fn process_outgoing(&mut self, index: usize, outgoing: Vec<Outgoing>) -> Result<(), Violation> {
+        let end = self.hosts[index].durable.log.end;
+        self.hosts[index].record_durable_state();
+        self.statistics.truncations += u64::from(self.hosts[index].durable.log.end < end);
+        self.observe(index, &Observation::Stepped)?;
+        for output in outgoing {
+            match output {
+                Outgoing::Flush(flush) => self.begin_flush(index, flush),
+                Outgoing::Send { id, to, request } => self.send(index, id, host_at(&to), request)?,
+                Outgoing::Cancel(id) => {
+                    if let Some(process) = &mut self.hosts[index].process
+                        && let Some(pending) = process.outstanding.remove(&id)
                     {
-                        running.forgotten.insert(id, asked);
+                        process.abandoned.insert(id, pending);
                     }
                 }
-                Outgoing::Answer { call, response } => self.answer(at, call, &response)?,
-                Outgoing::HighWatermark(end) => self.publish(at, end)?,
-                Outgoing::LeaderChanged(leader) => self.told(at, leader),
-                Outgoing::Reset(id) => self.reset(at, id)?,
+                Outgoing::Respond { call, response } => self.respond(index, call, &response)?,
+                Outgoing::HighWatermark(end) => self.publish(index, end)?,
+                Outgoing::LeaderChanged(leader) => self.on_leader_change(index, leader),
+                Outgoing::Reset(id) => self.reset(index, id)?,
                 Outgoing::KRaftVersionUpgraded { outcome, .. } => {
-                    self.note(at, "upgraded", || {
-                        format!("makes its voters dynamic: {outcome:?}")
+                    self.record(index, "upgraded", || {
+                        format!("upgrades kraft.version: {outcome:?}")
                     });
                 }
-                Outgoing::Appended { id, outcome } => self.appended(at, id, outcome),
+                Outgoing::Appended { id, outcome } => self.on_append_result(index, id, outcome),
             }
         }
-        self.look_after_seat(at)?;
-        self.close_if_done(at)
+        self.update_controller(index)?;
+        self.close_if_done(index)
     }
 
-    /// Holds what happened to the invariants.
+    /// Checks an observation against the invariants.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub fn see(&mut self, at: usize, seen: &Seen<'_>) -> Result<(), Violation> {
-        let view = View {
+    /// Returns the first [`Violation`].
+    pub fn observe(&mut self, index: usize, event: &Observation<'_>) -> Result<(), Violation> {
+        let context = CheckContext {
             hosts: &self.hosts,
-            at,
+            index,
             ledger: &self.ledger,
             timeouts: self.scenario.timeouts,
             time: self.time,
         };
-        self.invariants.see(&view, seen)
+        self.invariants.observe(&context, event)
     }
 
-    /// Takes note of something at a host.
-    pub fn note(&mut self, at: usize, what: &str, text: impl FnOnce() -> String) {
-        let host = &self.hosts[at];
+    /// Records an event at a host in the history.
+    pub fn record(&mut self, index: usize, key: &str, text: impl FnOnce() -> String) {
+        let host = &self.hosts[index];
         let raft = host.node().map(kraft_bridge_raft::node::Node::raft);
         let state = raft.map(|raft| {
             (
@@ -455,32 +462,32 @@ impl World {
                 raft.high_watermark(),
             )
         });
-        self.history.note(self.time, &(at, what, state), || {
+        self.history.record(self.time, &(index, key, state), || {
             let state = state.map_or(
                 "down".to_owned(),
                 |(role, epoch, end, durable, high_watermark)| {
                     format!("{role:?} of {epoch}, {high_watermark}/{durable}/{end}")
                 },
             );
-            format!("host{at} [{state}] {}", text())
+            format!("host{index} [{state}] {}", text())
         });
     }
 
-    /// Names a call that no other had.
+    /// Returns a new call id.
     pub fn next_call(&mut self) -> CallId {
         self.calls += 1;
         CallId(self.calls)
     }
 
-    /// Another append.
+    /// Returns a new append id.
     pub fn next_append(&mut self) -> u64 {
         self.appends += 1;
         self.appends
     }
 
-    /// What each host has for sure, those included that are down.
-    pub fn kept(&self) -> impl Iterator<Item = &Kept> {
-        self.hosts.iter().map(|host| &host.kept)
+    /// Returns the durable state of each host, including those that are down.
+    pub fn durable_states(&self) -> impl Iterator<Item = &DurableState> {
+        self.hosts.iter().map(|host| &host.durable)
     }
 }
 
@@ -492,18 +499,18 @@ fn hosts(scenario: &Scenario) -> Vec<Host> {
 }
 
 impl Event {
-    /// The host that has to do something, and does not while it stands still.
+    /// Returns the host that handles the event. The event is delayed while that host is paused.
     fn host(&self) -> Option<usize> {
         match self {
-            Event::Request(parcel) => Some(parcel.server),
-            Event::Answer(parcel) => Some(parcel.asker),
-            Event::NoAnswer { at, .. }
-            | Event::ConnectionLost { at, .. }
-            | Event::CallerGone { at, .. }
-            | Event::Flush { at, .. }
-            | Event::Checkpoint(at) => Some(*at),
-            Event::CheckpointWritten(draft) => Some(draft.at),
-            Event::Cluster(happening) => happening.host(),
+            Event::Request(message) => Some(message.server),
+            Event::Response(message) => Some(message.requester),
+            Event::RequestFailed { index, .. }
+            | Event::ConnectionLost { index, .. }
+            | Event::CallCancelled { index, .. }
+            | Event::Flush { index, .. }
+            | Event::Snapshot(index) => Some(*index),
+            Event::SnapshotWritten(pending) => Some(pending.index),
+            Event::Cluster(cluster_event) => cluster_event.host(),
             Event::Append | Event::Operate | Event::Fault(_) | Event::Repair(_) => None,
         }
     }

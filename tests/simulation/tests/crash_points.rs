@@ -1,20 +1,20 @@
-//! A migration of a thousand partitions that something breaks into, wherever it can.
+//! Migrates 1,000 partitions with a fault injected at every possible point.
 
-use kraft_bridge_simulation::migration::points;
+use kraft_bridge_simulation::migration::crash_points;
 
 #[test]
-fn a_migration_ends_with_both_sides_equal_wherever_it_crashes() {
-    match points::play_all(2) {
+fn migration_reaches_parity_after_a_fault_at_any_point() {
+    match crash_points::run_all(2) {
         Ok(points) => {
-            println!("{points} times something broke, at each request, each commit and each step of a disk");
-            assert!(points > 200, "hardly anything could break: {points}");
+            println!("{points} faults injected, at each request, commit and disk operation");
+            assert!(points > 200, "too few fault points: {points}");
         }
-        Err(violated) => panic!("{} of them:\n{}", violated.len(), violated.join("\n")),
+        Err(violations) => panic!("{} violations:\n{}", violations.len(), violations.join("\n")),
     }
 }
 
 #[test]
-fn a_migration_ends_though_each_leader_crashes_one_step_after_the_last() {
-    let leaders = points::play_relay().unwrap_or_else(|violation| panic!("{violation:?}"));
-    assert!(leaders > 20, "only {leaders} have crashed");
+fn migration_completes_despite_repeated_leader_crashes() {
+    let leaders = crash_points::run_repeated_crashes().unwrap_or_else(|violation| panic!("{violation:?}"));
+    assert!(leaders > 20, "only {leaders} leaders crashed");
 }

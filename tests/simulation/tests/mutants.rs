@@ -1,14 +1,15 @@
-//! A few of the faults that the simulation must find; `kraft-bridge-simulation mutants` puts in all.
+//! A sample of the mutants that the simulation must detect. `kraft-bridge-simulation mutants` tests all of
+//! them.
 
 #![cfg(feature = "mutants")]
 
 use kraft_bridge_controller::mutants::Mutant as Controller;
 use kraft_bridge_migration::mutants::Mutant as Migration;
 use kraft_bridge_raft::mutants::Mutant as Raft;
-use kraft_bridge_simulation::mutants::{Mutant, hunt};
+use kraft_bridge_simulation::mutants::{Mutant, test_mutants};
 
 #[test]
-fn faults_are_found_within_a_few_seeds() {
+fn mutants_are_detected_within_100_seeds() {
     let mutants = [
         Mutant::Raft(Raft::VotesTwice),
         Mutant::Raft(Raft::CommitsOldEpochs),
@@ -23,7 +24,7 @@ fn faults_are_found_within_a_few_seeds() {
         Mutant::Migration(Migration::SkipsReconciliation),
         Mutant::Migration(Migration::TrustsLeftovers),
     ];
-    for caught in hunt(&mutants, 100, 2) {
-        assert!(caught.found.is_some(), "{caught}");
+    for result in test_mutants(&mutants, 100, 2) {
+        assert!(result.found.is_some(), "{result}");
     }
 }

@@ -1,91 +1,94 @@
-//! What every run of the tests plays: enough seeds to meet each kind of trouble often, and all that failed once.
+//! The seeds of a regular test run: enough to hit each kind of fault often, plus all regression seeds.
 
 use kraft_bridge_simulation::command::{Seeds, Summary};
-use kraft_bridge_simulation::kept;
+use kraft_bridge_simulation::regression;
 use kraft_bridge_simulation::run::run;
-use kraft_bridge_simulation::scenario::Cast;
+use kraft_bridge_simulation::scenario::SimulationKind;
 
-/// Threads that play.
+/// Number of worker threads.
 const JOBS: usize = 2;
 
-/// Plays the first seeds, none of which may violate anything.
-fn play(cast: Cast, seeds: u64) -> Summary {
+/// Runs the first `seeds` seeds and asserts that none has a violation.
+fn run_seeds(kind: SimulationKind, seeds: u64) -> Summary {
     let seeds = Seeds {
-        cast,
+        kind,
         seeds: 0..seeds,
         jobs: JOBS,
     };
-    let mut violated = Vec::new();
-    let summary = seeds.play(|outcome| violated.push(outcome.to_string()));
-    assert!(violated.is_empty(), "{}", violated.join("\n"));
+    let mut violations = Vec::new();
+    let summary = seeds.run(|outcome| violations.push(outcome.to_string()));
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
     summary
 }
 
 #[test]
-fn two_thousand_quorums_keep_every_invariant_and_come_right() {
-    let summary = play(Cast::Quorum, 2000);
-    let met = [
+fn quorum_seeds_are_safe_and_converge() {
+    let summary = run_seeds(SimulationKind::Quorum, 2000);
+    let counts = [
         ("elections", summary.elections),
         ("crashes", summary.crashes),
         ("truncations", summary.truncations),
-        ("logs replaced by a checkpoint", summary.resets),
+        ("logs replaced by a snapshot", summary.resets),
         ("appends acknowledged", summary.acknowledged),
-        ("changes of the voters", summary.changes),
+        ("voter changes", summary.voter_changes),
     ];
-    for (what, count) in met {
-        assert!(count > 2000, "hardly any {what}: {summary}");
+    for (name, count) in counts {
+        assert!(count > 2000, "too few {name}: {summary}");
     }
 }
 
 #[test]
-fn three_hundred_clusters_keep_every_invariant_and_come_right() {
-    let summary = play(Cast::Cluster, 300);
-    let met = [
+fn cluster_seeds_are_safe_and_converge() {
+    let summary = run_seeds(SimulationKind::Cluster, 300);
+    let counts = [
         ("elections", summary.elections),
-        ("metadata records", summary.decided / 50),
-        ("records that producers were told of", summary.produced / 200),
+        ("metadata records", summary.metadata_records / 50),
+        ("records acknowledged to producers", summary.produced / 200),
     ];
-    for (what, count) in met {
-        assert!(count > 1000, "hardly any {what}: {summary}");
+    for (name, count) in counts {
+        assert!(count > 1000, "too few {name}: {summary}");
     }
 }
 
 #[test]
-fn a_thousand_migrations_keep_every_invariant_and_come_right() {
-    let summary = play(Cast::Migration, 1000);
-    let met = [
+fn migration_seeds_are_safe_and_converge() {
+    let summary = run_seeds(SimulationKind::Migration, 1000);
+    let counts = [
         ("elections", summary.elections),
         ("crashes", summary.crashes),
-        ("metadata records", summary.decided / 20),
-        ("requests that changed ZooKeeper", summary.written / 5),
+        ("metadata records", summary.metadata_records / 20),
+        ("ZooKeeper writes", summary.zk_writes / 5),
     ];
-    for (what, count) in met {
-        assert!(count > 2000, "hardly any {what}: {summary}");
+    for (name, count) in counts {
+        assert!(count > 2000, "too few {name}: {summary}");
     }
 }
 
 #[test]
-fn seeds_that_failed_once_keep_every_invariant() {
-    for seed in kept::seeds() {
-        let outcome = run(Cast::Quorum, seed, false);
+fn regression_seeds_are_safe() {
+    for seed in regression::seeds() {
+        let outcome = run(SimulationKind::Quorum, seed, false);
         assert!(outcome.violation.is_none(), "{outcome}");
     }
 }
 
 #[test]
-fn one_seed_gives_one_history() {
+fn same_seed_gives_same_history() {
     for seed in [3, 14, 159] {
-        let [once, again] = [run(Cast::Quorum, seed, false), run(Cast::Quorum, seed, true)];
-        assert_eq!(once.digest, again.digest, "seed {seed}");
-        assert_eq!(once.events, again.events, "seed {seed}");
-        assert!(!again.lines.is_empty());
+        let [first, second] = [
+            run(SimulationKind::Quorum, seed, false),
+            run(SimulationKind::Quorum, seed, true),
+        ];
+        assert_eq!(first.digest, second.digest, "seed {seed}");
+        assert_eq!(first.events, second.events, "seed {seed}");
+        assert!(!second.lines.is_empty());
     }
-    for cast in [Cast::Cluster, Cast::Migration] {
-        let [once, again] = [run(cast, 3, false), run(cast, 3, true)];
-        assert_eq!((once.digest, once.events), (again.digest, again.events));
+    for kind in [SimulationKind::Cluster, SimulationKind::Migration] {
+        let [first, second] = [run(kind, 3, false), run(kind, 3, true)];
+        assert_eq!((first.digest, first.events), (second.digest, second.events));
     }
     assert_ne!(
-        run(Cast::Quorum, 3, false).digest,
-        run(Cast::Quorum, 14, false).digest
+        run(SimulationKind::Quorum, 3, false).digest,
+        run(SimulationKind::Quorum, 14, false).digest
     );
 }

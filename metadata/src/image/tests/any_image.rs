@@ -1,4 +1,4 @@
-//! Any image that a log can add up to. Names and ids are few, so that records change what others made.
+//! Generates arbitrary images. Names and ids come from small sets, so that records affect each other.
 
 use kraft_bridge_protocol::wire::Blob;
 use kraft_bridge_protocol::{
@@ -12,7 +12,7 @@ use crate::image::*;
 use crate::records::*;
 use crate::release::MetadataVersion;
 
-/// The record that begins a log of that level.
+/// Returns the `metadata.version` record for `level`.
 pub(super) fn level(level: i16) -> MetadataRecord {
     feature(METADATA_VERSION, level)
 }
@@ -54,7 +54,7 @@ fn any_feature() -> impl Strategy<Value = MetadataRecord> {
     let level = select(&["group.version", "a.first", "zz.last"][..]);
     prop_oneof![
         (level, 0..3i16).prop_map(|(name, level)| feature(name, level)),
-        select(MigrationState::ALL).prop_map(|zk_migration_state| {
+        select(ZkMigrationState::ALL).prop_map(|zk_migration_state| {
             ZkMigrationStateRecord {
                 zk_migration_state,
                 ..Default::default()
@@ -210,8 +210,8 @@ fn any_quota() -> impl Strategy<Value = MetadataRecord> {
         })
 }
 
-/// Controllers, producer ids, ACLs, credentials and tokens, which each are one record.
-fn any_whole() -> impl Strategy<Value = MetadataRecord> {
+/// Generates controllers, producer ids, ACLs, credentials and tokens, each of which is a single record.
+fn any_single_record() -> impl Strategy<Value = MetadataRecord> {
     prop_oneof![
         (node(), id()).prop_map(|(controller_id, incarnation_id)| {
             RegisterControllerRecord {
@@ -247,10 +247,10 @@ fn any_whole() -> impl Strategy<Value = MetadataRecord> {
             }
             .into()
         }),
-        (name(), 0..9i64).prop_map(|(token_id, at)| {
+        (name(), 0..9i64).prop_map(|(token_id, millis)| {
             DelegationTokenRecord {
                 token_id,
-                max_timestamp: Timestamp(at),
+                max_timestamp: Timestamp(millis),
                 ..Default::default()
             }
             .into()
@@ -258,24 +258,24 @@ fn any_whole() -> impl Strategy<Value = MetadataRecord> {
     ]
 }
 
-/// What the records of a log of any level add up to; those that the image refuses are as if never written.
+/// Generates an image by replaying random records at a random metadata version. Invalid records are skipped.
 pub(super) fn any_image() -> impl Strategy<Value = MetadataImage> {
     select(&[7, 17, 23, 30][..]).prop_flat_map(|number| {
-        let of = MetadataVersion(number);
+        let version = MetadataVersion(number);
         let record = prop_oneof![
             any_feature(),
-            any_broker(of),
+            any_broker(version),
             any_topic(),
-            any_partition(of),
+            any_partition(version),
             any_change(),
             any_config(),
             any_quota(),
-            any_whole(),
+            any_single_record(),
         ];
         vec(record, 0..60).prop_map(move |records| {
             let mut image = MetadataImage::default();
             for record in std::iter::once(level(number)).chain(records) {
-                let _refused = image.replay(record);
+                let _ignored = image.replay(record);
             }
             image
         })

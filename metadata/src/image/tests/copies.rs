@@ -1,4 +1,4 @@
-//! Copies of an image, which share what has not changed.
+//! Clones of an image, which share unchanged data.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ fn by_id(image: &MetadataImage) -> BTreeMap<Uuid, Topic> {
 
 proptest! {
     #[test]
-    fn a_copy_may_change_without_the_original_and_tells_which_topics_have(
+    fn clone_is_independent_and_reports_changed_topics(
         original in any_image(),
         other in any_image(),
     ) {
@@ -27,8 +27,8 @@ proptest! {
             copy.topics.remove(topic.id).unwrap();
         }
         for record in other.records() {
-            // Much of it contradicts what is there.
-            let _refused = copy.replay(record);
+            // Many of these records conflict with the image.
+            let _ignored = copy.replay(record);
         }
         prop_assert_eq!(original.records().collect::<Vec<_>>(), records);
 

@@ -1,7 +1,7 @@
-//! What records do to an image, and what records an image gives.
+//! Tests for replaying records into an image and for writing an image as records.
 
 mod any_image;
-mod checkpoint;
 mod copies;
-mod excerpt;
+mod partial;
 mod replay;
+mod snapshot;

@@ -1,4 +1,4 @@
-//! What each record does to an image.
+//! The effect of each record on an image.
 
 use kraft_bridge_protocol::{
     BrokerEpoch, LeaderEpoch, NodeId, NodeIds, Offset, PartitionEpoch, PartitionId, Uuid,
@@ -67,12 +67,12 @@ fn begin() -> MetadataRecord {
 }
 
 #[test]
-fn every_change_moves_the_partition_epoch_and_a_new_leader_the_leader_epoch() {
+fn changes_bump_the_partition_and_leader_epochs() {
     let shrunk = PartitionChangeRecord {
         isr: Some([NodeId(2)].into()),
         ..change()
     };
-    let led = PartitionChangeRecord {
+    let new_leader = PartitionChangeRecord {
         leader: NewLeader::Changed(Some(NodeId(2))),
         ..change()
     };
@@ -84,7 +84,7 @@ fn every_change_moves_the_partition_epoch_and_a_new_leader_the_leader_epoch() {
         topic("orders", ORDERS),
         partition().into(),
         shrunk.into(),
-        led.into(),
+        new_leader.into(),
         orphaned.into(),
     ]);
     let partition = &replay.image().topics.get("orders").unwrap().partitions[&PartitionId(0)];
@@ -100,8 +100,8 @@ fn every_change_moves_the_partition_epoch_and_a_new_leader_the_leader_epoch() {
 }
 
 #[test]
-fn a_reassignment_is_over_when_both_lists_are_empty() {
-    let begun = PartitionChangeRecord {
+fn reassignment_ends_when_both_lists_are_empty() {
+    let started = PartitionChangeRecord {
         adding_replicas: Some([NodeId(3)].into()),
         ..change()
     };
@@ -109,11 +109,15 @@ fn a_reassignment_is_over_when_both_lists_are_empty() {
         adding_replicas: Some(NodeIds::default()),
         ..change()
     };
-    let running = replayed([topic("orders", ORDERS), partition().into(), begun.clone().into()]);
-    let over = replayed([
+    let running = replayed([
         topic("orders", ORDERS),
         partition().into(),
-        begun.into(),
+        started.clone().into(),
+    ]);
+    let finished = replayed([
+        topic("orders", ORDERS),
+        partition().into(),
+        started.into(),
         ended.into(),
     ]);
     let lists = |replay: &Replay| {
@@ -122,11 +126,11 @@ fn a_reassignment_is_over_when_both_lists_are_empty() {
             .clone()
     };
     assert_eq!(&*lists(&running).unwrap().adding, [NodeId(3)]);
-    assert_eq!(lists(&over), None);
+    assert_eq!(lists(&finished), None);
 }
 
 #[test]
-fn log_directories_that_nobody_knows_yet_are_like_none() {
+fn all_zero_directories_equal_no_directories() {
     let unknown = PartitionRecord {
         directories: vec![Uuid::ZERO; 2],
         ..partition()
@@ -138,8 +142,8 @@ fn log_directories_that_nobody_knows_yet_are_like_none() {
 }
 
 #[test]
-fn a_new_topic_does_not_get_the_configs_of_a_deleted_one() {
-    let again = Uuid([8; 16]);
+fn recreated_topic_does_not_inherit_configs() {
+    let new_id = Uuid([8; 16]);
     let replay = replayed([
         topic("orders", ORDERS),
         config(Some("5000")),
@@ -148,28 +152,28 @@ fn a_new_topic_does_not_get_the_configs_of_a_deleted_one() {
             ..Default::default()
         }
         .into(),
-        topic("orders", again),
+        topic("orders", new_id),
     ]);
-    assert_eq!(replay.image().topics.name(again), Some("orders"));
+    assert_eq!(replay.image().topics.name(new_id), Some("orders"));
     assert_eq!(replay.image().configs, Configs::default());
 }
 
 #[test]
-fn a_config_without_value_is_gone() {
+fn null_value_removes_a_config() {
     let replay = replayed([config(Some("5000")), config(None)]);
     assert_eq!(replay.image(), &MetadataImage::default());
 }
 
 #[test]
-fn nothing_of_an_open_transaction_is_seen() {
+fn open_transaction_is_not_visible() {
     let replay = replayed([begin(), topic("orders", ORDERS)]);
     assert_eq!(replay.image(), &MetadataImage::default());
     let open = replay.open_transaction().unwrap();
-    assert_eq!((open.begun_at, open.name.as_str()), (Offset(0), "copy"));
+    assert_eq!((open.begin_offset, open.name.as_str()), (Offset(0), "copy"));
 }
 
 #[test]
-fn a_transaction_that_ends_is_seen_whole_and_an_aborted_one_never_was() {
+fn transaction_is_applied_on_end_and_discarded_on_abort() {
     let ended = replayed([
         begin(),
         topic("orders", ORDERS),
@@ -188,7 +192,7 @@ fn a_transaction_that_ends_is_seen_whole_and_an_aborted_one_never_was() {
 }
 
 #[test]
-fn a_brokers_change_holds_for_its_own_epoch_only() {
+fn broker_change_requires_the_current_epoch() {
     let register = RegisterBrokerRecord {
         broker_id: NodeId(1),
         broker_epoch: BrokerEpoch(5),
@@ -213,7 +217,7 @@ fn a_brokers_change_holds_for_its_own_epoch_only() {
 }
 
 #[test]
-fn parts_of_a_quotas_entity_have_no_order() {
+fn order_of_quota_entity_parts_is_irrelevant() {
     let part = |entity_type: &str, name: Option<&str>| QuotaEntityPart {
         entity_type: entity_type.to_owned(),
         entity_name: name.map(str::to_owned),
@@ -235,7 +239,7 @@ fn parts_of_a_quotas_entity_have_no_order() {
 }
 
 #[test]
-fn a_record_about_what_is_not_there_is_an_error_and_changes_nothing() {
+fn record_for_unknown_metadata_fails_and_changes_nothing() {
     let mut image = MetadataImage::default();
     for record in [
         MetadataRecord::from(partition()),
@@ -258,7 +262,7 @@ fn a_record_about_what_is_not_there_is_an_error_and_changes_nothing() {
 }
 
 #[test]
-fn replicas_in_another_order_leave_the_directories_in_their_places() {
+fn reordering_replicas_keeps_directory_positions() {
     let directories = [Uuid([1; 16]), Uuid([2; 16])];
     let with_directories = PartitionRecord {
         directories: directories.to_vec(),
@@ -279,11 +283,15 @@ fn replicas_in_another_order_leave_the_directories_in_their_places() {
         orders.partitions[&PartitionId(0)].directories.to_vec()
     };
     assert_eq!(after(&[2, 1]), directories);
-    assert_eq!(after(&[1]), [], "what is told no more is not known");
+    assert_eq!(
+        after(&[1]),
+        [],
+        "a different replica count resets the directories"
+    );
 }
 
 #[test]
-fn eligible_leaders_that_are_cleared_are_a_change_of_the_partition() {
+fn clearing_the_elr_bumps_the_partition_epoch() {
     let eligible = PartitionChangeRecord {
         eligible_leader_replicas: Some([NodeId(2)].into()),
         ..change()
@@ -307,7 +315,7 @@ fn eligible_leaders_that_are_cleared_are_a_change_of_the_partition() {
         assert_eq!(
             partition.partition_epoch,
             PartitionEpoch(11),
-            "once for what was there"
+            "only the first clear changes the partition"
         );
     }
 }

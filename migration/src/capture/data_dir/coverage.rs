@@ -1,9 +1,9 @@
 //! Checks that the transaction logs continue a snapshot. Without them, a snapshot is a valid but older state.
 
-use super::files::{NamedFile, follows};
+use super::files::{DataFile, follows};
 use crate::znode::Zxid;
 
-/// Most transactions that the server can log between starting a snapshot and starting the next log file: one batch.
+/// Maximum number of transactions (one batch) logged between starting a snapshot and rolling the log.
 const BATCH_MAX: i64 = 1000;
 
 /// Extent to which the transaction logs continue a snapshot.
@@ -18,11 +18,12 @@ pub(super) enum Coverage {
 }
 
 /// Compares a snapshot's zxid with the log files and with `last_logged`, the last zxid in them.
-pub(super) fn coverage(snapshot: Zxid, logs: &[NamedFile], last_logged: Zxid) -> Coverage {
+pub(super) fn coverage(snapshot: Zxid, logs: &[DataFile], last_logged: Zxid) -> Coverage {
     let (Some(first), Some(newest)) = (logs.first(), logs.last()) else {
         return Coverage::EndsEarly;
     };
-    // A snapshot from the start of an epoch contains none of the epoch's transactions, and does not roll the log.
+    // A snapshot from the start of an epoch contains none of the epoch's transactions, and does not roll the
+    // log.
     let starts_epoch = snapshot.0 & 0xffff_ffff == 0;
     if last_logged < snapshot && !(newest.zxid > snapshot && follows(snapshot, newest.zxid)) {
         Coverage::EndsEarly

@@ -1,8 +1,8 @@
-//! The files of a data directory: which there are, and the walk through the transaction logs.
+//! Lists the files of a data directory and iterates over its transaction logs.
 //!
 //! ```text
-//!  dataDir/version-2/snapshot.<zxid>[.gz|.snappy]   the tree at about that transaction
-//!  dataLogDir/version-2/log.<zxid>                  transactions from that one on (dataDir's own by default)
+//!  dataDir/version-2/snapshot.<zxid>[.gz|.snappy]   fuzzy snapshot of the tree, started at <zxid>
+//!  dataLogDir/version-2/log.<zxid>                  transactions from <zxid> on (in dataDir by default)
 //! ```
 //!
 //! Source: ZooKeeper's `FileTxnSnapLog`, `FileTxnLog` and `Util`.
@@ -17,20 +17,20 @@ use super::txn_log::TxnLogReader;
 use crate::capture::CaptureError;
 use crate::znode::Zxid;
 
-/// A file named after a transaction.
+/// A snapshot or log file, with the zxid from its name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct NamedFile {
+pub(crate) struct DataFile {
     pub(crate) zxid: Zxid,
     pub(crate) path: PathBuf,
     pub(crate) length: u64,
     modified: Option<SystemTime>,
 }
 
-/// What lies in the directories, each list by transaction.
+/// The snapshot and log files of a server, each sorted by zxid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Files {
-    pub(crate) snapshots: Vec<NamedFile>,
-    pub(crate) logs: Vec<NamedFile>,
+    pub(crate) snapshots: Vec<DataFile>,
+    pub(crate) logs: Vec<DataFile>,
 }
 
 impl Files {
@@ -42,7 +42,7 @@ impl Files {
     }
 }
 
-/// `path/version-2` if there is one, else `path`.
+/// Returns `path/version-2` if that directory exists, otherwise `path`.
 pub(crate) fn version_dir(path: &Path) -> PathBuf {
     let inner = path.join("version-2");
     if inner.is_dir() { inner } else { path.to_owned() }
@@ -59,7 +59,7 @@ pub(super) fn zxid_in_name(path: &Path, prefix: &str) -> Option<Zxid> {
     i64::from_str_radix(digits, 16).ok().map(Zxid)
 }
 
-fn list(dir: &Path, prefix: &str) -> Result<Vec<NamedFile>, CaptureError> {
+fn list(dir: &Path, prefix: &str) -> Result<Vec<DataFile>, CaptureError> {
     let io = |source| CaptureError::Io {
         path: dir.to_owned(),
         source,
@@ -72,7 +72,7 @@ fn list(dir: &Path, prefix: &str) -> Result<Vec<NamedFile>, CaptureError> {
         };
         // Follows symbolic links, unlike the entry's own metadata.
         let metadata = match fs::metadata(entry.path()) {
-            // A live server may just have purged it.
+            // A running server may have just purged the file.
             Err(error) if error.kind() == ErrorKind::NotFound && !entry.path().is_symlink() => continue,
             metadata => metadata.map_err(|source| CaptureError::Io {
                 path: entry.path(),
@@ -81,7 +81,7 @@ fn list(dir: &Path, prefix: &str) -> Result<Vec<NamedFile>, CaptureError> {
         };
         if metadata.is_file() {
             let (length, modified) = (metadata.len(), metadata.modified().ok());
-            files.push(NamedFile {
+            files.push(DataFile {
                 zxid,
                 path: entry.path(),
                 length,
@@ -93,23 +93,23 @@ fn list(dir: &Path, prefix: &str) -> Result<Vec<NamedFile>, CaptureError> {
     Ok(files)
 }
 
-/// The logs that follow a snapshot, and how far each was read the first time.
+/// The logs that follow a snapshot, each with the offset at which the first walk ended.
 ///
-/// A live server may go on writing: later walks end where the first one did.
+/// Later walks stop at the same offsets, because a running server may still be appending.
 #[derive(Clone, Debug)]
 pub(crate) struct Logs {
     after: Zxid,
-    files: Vec<(NamedFile, u64)>,
+    files: Vec<(DataFile, u64)>,
     walked: bool,
-    /// The zxid and time of a write that the snapshot contains. A walk fails if the logs have another time for it.
+    /// Zxid and time of a write in the snapshot. A walk fails if the logs have a different time for it.
     pub(super) snapshot_write: Option<(Zxid, i64)>,
     /// The highest zxid in these files, even if it precedes the snapshot. Known after a walk.
     pub(super) last_logged: Zxid,
 }
 
 impl Logs {
-    /// Those of `logs` that can hold transactions after `after`.
-    pub(crate) fn after(after: Zxid, logs: &[NamedFile]) -> Logs {
+    /// Selects the files in `logs` that can contain transactions later than `after`.
+    pub(crate) fn after(after: Zxid, logs: &[DataFile]) -> Logs {
         let start = logs.iter().rposition(|log| log.zxid <= after).unwrap_or(0);
         let files = logs[start..].iter().map(|log| (log.clone(), u64::MAX)).collect();
         Logs {
@@ -125,11 +125,11 @@ impl Logs {
         self.files.len()
     }
 
-    /// Hands every transaction after the snapshot to `visit`, in order; returns the last one's id.
+    /// Calls `visit` for each transaction after the snapshot, in order, and returns the last zxid.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Damaged`] where a transaction is damaged, or missing between two others.
+    /// [`CaptureError::Corrupt`] if a transaction is corrupt or the zxids have a gap.
     pub(crate) fn walk(&mut self, mut visit: impl FnMut(&TxnHeader, Txn<'_>)) -> Result<Zxid, CaptureError> {
         let mut last = self.after;
         for (file, end_offset) in &mut self.files {
@@ -141,11 +141,11 @@ impl Logs {
                     && zxid == header.zxid
                     && time != header.time
                 {
-                    return Err(unrelated(&file.path, start, zxid));
+                    return Err(ensemble_mismatch_error(&file.path, start, zxid));
                 }
                 if header.zxid > self.after {
                     if !follows(last, header.zxid) {
-                        return Err(missing(&file.path, start, last, header.zxid));
+                        return Err(gap_error(&file.path, start, last, header.zxid));
                     }
                     last = last.max(header.zxid);
                     visit(&header, txn);
@@ -156,8 +156,8 @@ impl Logs {
                 tracing::warn!(
                     file = %file.path.display(),
                     offset = start,
-                    "what follows the last whole transaction is left out, as ZooKeeper does: \
-                     it was being written when the server died"
+                    "Ignoring an incomplete transaction at the end of the log, as ZooKeeper does; the \
+                     server stopped while writing it"
                 );
             }
             *end_offset = start;
@@ -167,30 +167,30 @@ impl Logs {
     }
 }
 
-/// Whether no transaction can be missing between the two: an epoch counts by one, and the next begins at 1.
+/// Returns whether there is no gap between two zxids. The counter restarts at 1 in each epoch.
 pub(super) fn follows(last: Zxid, next: Zxid) -> bool {
     let (epoch, counter) = (next.0 >> 32, next.0 & 0xffff_ffff);
     next <= last || next.0 == last.0 + 1 || (epoch > last.0 >> 32 && counter == 1)
 }
 
-fn missing(path: &Path, offset: u64, last: Zxid, next: Zxid) -> CaptureError {
-    CaptureError::Damaged {
+fn gap_error(path: &Path, offset: u64, last: Zxid, next: Zxid) -> CaptureError {
+    CaptureError::Corrupt {
         path: path.to_owned(),
         offset,
         problem: format!(
-            "transaction {next} follows {last}: those between are missing. A log file was removed or is cut off; \
-             take the data directory of another server of the ensemble"
+            "transactions between zxid {last} and zxid {next} are missing, so a log file was deleted or \
+             truncated. Use the data directory of another server in the ensemble"
         ),
     }
 }
 
-fn unrelated(path: &Path, offset: u64, zxid: Zxid) -> CaptureError {
-    CaptureError::Damaged {
+fn ensemble_mismatch_error(path: &Path, offset: u64, zxid: Zxid) -> CaptureError {
+    CaptureError::Corrupt {
         path: path.to_owned(),
         offset,
         problem: format!(
-            "transaction {zxid} has a different time in this log than in the snapshot, so the files are from different \
-             ensembles. Use the dataDir and the dataLogDir of one server"
+            "transaction {zxid} has a different time in this log than in the snapshot, so the files are \
+             from different ensembles. Use the dataDir and the dataLogDir of one server"
         ),
     }
 }

@@ -1,18 +1,18 @@
-//! A ZooKeeper data directory as a source, with no ZooKeeper running: servers 3.4 to 3.9.
+//! Reads a ZooKeeper data directory (server versions 3.4 to 3.9) without a running server.
 //!
 //! ```text
-//!  log.*       ─▶ which paths changed after the snapshot          (touch)
-//!  snapshot.N  ─▶ verified; the changed ones as they were, chroots (scan)
-//!  log.*       ─▶ the changed ones as they became                 (apply)
-//!  snapshot.N  ─▶ delivered as read, changed ones from memory      (deliver)
+//!  log.*       ─▶ collect the paths that changed after the snapshot   (touch)
+//!  snapshot.N  ─▶ verify it, load the changed znodes, find chroots    (scan)
+//!  log.*       ─▶ replay the transactions on the changed znodes       (apply)
+//!  snapshot.N  ─▶ stream it, taking the changed znodes from memory    (deliver)
 //! ```
 //!
-//! The tree never lies in memory: only what the logs touched, and one number per znode of the snapshot.
-//! What is delivered is what the server itself would come up with, as of its last whole transaction: a
-//! consistent cut, even if the server still runs and writes meanwhile.
+//! Only the changed znodes and one integer per snapshot znode are kept in memory. The result is the state
+//! that the server would recover, as of its last complete transaction. It is a consistent cut even if the
+//! server is still writing.
 //!
-//! A damaged newest snapshot is passed over for an older one only if the logs lead from that one past it.
-//! A snapshot that the logs do not continue is rejected; [`SnapshotFile`] reads one on request.
+//! If the newest snapshot is corrupt, an older one is used only if the logs cover the gap. A snapshot that
+//! the logs do not continue is rejected; use [`SnapshotFile`] to read it anyway.
 
 mod coverage;
 mod files;
@@ -31,7 +31,7 @@ mod tests;
 use std::path::{Path, PathBuf};
 
 use coverage::{Coverage, coverage};
-use files::{Files, Logs, NamedFile};
+use files::{DataFile, Files, Logs};
 use overlay::Overlay;
 use scan::{Delivery, Scan};
 pub use snapshot::{SnapshotReader, StoredZnode};
@@ -41,7 +41,7 @@ pub use txn::{Multi, Paths, Txn, TxnHeader};
 pub use txn_log::TxnLogReader;
 
 use super::staleness::Staleness;
-use super::{Capture, CaptureError, Summary, chroot};
+use super::{Capture, CaptureError, CaptureSummary, chroot};
 use crate::znode::{ZnodeSink, Zxid};
 
 /// A ZooKeeper server's data directory.
@@ -52,9 +52,9 @@ pub struct DataDir {
     chroot: Option<String>,
 }
 
-/// A snapshot (or none) with the logs after it, read and found whole.
+/// A verified snapshot, if there is one, and the transaction logs that follow it.
 struct Tree<'a> {
-    snapshot: Option<&'a NamedFile>,
+    snapshot: Option<&'a DataFile>,
     scan: Scan,
     logs: Logs,
     overlay: Overlay,
@@ -62,14 +62,15 @@ struct Tree<'a> {
 }
 
 impl DataDir {
-    /// The data directory at `path` (`dataDir`, or its `version-2`).
+    /// Opens the data directory at `path` (`dataDir` or its `version-2` subdirectory).
     ///
-    /// `log_dir` is the `dataLogDir`, if the server has one. Without `chroot` the only Kafka cluster is taken.
+    /// `log_dir` is the server's `dataLogDir`, if set. Without `chroot`, there must be exactly one Kafka
+    /// cluster.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Io`] if `path` is no directory, [`CaptureError::Damaged`] if it is no data directory,
-    /// [`CaptureError::Incomplete`] if its transaction logs are missing.
+    /// [`CaptureError::Io`] if `path` is not a directory, [`CaptureError::Corrupt`] if it is not a data
+    /// directory, [`CaptureError::Incomplete`] if its transaction logs are missing.
     pub fn open(path: &Path, log_dir: Option<&Path>, chroot: Option<&str>) -> Result<DataDir, CaptureError> {
         let dir = DataDir {
             data_dir: files::version_dir(path),
@@ -83,21 +84,22 @@ impl DataDir {
     fn list(&self) -> Result<Files, CaptureError> {
         let files = Files::list(&self.data_dir, &self.log_dir)?;
         if files.snapshots.is_empty() && files.logs.is_empty() {
-            return Err(CaptureError::Damaged {
+            return Err(CaptureError::Corrupt {
                 path: self.data_dir.clone(),
                 offset: 0,
-                problem: "neither snapshot.* nor log.* is here: this is no ZooKeeper data directory"
+                problem: "not a ZooKeeper data directory: it contains no snapshot.* or log.* files"
                     .to_owned(),
             });
         }
         let Some(newest) = files.logs.last() else {
-            return Err(self.logs_missing("no transaction logs (log.*) are here"));
+            return Err(self.logs_missing("no transaction logs (log.*) found"));
         };
-        let beside_snapshots = Files::list(&self.data_dir, &self.data_dir)?.logs.pop();
-        match beside_snapshots.filter(|log| self.log_dir != self.data_dir && log.zxid > newest.zxid) {
-            Some(newer) => {
-                Err(self.logs_missing(&format!("{} is newer than every log here", newer.path.display())))
-            }
+        let data_dir_log = Files::list(&self.data_dir, &self.data_dir)?.logs.pop();
+        match data_dir_log.filter(|log| self.log_dir != self.data_dir && log.zxid > newest.zxid) {
+            Some(newer) => Err(self.logs_missing(&format!(
+                "{} is newer than every log in this directory",
+                newer.path.display()
+            ))),
             None => Ok(files),
         }
     }
@@ -106,13 +108,13 @@ impl DataDir {
         CaptureError::Incomplete {
             path: self.log_dir.clone(),
             problem: format!(
-                "{cause}, so the latest changes would be missing. Set --zookeeper-log-dir to the server's dataLogDir. If the \
-                 logs are lost, pass a snapshot file to --from to use its older state"
+                "{cause}, so the latest changes would be missing. Set --zookeeper-log-dir to the server's \
+                 dataLogDir. If the logs are lost, pass a snapshot file to --from to use its older state"
             ),
         }
     }
 
-    /// Checks that the logs continue the newest snapshot, and returns the doubt that remains, if any.
+    /// Checks that the logs continue the newest snapshot. Returns `Some` if that cannot be confirmed.
     fn check_coverage(&self, files: &Files, tree: &Tree<'_>) -> Result<Option<Staleness>, CaptureError> {
         let Some(snapshot) = files.snapshots.last() else {
             return Ok(None);
@@ -122,39 +124,39 @@ impl DataDir {
             Coverage::Continued => Ok(None),
             Coverage::Uncertain => Ok(Some(Staleness::LogMayBeMissing)),
             Coverage::EndsEarly => Err(self.logs_missing(&format!(
-                "the transaction logs here end at zxid {last_logged}, before {}",
+                "the transaction logs end at zxid {last_logged}, before {}",
                 snapshot.path.display()
             ))),
         }
     }
 
-    /// The newest whole tree.
+    /// Loads the newest valid snapshot and the logs that follow it.
     fn load<'a>(&self, files: &'a Files) -> Result<Tree<'a>, CaptureError> {
-        let mut passed_over: Option<(&NamedFile, CaptureError)> = None;
+        let mut skipped: Option<(&DataFile, CaptureError)> = None;
         for snapshot in files.snapshots.iter().rev() {
             match load_from(snapshot, &files.logs) {
-                Ok(tree) => return accept(tree, passed_over),
-                Err(error @ CaptureError::Damaged { .. }) if is_about(&error, &snapshot.path) => {
-                    // The newest one's damage is what to tell if nothing helps.
-                    passed_over.get_or_insert((snapshot, error));
+                Ok(tree) => return accept(tree, skipped),
+                Err(error @ CaptureError::Corrupt { .. }) if is_corruption_in(&error, &snapshot.path) => {
+                    // If no older snapshot is usable, report the error of the newest one.
+                    skipped.get_or_insert((snapshot, error));
                 }
-                Err(error) => return Err(prefer(passed_over, error)),
+                Err(error) => return Err(first_error(skipped, error)),
             }
         }
         match files.logs.first() {
-            Some(log) if is_first_ever(log.zxid) => accept(load_logs_alone(&files.logs)?, passed_over),
-            _ => Err(prefer(passed_over, self.incomplete(&files.logs))),
+            Some(log) if is_initial_zxid(log.zxid) => accept(load_without_snapshot(&files.logs)?, skipped),
+            _ => Err(first_error(skipped, self.snapshot_missing(&files.logs))),
         }
     }
 
-    fn incomplete(&self, logs: &[NamedFile]) -> CaptureError {
+    fn snapshot_missing(&self, logs: &[DataFile]) -> CaptureError {
         let first = logs.first().map_or(Zxid(0), |log| log.zxid);
-        CaptureError::Damaged {
+        CaptureError::Corrupt {
             path: self.data_dir.clone(),
             offset: 0,
             problem: format!(
-                "no snapshot is here, and the logs begin at {first}: what was before is missing. \
-                 Name the server's dataDir as well as its dataLogDir, or take another server's"
+                "no snapshot found and the logs start at zxid {first}, so earlier transactions are missing. \
+                 Specify both the server's dataDir and its dataLogDir, or use another server's directories"
             ),
         }
     }
@@ -176,13 +178,13 @@ impl DataDir {
         )
     }
 
-    /// A server that runs on this directory goes on after what was read.
-    fn warn_if_alive(&self, before: &Files, last_zxid: Zxid) -> Result<(), CaptureError> {
+    /// Logs a warning if the files changed during the read, which means that a server is running.
+    fn warn_if_modified(&self, before: &Files, last_zxid: Zxid) -> Result<(), CaptureError> {
         if Files::list(&self.data_dir, &self.log_dir)? != *before {
             tracing::warn!(
                 directory = %self.data_dir.display(),
                 %last_zxid,
-                "a ZooKeeper server is writing here: what it does after this transaction is not in the capture"
+                "A ZooKeeper server is writing to this directory; later transactions are not captured"
             );
         }
         Ok(())
@@ -190,7 +192,7 @@ impl DataDir {
 }
 
 impl Capture for DataDir {
-    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
         let files = self.list()?;
         let tree = self.load(&files)?;
         let staleness = self.check_coverage(&files, &tree)?;
@@ -204,19 +206,20 @@ impl Capture for DataDir {
             &tree.overlay,
             sink,
         )?;
-        self.warn_if_alive(&files, tree.last_zxid)?;
-        Ok(Summary {
+        self.warn_if_modified(&files, tree.last_zxid)?;
+        Ok(CaptureSummary {
             source: self.describe(&tree) + staleness.map_or("", Staleness::suffix),
             first_zxid: tree.last_zxid,
             last_zxid: tree.scan.last_zxid.max(tree.last_zxid),
-            // The snapshot may show transactions that the logs lack: then it is no state there ever was.
+            // If the snapshot contains transactions that are not in the logs, the result is not a consistent
+            // cut.
             consistent_cut: tree.scan.last_zxid <= tree.last_zxid,
             ..summary
         })
     }
 }
 
-/// Delivers the znodes below the chroot, and returns a summary with only the chroot and the counts.
+/// Delivers the znodes under the chroot. Only the chroot and the counts are set in the summary.
 fn deliver(
     source: &str,
     chroot: Option<&str>,
@@ -224,31 +227,31 @@ fn deliver(
     scan: &Scan,
     overlay: &Overlay,
     sink: &mut dyn ZnodeSink,
-) -> Result<Summary, CaptureError> {
+) -> Result<CaptureSummary, CaptureError> {
     let chroot = match chroot {
         Some(chroot) => chroot.to_owned(),
         None => scan.chroots.find(source)?,
     };
-    sink.expect(scan.children.len() as u64);
+    sink.size_hint(scan.children.len() as u64);
     let delivery = Delivery::new(&chroot, overlay, sink);
     let delivered = match snapshot {
         Some(snapshot) => delivery.deliver(snapshot, &scan.children)?,
-        None => delivery.deliver_logs_alone()?,
+        None => delivery.deliver_without_snapshot()?,
     };
     if delivered.znodes == 0 {
         return Err(CaptureError::Chroot {
-            problem: format!("{source}: {chroot} does not exist in it"),
+            problem: format!("{source}: chroot {chroot} does not exist"),
         });
     }
-    Ok(Summary {
+    Ok(CaptureSummary {
         chroot,
         znodes: delivered.znodes,
         data_bytes: delivered.data_bytes,
-        ..Summary::default()
+        ..CaptureSummary::default()
     })
 }
 
-fn load_from<'a>(snapshot: &'a NamedFile, logs: &[NamedFile]) -> Result<Tree<'a>, CaptureError> {
+fn load_from<'a>(snapshot: &'a DataFile, logs: &[DataFile]) -> Result<Tree<'a>, CaptureError> {
     let mut logs = Logs::after(snapshot.zxid, logs);
     let mut overlay = Overlay::default();
     let last_zxid = logs.walk(|header, txn| overlay.touch(header, &txn))?;
@@ -257,8 +260,8 @@ fn load_from<'a>(snapshot: &'a NamedFile, logs: &[NamedFile]) -> Result<Tree<'a>
     apply(scan, Some(snapshot), logs, overlay, last_zxid)
 }
 
-/// A server that never took a snapshot.
-fn load_logs_alone<'a>(logs: &[NamedFile]) -> Result<Tree<'a>, CaptureError> {
+/// Loads the state of a server that has not taken a snapshot yet.
+fn load_without_snapshot<'a>(logs: &[DataFile]) -> Result<Tree<'a>, CaptureError> {
     let mut logs = Logs::after(Zxid(0), logs);
     let mut overlay = Overlay::default();
     let last_zxid = logs.walk(|header, txn| overlay.touch(header, &txn))?;
@@ -268,14 +271,14 @@ fn load_logs_alone<'a>(logs: &[NamedFile]) -> Result<Tree<'a>, CaptureError> {
 
 fn apply<'a>(
     mut scan: Scan,
-    snapshot: Option<&'a NamedFile>,
+    snapshot: Option<&'a DataFile>,
     mut logs: Logs,
     mut overlay: Overlay,
     last_zxid: Zxid,
 ) -> Result<Tree<'a>, CaptureError> {
     logs.walk(|header, txn| overlay.apply(header, txn))?;
     for (path, touched) in overlay.iter() {
-        scan.chroots.see(path, touched.node.is_some());
+        scan.chroots.observe(path, touched.node.is_some());
     }
     Ok(Tree {
         snapshot,
@@ -286,18 +289,15 @@ fn apply<'a>(
     })
 }
 
-/// Takes the tree, unless a newer snapshot is damaged and the logs do not lead past it.
-fn accept<'a>(
-    tree: Tree<'a>,
-    passed_over: Option<(&NamedFile, CaptureError)>,
-) -> Result<Tree<'a>, CaptureError> {
-    match passed_over {
+/// Returns `tree`, unless a newer snapshot is corrupt and the logs do not cover it.
+fn accept<'a>(tree: Tree<'a>, skipped: Option<(&DataFile, CaptureError)>) -> Result<Tree<'a>, CaptureError> {
+    match skipped {
         Some((newer, error)) if tree.last_zxid < newer.zxid => Err(error),
         Some((newer, error)) => {
             tracing::warn!(
                 snapshot = %newer.path.display(),
                 %error,
-                "damaged, or never finished: passed over, an older one and the logs cover it"
+                "Skipped a corrupt or incomplete snapshot; using an older snapshot and the logs"
             );
             Ok(tree)
         }
@@ -305,15 +305,15 @@ fn accept<'a>(
     }
 }
 
-fn prefer(passed_over: Option<(&NamedFile, CaptureError)>, error: CaptureError) -> CaptureError {
-    passed_over.map_or(error, |(_, damage)| damage)
+fn first_error(skipped: Option<(&DataFile, CaptureError)>, error: CaptureError) -> CaptureError {
+    skipped.map_or(error, |(_, snapshot_error)| snapshot_error)
 }
 
-fn is_about(error: &CaptureError, file: &Path) -> bool {
-    matches!(error, CaptureError::Damaged { path, .. } if path == file)
+fn is_corruption_in(error: &CaptureError, file: &Path) -> bool {
+    matches!(error, CaptureError::Corrupt { path, .. } if path == file)
 }
 
-/// The first transaction of a server alone, or of an ensemble.
-fn is_first_ever(zxid: Zxid) -> bool {
+/// Returns whether `zxid` is the first transaction of a standalone server or an ensemble.
+fn is_initial_zxid(zxid: Zxid) -> bool {
     matches!(zxid.0, 1 | 0x1_0000_0001)
 }

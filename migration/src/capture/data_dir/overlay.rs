@@ -1,15 +1,15 @@
-//! What the transaction logs change in a snapshot: the touched znodes alone, in memory.
+//! In-memory overlay of the znodes that the transaction logs change after a snapshot.
 //!
 //! ```text
-//!  logs     ─touch─▶ paths that a transaction names, and their parents
-//!  snapshot ─fill──▶ their payloads and stats as the snapshot has them
-//!  logs     ─apply─▶ their payloads and stats as they were in the end
+//!  logs     ─touch─▶ paths that a transaction refers to, and their parents
+//!  snapshot ─fill──▶ their payloads and stats in the snapshot
+//!  logs     ─apply─▶ their final payloads and stats
 //! ```
 //!
-//! Transactions are applied as ZooKeeper applies them at its start, again where the snapshot shows them already:
-//! a creation of what exists counts for the parent alone, a change of what does not exist is passed over.
-//! In two corners ZooKeeper forgets something over a restart and this does not: a child that was re-created with
-//! its parent while the snapshot was taken stays its parent's child, and counts in its `cversion`.
+//! Transactions are replayed as ZooKeeper replays them at startup, even if the snapshot already includes
+//! them: creating an existing znode only updates its parent, and changing a missing znode is ignored. There
+//! are two deviations, where ZooKeeper loses state on restart. A child that was recreated together with its
+//! parent during the snapshot remains a child of that parent, and it is counted in the parent's `cversion`.
 //!
 //! Source: ZooKeeper's `DataTree` and `FileTxnSnapLog`.
 
@@ -23,57 +23,57 @@ use crate::znode::{Stat, Zxid};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Node {
     pub(crate) data: Vec<u8>,
-    /// As stored: `cversion` counts the children ever created.
+    /// Stat as persisted: `cversion` is the number of children ever created.
     pub(crate) stat: Stat,
 }
 
-/// What became of one path.
+/// Current state of a touched path.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Touched {
-    /// `None`: it does not exist.
+pub(crate) struct OverlayEntry {
+    /// `None` if the znode does not exist.
     pub(crate) node: Option<Node>,
-    /// Which of the snapshot's znodes it is, counted from 0.
+    /// Zero-based position in the snapshot; `None` if the znode is not in the snapshot.
     pub(crate) snapshot_index: Option<usize>,
-    /// How many children it has.
+    /// Number of children.
     pub(crate) children: i32,
 }
 
 /// The touched part of the tree.
 #[derive(Debug, Default)]
 pub(crate) struct Overlay {
-    touched: BTreeMap<String, Touched>,
-    /// Sessions that ended.
+    touched: BTreeMap<String, OverlayEntry>,
+    /// Ids of the sessions that the logs close.
     closed: BTreeSet<i64>,
-    /// Touched ephemeral znodes by the session that owns them, if that ended.
+    /// Ephemeral znodes of closed sessions, by session id.
     ephemerals: BTreeMap<i64, BTreeSet<String>>,
     filter: PathFilter,
 }
 
 impl Overlay {
-    /// Whether the logs held nothing.
+    /// Returns whether the logs changed nothing.
     pub(crate) fn is_empty(&self) -> bool {
         self.touched.is_empty() && self.closed.is_empty()
     }
 
-    /// Whether sessions ended, so that their ephemeral znodes in the snapshot are touched too.
+    /// Returns whether any session was closed, which also deletes its ephemeral znodes.
     pub(crate) fn has_closed_sessions(&self) -> bool {
         !self.closed.is_empty()
     }
 
-    /// What became of `path`, if a transaction touched it.
-    pub(crate) fn get(&self, path: &str) -> Option<&Touched> {
-        if !self.filter.may_hold(path) {
+    /// Returns the state of `path`, or `None` if no transaction touched it.
+    pub(crate) fn get(&self, path: &str) -> Option<&OverlayEntry> {
+        if !self.filter.may_contain(path) {
             return None;
         }
         self.touched.get(path)
     }
 
-    /// All touched paths.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &Touched)> {
+    /// Iterates over all touched paths.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &OverlayEntry)> {
         self.touched.iter()
     }
 
-    /// Notes the paths that `txn` is about.
+    /// Marks the paths that `txn` affects as touched.
     pub(crate) fn touch(&mut self, header: &TxnHeader, txn: &Txn<'_>) {
         match txn {
             Txn::Create { path, .. } | Txn::Delete { path } => self.touch_with_parent(path),
@@ -94,12 +94,12 @@ impl Overlay {
 
     fn touch_path(&mut self, path: &str) {
         if !self.touched.contains_key(path) {
-            self.touched.insert(path.to_owned(), Touched::default());
+            self.touched.insert(path.to_owned(), OverlayEntry::default());
             self.filter.add(path);
         }
     }
 
-    /// Takes a znode of the snapshot, if it is touched; then its parent matters as well: `true`.
+    /// Loads a snapshot znode if it is touched. Returns true if its parent must be loaded too.
     pub(crate) fn fill(&mut self, index: usize, znode: &StoredZnode) -> bool {
         let owner = znode.stat.ephemeral_owner;
         let is_orphaned = self.closed.contains(&owner);
@@ -114,14 +114,14 @@ impl Overlay {
         is_orphaned
     }
 
-    /// Takes the snapshot's znode at `path` although no transaction names it.
+    /// Loads the snapshot znode at `path` even though no transaction refers to it.
     pub(crate) fn fill_parent(&mut self, index: usize, path: &str, data: &[u8], stat: &Stat) {
         self.touch_path(path);
         self.fill_touched(index, path, data, stat);
     }
 
     fn fill_touched(&mut self, index: usize, path: &str, data: &[u8], stat: &Stat) {
-        if !self.filter.may_hold(path) {
+        if !self.filter.may_contain(path) {
             return;
         }
         if let Some(touched) = self.touched.get_mut(path) {
@@ -133,7 +133,7 @@ impl Overlay {
         }
     }
 
-    /// Takes the numbers of children of the snapshot's znodes, in the snapshot's order.
+    /// Sets the child counts. `children` is indexed by position in the snapshot.
     pub(crate) fn count_children(&mut self, children: &[u32]) {
         for touched in self.touched.values_mut() {
             if let Some(index) = touched.snapshot_index {
@@ -142,10 +142,10 @@ impl Overlay {
         }
     }
 
-    /// The tree of a server that never took a snapshot: the root, and ZooKeeper's own child of it.
+    /// Initializes the tree of a server without a snapshot: the root, with `/zookeeper` as its only child.
     pub(crate) fn start_empty(&mut self) {
         self.touch_path("");
-        let root = self.touched.get_mut("").expect("just touched");
+        let root = self.touched.get_mut("").expect("the root was just inserted");
         root.node = Some(Node::default());
         root.children = 1;
     }
@@ -230,7 +230,10 @@ impl Overlay {
                 .or_default()
                 .insert(path.to_owned());
         }
-        let touched = self.touched.get_mut(path).expect("a created znode was touched");
+        let touched = self
+            .touched
+            .get_mut(path)
+            .expect("every created path was touched in the first pass");
         let data = data.to_vec();
         touched.node = Some(Node { data, stat });
     }
@@ -263,12 +266,12 @@ impl Overlay {
     }
 }
 
-/// Parent of an absolute path; the root is the empty string.
+/// Returns the parent of an absolute path. The root is the empty string.
 pub(crate) fn parent_of(path: &str) -> &str {
     path.rfind('/').map_or("", |slash| &path[..slash])
 }
 
-/// Says quickly that a path is not touched, as almost none of a snapshot is.
+/// A Bloom filter for quickly ruling out untouched paths, which are most of a snapshot.
 #[derive(Debug, Default)]
 struct PathFilter {
     bits: Vec<u64>,
@@ -276,7 +279,7 @@ struct PathFilter {
 }
 
 impl PathFilter {
-    /// One bit in 16 is set at most, in a table that grows with what is added.
+    /// Adds `path`, growing the table so that at most one bit in 16 is set.
     fn add(&mut self, path: &str) {
         let hash = crc32fast::hash(path.as_bytes());
         self.hashes.push(hash);
@@ -295,7 +298,7 @@ impl PathFilter {
         self.bits[bit / 64] |= 1 << (bit % 64);
     }
 
-    fn may_hold(&self, path: &str) -> bool {
+    fn may_contain(&self, path: &str) -> bool {
         if self.bits.is_empty() {
             return false;
         }

@@ -1,4 +1,4 @@
-//! The two readings of a snapshot: the first verifies it and fills the overlay, the second delivers.
+//! The two passes over a snapshot: the first verifies it and fills the overlay, the second delivers it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,19 +10,19 @@ use crate::capture::CaptureError;
 use crate::capture::chroot::{self, ChrootFinder};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink, Zxid};
 
-/// What the first reading learned.
+/// Result of the first pass.
 #[derive(Debug, Default)]
 pub(crate) struct Scan {
-    /// How many children each znode has, in the snapshot's order.
+    /// Number of children of each znode, in snapshot order.
     pub(crate) children: Vec<u32>,
-    /// Last transaction that may show in the snapshot, according to its trailer and its znodes.
+    /// Highest zxid that the snapshot may include, according to its trailer and its znodes.
     pub(crate) last_zxid: Zxid,
     /// The zxid and time of the last write to a znode's data, outside ZooKeeper's own subtree.
     pub(crate) last_write: Option<(Zxid, i64)>,
     pub(crate) chroots: ChrootFinder,
 }
 
-/// Reads the whole snapshot, verifying its checksums, and fills `overlay` with what is touched.
+/// Reads the whole snapshot, verifies its checksums, and loads the touched znodes into `overlay`.
 pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureError> {
     let mut reader = SnapshotReader::open(path)?;
     let mut scan = Scan::default();
@@ -41,12 +41,15 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
             Some(Some(parent)) => scan.children[parent] = scan.children[parent].saturating_add(1),
             Some(None) => {}
             None => {
-                return Err(reader.damaged(offset, format!("{:?} comes without its parent", znode.path)));
+                return Err(reader.corrupt(
+                    offset,
+                    format!("znode {:?} appears without its parent", znode.path),
+                ));
             }
         }
-        scan.chroots.see(&znode.path, true);
+        scan.chroots.observe(&znode.path, true);
         if !znode.path.is_empty() && visible("/", &znode.path).is_some() {
-            scan.last_zxid = scan.last_zxid.max(znode.stat.newest());
+            scan.last_zxid = scan.last_zxid.max(znode.stat.last_zxid());
             scan.last_write = scan.last_write.max(Some((znode.stat.mzxid, znode.stat.mtime)));
         }
         if fills && overlay.fill(index, &znode) {
@@ -55,21 +58,21 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
         ancestors.push(index, &znode, keeps_ancestors);
     }
     if scan.children.is_empty() {
-        return Err(reader.damaged(reader.position(), "a snapshot without a root"));
+        return Err(reader.corrupt(reader.position(), "the snapshot has no root znode"));
     }
     overlay.count_children(&scan.children);
     for (path, touched) in overlay.iter() {
-        scan.chroots.see(path, touched.node.is_some());
+        scan.chroots.observe(path, touched.node.is_some());
     }
     scan.last_zxid = scan.last_zxid.max(reader.last_zxid().unwrap_or_default());
     Ok(scan)
 }
 
-/// The znodes above the present one.
+/// Stack of the ancestors of the current znode.
 #[derive(Debug, Default)]
 struct Ancestors {
     path: String,
-    /// The first `depth` are in use; the others keep their buffers.
+    /// Only the first `depth` frames are in use; the rest are kept to reuse their buffers.
     frames: Vec<Frame>,
     depth: usize,
 }
@@ -83,7 +86,7 @@ struct Frame {
 }
 
 impl Ancestors {
-    /// Goes up to the parent of `path`: its index, no index for the root, `None` if there is no such parent.
+    /// Pops to the parent of `path` and returns its index: `Some(None)` for the root, `None` if missing.
     fn enter(&mut self, path: &str) -> Option<Option<usize>> {
         if path.is_empty() {
             return (self.depth == 0).then_some(None);
@@ -127,23 +130,23 @@ impl Ancestors {
     }
 }
 
-/// How much was delivered.
+/// Totals of the delivered znodes.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Delivered {
+pub(crate) struct DeliveryStats {
     pub(crate) znodes: u64,
     pub(crate) data_bytes: u64,
 }
 
-/// Delivers a tree below a chroot.
+/// Delivers the tree under a chroot to a sink.
 pub(crate) struct Delivery<'a> {
     chroot: &'a str,
     overlay: &'a Overlay,
-    /// Created by the logs, by parent.
+    /// Paths created by the logs, by parent.
     created: BTreeMap<&'a str, Vec<&'a str>>,
-    /// A deleted znode whose children may follow.
+    /// Path of a deleted znode whose descendants may come next in the snapshot.
     deleted: Option<String>,
     sink: &'a mut dyn ZnodeSink,
-    delivered: Delivered,
+    delivered: DeliveryStats,
 }
 
 impl<'a> Delivery<'a> {
@@ -160,24 +163,24 @@ impl<'a> Delivery<'a> {
             created,
             deleted: None,
             sink,
-            delivered: Delivered::default(),
+            delivered: DeliveryStats::default(),
         }
     }
 
     /// Delivers the tree of a server that has no snapshot yet.
-    pub(crate) fn deliver_logs_alone(mut self) -> Result<Delivered, CaptureError> {
+    pub(crate) fn deliver_without_snapshot(mut self) -> Result<DeliveryStats, CaptureError> {
         self.deliver_touched("")?;
         self.finish()
     }
 
-    /// Delivers the snapshot as the logs changed it.
-    pub(crate) fn deliver(mut self, path: &Path, children: &[u32]) -> Result<Delivered, CaptureError> {
+    /// Delivers the snapshot with the logged changes applied.
+    pub(crate) fn deliver(mut self, path: &Path, children: &[u32]) -> Result<DeliveryStats, CaptureError> {
         let mut reader = SnapshotReader::open(path)?;
         let mut znode = StoredZnode::default();
         let mut index = 0;
         while reader.next_into(&mut znode)? {
             let Some(children) = children.get(index) else {
-                return Err(reader.damaged(reader.position(), "the snapshot changed while it was read"));
+                return Err(reader.corrupt(reader.position(), "the snapshot changed while it was being read"));
             };
             index += 1;
             if self.is_below_deleted(&znode.path)? {
@@ -193,7 +196,7 @@ impl<'a> Delivery<'a> {
         self.finish()
     }
 
-    /// Only a log that lost transactions leaves such a znode.
+    /// Returns whether `path` is under a deleted znode. It can survive there only if the log has a gap.
     fn is_below_deleted(&mut self, path: &str) -> Result<bool, SinkError> {
         let Some(deleted) = &self.deleted else {
             return Ok(false);
@@ -210,12 +213,12 @@ impl<'a> Delivery<'a> {
             .get(path)
             .is_none_or(|touched| touched.node.is_some())
         {
-            self.orphan(path)?;
+            self.report_orphan(path)?;
         }
         Ok(true)
     }
 
-    /// Delivers what became of a touched path, and everything that was created below it.
+    /// Delivers the final state of a touched path and everything created under it.
     fn deliver_touched(&mut self, path: &str) -> Result<(), SinkError> {
         let overlay = self.overlay;
         let mut next = vec![path];
@@ -237,7 +240,7 @@ impl<'a> Delivery<'a> {
         let Some(path) = visible(self.chroot, path) else {
             return Ok(());
         };
-        // Stored is how many children there ever were; clients see how many came and went.
+        // The stored cversion counts creations only; the one that clients see also counts deletions.
         let cversion = stat.cversion.wrapping_mul(2).wrapping_sub(children);
         self.delivered.znodes += 1;
         self.delivered.data_bytes += data.len() as u64;
@@ -257,7 +260,7 @@ impl<'a> Delivery<'a> {
         })
     }
 
-    fn orphan(&mut self, path: &str) -> Result<(), SinkError> {
+    fn report_orphan(&mut self, path: &str) -> Result<(), SinkError> {
         let Some(path) = visible(self.chroot, path) else {
             return Ok(());
         };
@@ -267,15 +270,15 @@ impl<'a> Delivery<'a> {
         )
     }
 
-    fn finish(mut self) -> Result<Delivered, CaptureError> {
+    fn finish(mut self) -> Result<DeliveryStats, CaptureError> {
         for path in std::mem::take(&mut self.created).into_values().flatten() {
-            self.orphan(path)?;
+            self.report_orphan(path)?;
         }
         Ok(self.delivered)
     }
 }
 
-/// `path` below the chroot; ZooKeeper's own subtree is not Kafka's.
+/// Returns `path` relative to the chroot, or `None` if it is outside it or under `/zookeeper`.
 fn visible<'p>(chroot: &str, path: &'p str) -> Option<&'p str> {
     if path
         .strip_prefix("/zookeeper")
@@ -283,5 +286,5 @@ fn visible<'p>(chroot: &str, path: &'p str) -> Option<&'p str> {
     {
         return None;
     }
-    chroot::below(chroot, path)
+    chroot::strip(chroot, path)
 }

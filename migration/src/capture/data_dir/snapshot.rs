@@ -1,4 +1,4 @@
-//! A ZooKeeper snapshot: the whole tree as it was, roughly, at one transaction.
+//! Reader for ZooKeeper snapshots: fuzzy dumps of the whole tree.
 //!
 //! ```text
 //!  "ZKSN" version:4 dbid:8
@@ -11,9 +11,9 @@
 //!  zxid:8                             from 3.9 on, and its own  adler:8 "/"
 //! ```
 //!
-//! Strings and payloads are a length (-1 for null) and bytes. The server goes on writing while it takes a
-//! snapshot, so that the tree may show some of the transactions after the one in the file's name: the log
-//! has them too, and applying them again changes nothing.
+//! Strings and payloads are length-prefixed (-1 for null). The server keeps writing while it takes a
+//! snapshot, so the tree may include transactions after the zxid in the file name. They are also in the log,
+//! and replaying them is idempotent.
 //!
 //! Source: ZooKeeper's `FileSnap`, `DataTree` and `ReferenceCountedACLCache`, 3.4 to 3.9.
 
@@ -23,21 +23,21 @@ use super::stream::Stream;
 use crate::capture::CaptureError;
 use crate::znode::{Stat, Zxid};
 
-/// How an uncompressed snapshot begins.
+/// Magic bytes of an uncompressed snapshot.
 pub(crate) const MAGIC: [u8; 4] = *b"ZKSN";
 
-/// A znode as a snapshot stores it; reused from one to the next.
+/// A znode as stored in a snapshot. Used as a reusable read buffer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoredZnode {
     /// Absolute path in the ensemble; the root is empty.
     pub path: String,
     /// Payload; empty for none.
     pub data: Vec<u8>,
-    /// As stored: `cversion` counts the children ever created, not all changes of them.
+    /// Stat as persisted: `cversion` counts child creations only, not deletions.
     pub stat: Stat,
 }
 
-/// Reads a snapshot from front to end.
+/// Sequential reader for a ZooKeeper snapshot.
 #[derive(Debug)]
 pub struct SnapshotReader {
     stream: Stream,
@@ -50,18 +50,21 @@ impl SnapshotReader {
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Io`] if it can't be read, [`CaptureError::Damaged`] if it is no snapshot.
+    /// [`CaptureError::Io`] if it cannot be read, [`CaptureError::Corrupt`] if it is not a snapshot.
     pub fn open(path: &Path) -> Result<SnapshotReader, CaptureError> {
-        SnapshotReader::start(Stream::open(path)?)
+        SnapshotReader::from_stream(Stream::open(path)?)
     }
 
-    pub(crate) fn start(mut stream: Stream) -> Result<SnapshotReader, CaptureError> {
+    pub(crate) fn from_stream(mut stream: Stream) -> Result<SnapshotReader, CaptureError> {
         let (magic, version) = (stream.read_i32()?, stream.read_i32()?);
         if magic.to_be_bytes() != MAGIC {
-            return Err(stream.damaged(0, "this is no ZooKeeper snapshot: it does not begin with ZKSN"));
+            return Err(stream.corrupt(0, "not a ZooKeeper snapshot: the file does not start with ZKSN"));
         }
         if version != 2 {
-            return Err(stream.damaged(4, format!("snapshot format {version} is unknown: only 2 is")));
+            return Err(stream.corrupt(
+                4,
+                format!("unsupported snapshot format version {version}; only version 2 is supported"),
+            ));
         }
         stream.read_i64()?;
         let sessions = skip_sessions(&mut stream)?;
@@ -73,31 +76,31 @@ impl SnapshotReader {
         })
     }
 
-    /// Sessions that were alive.
+    /// Returns the number of sessions that were open.
     pub fn sessions(&self) -> u32 {
         self.sessions
     }
 
-    /// Last transaction that may be visible in the tree; known at the end, from 3.6 on.
+    /// Returns the highest zxid that the tree may include. Available after the last znode, since 3.6.
     pub fn last_zxid(&self) -> Option<Zxid> {
         self.last_zxid
     }
 
-    /// Where the next znode begins, in uncompressed bytes.
+    /// Returns the offset of the next znode, in uncompressed bytes.
     pub fn position(&self) -> u64 {
         self.stream.position()
     }
 
-    /// The error for what was read at `offset`.
-    pub(crate) fn damaged(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
-        self.stream.damaged(offset, problem)
+    /// Creates a corruption error for the data at `offset`.
+    pub(crate) fn corrupt(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
+        self.stream.corrupt(offset, problem)
     }
 
-    /// Reads the next znode into `znode`; `false` at the end, with every checksum verified.
+    /// Reads the next znode into `znode`. Returns `false` at the end, after verifying all checksums.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Damaged`] with the position, [`CaptureError::Io`].
+    /// [`CaptureError::Corrupt`] with the offset of the corruption, or [`CaptureError::Io`].
     pub fn next_into(&mut self, znode: &mut StoredZnode) -> Result<bool, CaptureError> {
         self.stream.read_string(&mut znode.path)?;
         if znode.path == "/" {
@@ -134,12 +137,12 @@ impl SnapshotReader {
 
     fn verify_seal(&mut self) -> Result<(), CaptureError> {
         let computed = self.stream.checksum();
-        let at = self.stream.position();
+        let offset = self.stream.position();
         let stored = self.stream.read_i64()?;
         if stored != i64::from(computed) {
-            return Err(self.stream.damaged(
-                at,
-                format!("checksum is {stored:#x}, but the bytes before it give {computed:#x}"),
+            return Err(self.stream.corrupt(
+                offset,
+                format!("checksum mismatch: stored {stored:#x}, computed {computed:#x}"),
             ));
         }
         let mut end = String::new();
@@ -148,16 +151,16 @@ impl SnapshotReader {
 }
 
 fn skip_sessions(stream: &mut Stream) -> Result<u32, CaptureError> {
-    let at = stream.position();
+    let offset = stream.position();
     let count = stream.read_i32()?;
     for _ in 0..count {
         stream.read_i64()?;
         stream.read_i32()?;
     }
-    u32::try_from(count).map_err(|_| stream.damaged(at, format!("{count} sessions can't be")))
+    u32::try_from(count).map_err(|_| stream.corrupt(offset, format!("invalid session count {count}")))
 }
 
-/// Kafka's znodes are readable by their ACL or not; nothing of it goes to KRaft.
+/// Skips the ZooKeeper ACL cache. ACLs on znodes are not migrated.
 fn skip_acls(stream: &mut Stream) -> Result<(), CaptureError> {
     let mut text = String::new();
     for _ in 0..stream.read_i32()? {
@@ -172,7 +175,7 @@ fn skip_acls(stream: &mut Stream) -> Result<(), CaptureError> {
 }
 
 fn read_stat(stream: &mut Stream) -> Result<Stat, CaptureError> {
-    // The order in which they are stored.
+    // Read in on-disk order.
     let czxid = Zxid(stream.read_i64()?);
     let mzxid = Zxid(stream.read_i64()?);
     let ctime = stream.read_i64()?;

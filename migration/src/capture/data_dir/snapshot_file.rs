@@ -6,7 +6,7 @@ use super::overlay::Overlay;
 use super::stream::Stream;
 use super::{deliver, files, scan, snapshot};
 use crate::capture::staleness::Staleness;
-use crate::capture::{Capture, CaptureError, Summary, chroot};
+use crate::capture::{Capture, CaptureError, CaptureSummary, chroot};
 use crate::znode::ZnodeSink;
 
 /// A snapshot file that is read without transaction logs.
@@ -17,7 +17,8 @@ pub struct SnapshotFile {
 }
 
 impl SnapshotFile {
-    /// Creates a source for the snapshot at `path`. Without `chroot`, the snapshot must hold exactly one Kafka cluster.
+    /// Creates a source for the snapshot at `path`. Without `chroot`, the snapshot must hold exactly one
+    /// Kafka cluster.
     pub fn new(path: &Path, chroot: Option<&str>) -> SnapshotFile {
         SnapshotFile {
             path: path.to_owned(),
@@ -26,14 +27,14 @@ impl SnapshotFile {
     }
 
     /// Returns whether `path` is a readable file that starts like a snapshot, compressed or not.
-    pub fn is_one(path: &Path) -> bool {
+    pub fn is_snapshot(path: &Path) -> bool {
         let magic = Stream::open(path).and_then(|mut stream| stream.read_i32());
         magic.is_ok_and(|magic| magic.to_be_bytes() == snapshot::MAGIC)
     }
 }
 
 impl Capture for SnapshotFile {
-    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
         let mut overlay = Overlay::default();
         let scan = scan::scan(&self.path, &mut overlay)?;
         let name = self.path.display().to_string();
@@ -45,9 +46,9 @@ impl Capture for SnapshotFile {
             &overlay,
             sink,
         )?;
-        // The file name has the zxid at which the server started the snapshot. A download has no such name.
+        // The file name contains the zxid at which the snapshot started. A downloaded file has no such name.
         let first_zxid = files::zxid_in_name(&self.path, "snapshot.").unwrap_or(scan.last_zxid);
-        Ok(Summary {
+        Ok(CaptureSummary {
             source: name + Staleness::SnapshotOnly.suffix(),
             first_zxid,
             last_zxid: scan.last_zxid.max(first_zxid),

@@ -1,7 +1,7 @@
-//! Snapshot bytes, whatever they are compressed with, read forward with a position and a checksum.
+//! Sequential reader that decompresses a snapshot and tracks its position and checksum.
 //!
 //! ```text
-//!  snapshot.1f          bytes as they are
+//!  snapshot.1f          uncompressed
 //!  snapshot.1f.gz       gzip
 //!  snapshot.1f.snappy   "\x82SNAPPY\0", version, compatible version, then blocks: length, raw snappy
 //! ```
@@ -15,30 +15,30 @@ use std::path::{Path, PathBuf};
 
 use crate::capture::CaptureError;
 
-/// How a stream of snappy-java begins.
+/// Magic bytes of a snappy-java stream.
 pub(crate) const SNAPPY_MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
-/// How a gzip stream begins.
+/// Magic bytes of a gzip stream.
 pub(crate) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 const BUFFER_BYTES: usize = 64 * 1024;
-/// No string or payload is longer, whatever its length field says; ZooKeeper's own limit is 1 MiB unless raised.
+/// Maximum length of a string or payload. ZooKeeper's default limit is 1 MiB.
 const FIELD_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// No block of snappy-java is longer, compressed or not; ZooKeeper's hold 32 KiB.
+/// Maximum size of a snappy-java block, compressed or not. ZooKeeper writes 32 KiB blocks.
 const BLOCK_BYTES_MAX: usize = 256 * 1024;
 
-/// A file read forward; knows its position and the Adler-32 of all that was consumed.
+/// A sequential file reader that tracks its position and the Adler-32 of the consumed bytes.
 ///
-/// In a compressed file positions count uncompressed bytes.
+/// Positions count uncompressed bytes.
 pub(crate) struct Stream {
     path: PathBuf,
     source: Box<dyn Read>,
     buffer: Vec<u8>,
-    /// What of `buffer` is consumed, what is filled, and from where on the checksum does not count yet.
-    at: usize,
+    /// Offsets into `buffer`: end of the consumed, the filled and the checksummed bytes.
+    cursor: usize,
     end: usize,
-    summed: usize,
-    /// Bytes consumed before `buffer`.
-    before: u64,
+    checksummed: usize,
+    /// Stream position of the start of `buffer`.
+    buffer_offset: u64,
     adler: simd_adler32::Adler32,
 }
 
@@ -52,7 +52,7 @@ impl std::fmt::Debug for Stream {
 }
 
 impl Stream {
-    /// Opens `path`; its first bytes say how it is compressed.
+    /// Opens `path` and detects the compression from its magic bytes.
     pub(crate) fn open(path: &Path) -> Result<Stream, CaptureError> {
         let io = |source| CaptureError::Io {
             path: path.to_owned(),
@@ -64,58 +64,58 @@ impl Stream {
             .take(8)
             .read_to_end(&mut magic)
             .map_err(io)?;
-        let whole = io::Cursor::new(magic.clone()).chain(file);
+        let input = io::Cursor::new(magic.clone()).chain(file);
         let source: Box<dyn Read> = if magic.starts_with(&GZIP_MAGIC) {
-            Box::new(flate2::read::MultiGzDecoder::new(whole))
+            Box::new(flate2::read::MultiGzDecoder::new(input))
         } else if magic == SNAPPY_MAGIC {
-            Box::new(SnappyBlocks::new(whole))
+            Box::new(SnappyBlocks::new(input))
         } else {
-            Box::new(whole)
+            Box::new(input)
         };
         Ok(Stream::new(path, source))
     }
 
-    /// Reads `source`, naming `path` in errors.
+    /// Wraps `source`. `path` is used only in error messages.
     pub(crate) fn new(path: &Path, source: Box<dyn Read>) -> Stream {
         Stream {
             path: path.to_owned(),
             source,
             buffer: vec![0; BUFFER_BYTES],
-            at: 0,
+            cursor: 0,
             end: 0,
-            summed: 0,
-            before: 0,
+            checksummed: 0,
+            buffer_offset: 0,
             adler: simd_adler32::Adler32::new(),
         }
     }
 
-    /// Bytes consumed so far.
+    /// Returns the number of bytes consumed so far.
     pub(crate) fn position(&self) -> u64 {
-        self.before + self.at as u64
+        self.buffer_offset + self.cursor as u64
     }
 
-    /// Adler-32 of everything consumed so far.
+    /// Returns the Adler-32 of all bytes consumed so far.
     pub(crate) fn checksum(&mut self) -> u32 {
-        self.adler.write(&self.buffer[self.summed..self.at]);
-        self.summed = self.at;
+        self.adler.write(&self.buffer[self.checksummed..self.cursor]);
+        self.checksummed = self.cursor;
         self.adler.finish()
     }
 
-    /// The error for what was just read at `offset`.
-    pub(crate) fn damaged(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
-        CaptureError::Damaged {
+    /// Creates a corruption error for the data at `offset`.
+    pub(crate) fn corrupt(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
+        CaptureError::Corrupt {
             path: self.path.clone(),
             offset,
             problem: problem.into(),
         }
     }
 
-    /// Whether nothing follows.
+    /// Returns whether all input has been consumed.
     pub(crate) fn is_at_end(&mut self) -> Result<bool, CaptureError> {
-        if self.at == self.end {
+        if self.cursor == self.end {
             self.refill()?;
         }
-        Ok(self.at == self.end)
+        Ok(self.cursor == self.end)
     }
 
     pub(crate) fn read_i32(&mut self) -> Result<i32, CaptureError> {
@@ -126,9 +126,9 @@ impl Stream {
         Ok(i64::from_be_bytes(self.array()?))
     }
 
-    /// Reads a length and that many bytes into `into`; -1 (null) leaves it empty.
+    /// Reads a length-prefixed byte string into `into`. A length of -1 (null) leaves it empty.
     ///
-    /// `into` grows with the bytes that are really there, never by what the length promises.
+    /// The buffer grows with the bytes actually read, so a corrupt length cannot cause a large allocation.
     pub(crate) fn read_bytes(&mut self, into: &mut Vec<u8>) -> Result<(), CaptureError> {
         into.clear();
         let start = self.position();
@@ -140,19 +140,19 @@ impl Stream {
             .ok()
             .filter(|length| *length <= FIELD_BYTES_MAX)
         else {
-            return Err(self.damaged(start, format!("a length of {length} can't be right")));
+            return Err(self.corrupt(start, format!("invalid field length {length}")));
         };
         while into.len() < length {
             if self.is_at_end()? {
-                return Err(self.cut_off());
+                return Err(self.truncated_error());
             }
-            let now = (length - into.len()).min(self.end - self.at);
-            if into.capacity() - into.len() < now {
-                // Twice as much as is there, but never more than the length.
+            let count = (length - into.len()).min(self.end - self.cursor);
+            if into.capacity() - into.len() < count {
+                // Double the capacity, but do not exceed the declared length.
                 into.reserve_exact((length - into.len()).min(into.len().max(BUFFER_BYTES)));
             }
-            into.extend_from_slice(&self.buffer[self.at..self.at + now]);
-            self.at += now;
+            into.extend_from_slice(&self.buffer[self.cursor..self.cursor + count]);
+            self.cursor += count;
         }
         Ok(())
     }
@@ -162,50 +162,50 @@ impl Stream {
         let start = self.position();
         let mut bytes = std::mem::take(into).into_bytes();
         self.read_bytes(&mut bytes)?;
-        *into = String::from_utf8(bytes).map_err(|_| self.damaged(start, "a string that is not UTF-8"))?;
+        *into = String::from_utf8(bytes).map_err(|_| self.corrupt(start, "string is not valid UTF-8"))?;
         Ok(())
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], CaptureError> {
         let mut array = [0; N];
-        if let Some(bytes) = self.buffer[..self.end].get(self.at..self.at + N) {
+        if let Some(bytes) = self.buffer[..self.end].get(self.cursor..self.cursor + N) {
             array.copy_from_slice(bytes);
-            self.at += N;
+            self.cursor += N;
             return Ok(array);
         }
         for byte in &mut array {
             if self.is_at_end()? {
-                return Err(self.cut_off());
+                return Err(self.truncated_error());
             }
-            *byte = self.buffer[self.at];
-            self.at += 1;
+            *byte = self.buffer[self.cursor];
+            self.cursor += 1;
         }
         Ok(array)
     }
 
-    fn cut_off(&self) -> CaptureError {
-        self.damaged(self.position(), "the file ends in the middle of an entry")
+    fn truncated_error(&self) -> CaptureError {
+        self.corrupt(self.position(), "the file ends in the middle of an entry")
     }
 
-    /// Called with everything consumed: counts it, then reads on.
+    /// Checksums the buffer, which must be fully consumed, and refills it.
     fn refill(&mut self) -> Result<(), CaptureError> {
         self.checksum();
-        self.before += self.end as u64;
-        (self.at, self.end, self.summed) = (0, 0, 0);
+        self.buffer_offset += self.end as u64;
+        (self.cursor, self.end, self.checksummed) = (0, 0, 0);
         self.end = loop {
             match self.source.read(&mut self.buffer) {
                 Ok(count) => break count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(self.unreadable(error)),
+                Err(error) => return Err(self.read_error(error)),
             }
         };
         Ok(())
     }
 
-    fn unreadable(&self, error: io::Error) -> CaptureError {
+    fn read_error(&self, error: io::Error) -> CaptureError {
         match error.kind() {
             io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput | io::ErrorKind::UnexpectedEof => {
-                self.damaged(self.position(), format!("decompression fails here: {error}"))
+                self.corrupt(self.position(), format!("decompression failed: {error}"))
             }
             _ => CaptureError::Io {
                 path: self.path.clone(),
@@ -215,32 +215,32 @@ impl Stream {
     }
 }
 
-/// Undoes snappy-java's stream of blocks.
+/// Decompressor for snappy-java's block stream format.
 struct SnappyBlocks<R> {
     source: R,
-    /// Whether the header has been read.
-    began: bool,
+    /// True once the header has been read.
+    header_read: bool,
     compressed: Vec<u8>,
     block: Vec<u8>,
-    at: usize,
+    cursor: usize,
 }
 
 impl<R: Read> SnappyBlocks<R> {
     fn new(source: R) -> SnappyBlocks<R> {
         SnappyBlocks {
             source,
-            began: false,
+            header_read: false,
             compressed: Vec::new(),
             block: Vec::new(),
-            at: 0,
+            cursor: 0,
         }
     }
 
-    /// Whether there was another block.
+    /// Decompresses the next block. Returns `false` at the end of the stream.
     fn next_block(&mut self) -> io::Result<bool> {
-        if !self.began {
+        if !self.header_read {
             self.source.read_exact(&mut [0; 16])?;
-            self.began = true;
+            self.header_read = true;
         }
         let mut length = Vec::new();
         self.source.by_ref().take(4).read_to_end(&mut length)?;
@@ -251,7 +251,9 @@ impl<R: Read> SnappyBlocks<R> {
         };
         let invalid = |problem: String| io::Error::new(io::ErrorKind::InvalidData, problem);
         if length > BLOCK_BYTES_MAX as u64 {
-            return Err(invalid(format!("a block of {length} bytes is too long")));
+            return Err(invalid(format!(
+                "compressed block of {length} bytes exceeds the size limit"
+            )));
         }
         self.compressed.clear();
         self.source
@@ -261,30 +263,32 @@ impl<R: Read> SnappyBlocks<R> {
         if self.compressed.len() as u64 != length {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        let promised =
+        let decompressed_len =
             snap::raw::decompress_len(&self.compressed).map_err(|error| invalid(error.to_string()))?;
-        if promised > BLOCK_BYTES_MAX {
-            return Err(invalid(format!("a block of {promised} bytes is too long")));
+        if decompressed_len > BLOCK_BYTES_MAX {
+            return Err(invalid(format!(
+                "uncompressed block of {decompressed_len} bytes exceeds the size limit"
+            )));
         }
-        self.block.resize(promised, 0);
+        self.block.resize(decompressed_len, 0);
         snap::raw::Decoder::new()
             .decompress(&self.compressed, &mut self.block)
             .map_err(|error| invalid(error.to_string()))?;
-        self.at = 0;
+        self.cursor = 0;
         Ok(true)
     }
 }
 
 impl<R: Read> Read for SnappyBlocks<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        while self.at == self.block.len() {
+        while self.cursor == self.block.len() {
             if !self.next_block()? {
                 return Ok(0);
             }
         }
-        let count = into.len().min(self.block.len() - self.at);
-        into[..count].copy_from_slice(&self.block[self.at..self.at + count]);
-        self.at += count;
+        let count = into.len().min(self.block.len() - self.cursor);
+        into[..count].copy_from_slice(&self.block[self.cursor..self.cursor + count]);
+        self.cursor += count;
         Ok(count)
     }
 }

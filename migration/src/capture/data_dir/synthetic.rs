@@ -1,7 +1,7 @@
-//! A made-up cluster of any size as a data directory, for benchmarks: a snapshot of 3.8's form and a log.
+//! Generates a data directory of any size for benchmarks: a snapshot in the 3.8 format and a log.
 //!
-//! Topics of ten partitions on five brokers, three replicas each, all in sync, and every tenth topic with configs
-//! of its own. The same number of partitions gives the same bytes.
+//! The cluster has five brokers. Each topic has ten partitions with three in-sync replicas, and every tenth
+//! topic has config overrides. The output depends only on the partition count.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -11,18 +11,18 @@ use super::{snapshot, txn_log};
 
 const BROKERS: u32 = 5;
 const PARTITIONS_PER_TOPIC: u32 = 10;
-/// 2024-01-01 in milliseconds since 1970.
-const CREATED: i64 = 1_704_067_200_000;
+/// 2024-01-01, in milliseconds since the Unix epoch.
+const CREATED_AT_MS: i64 = 1_704_067_200_000;
 
-/// Writes a data directory of a cluster with `partitions` partitions into `dir`, which need not exist.
+/// Writes the data directory of a cluster with `partitions` partitions, creating `dir` if needed.
 ///
 /// # Errors
 ///
-/// Those of the file system.
+/// Any file system error.
 pub fn write_synthetic(dir: &Path, partitions: u32) -> io::Result<()> {
     let version_dir = dir.join("version-2");
     fs::create_dir_all(&version_dir)?;
-    // Every znode is a transaction, none has more than four per partition.
+    // Each znode uses one zxid, and there are at most four znodes per partition.
     let zxid = u64::from(partitions) * 4 + 1000;
     let file = File::create(version_dir.join(format!("snapshot.{zxid:x}")))?;
     let mut writer = SnapshotWriter {
@@ -53,8 +53,8 @@ fn write_tree(writer: &mut SnapshotWriter, partitions: u32) -> io::Result<()> {
     writer.znode("/brokers/ids", b"", 0)?;
     writer.znode("/brokers/topics", b"", topics)?;
     for topic in 0..topics {
-        let last = partitions - topic * PARTITIONS_PER_TOPIC;
-        write_topic(writer, topic, last.min(PARTITIONS_PER_TOPIC))?;
+        let remaining = partitions - topic * PARTITIONS_PER_TOPIC;
+        write_topic(writer, topic, remaining.min(PARTITIONS_PER_TOPIC))?;
     }
     writer.znode("/config", b"", 1)?;
     writer.znode("/config/topics", b"", topics)?;
@@ -72,13 +72,13 @@ fn write_tree(writer: &mut SnapshotWriter, partitions: u32) -> io::Result<()> {
 
 fn write_topic(writer: &mut SnapshotWriter, topic: u32, partitions: u32) -> io::Result<()> {
     let replicas = |partition: u32| {
-        let replica = |place: u32| (topic + partition + place) % BROKERS;
+        let replica = |index: u32| (topic + partition + index) % BROKERS;
         format!("{},{},{}", replica(0), replica(1), replica(2))
     };
     let assigned: Vec<String> = (0..partitions)
         .map(|p| format!(r#""{p}":[{}]"#, replicas(p)))
         .collect();
-    // 22 characters of Kafka's base64, never the reserved ids.
+    // The topic id is 22 base64 characters and never one of the reserved ids.
     let data = format!(
         r#"{{"partitions":{{{}}},"topic_id":"topicid{topic:013}AQ","adding_replicas":{{}},"removing_replicas":{{}},"version":3}}"#,
         assigned.join(",")
@@ -102,7 +102,7 @@ fn write_topic(writer: &mut SnapshotWriter, topic: u32, partitions: u32) -> io::
     Ok(())
 }
 
-/// Writes what [`super::SnapshotReader`] reads.
+/// Writes the format that [`super::SnapshotReader`] reads.
 struct SnapshotWriter {
     file: BufWriter<File>,
     entry: Vec<u8>,
@@ -115,7 +115,7 @@ impl SnapshotWriter {
         self.entry.extend(snapshot::MAGIC);
         self.entry.extend(2_i32.to_be_bytes());
         self.entry.extend((-1_i64).to_be_bytes());
-        // No sessions, no access control lists.
+        // No sessions and no ACLs.
         self.entry.extend([0; 8]);
         self.write_entry()
     }
@@ -124,9 +124,9 @@ impl SnapshotWriter {
         self.zxid += 1;
         self.bytes(path.as_bytes())?;
         self.bytes(data)?;
-        // Everybody may do everything.
+        // ACL id -1 is the open ACL.
         self.entry.extend((-1_i64).to_be_bytes());
-        for long in [self.zxid, self.zxid, CREATED, CREATED] {
+        for long in [self.zxid, self.zxid, CREATED_AT_MS, CREATED_AT_MS] {
             self.entry.extend(long.to_be_bytes());
         }
         self.entry.extend(0_i32.to_be_bytes());
@@ -138,7 +138,7 @@ impl SnapshotWriter {
         self.write_entry()
     }
 
-    /// End of the tree, checksum, an empty digest, checksum.
+    /// Writes the end-of-tree marker and an empty digest, each followed by a checksum.
     fn finish(mut self) -> io::Result<()> {
         self.bytes(b"/")?;
         self.write_entry()?;

@@ -17,15 +17,15 @@ fn fixture(name: &str) -> PathBuf {
         .join(name)
 }
 
-/// What a sink got, in order and by path.
+/// A sink that records the znodes and their delivery order.
 #[derive(Default)]
-struct Got {
+struct RecordingSink {
     order: Vec<String>,
     znodes: BTreeMap<String, (Vec<u8>, Stat)>,
     unreadable: Vec<String>,
 }
 
-impl ZnodeSink for Got {
+impl ZnodeSink for RecordingSink {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
         self.order.push(znode.path.to_owned());
         self.znodes
@@ -33,8 +33,8 @@ impl ZnodeSink for Got {
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        panic!("a data directory never takes back {path}");
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        panic!("unexpected deletion of {path} from a data directory");
     }
 
     fn unreadable(&mut self, path: &str, _: &str) -> Result<(), SinkError> {
@@ -43,17 +43,20 @@ impl ZnodeSink for Got {
     }
 }
 
-fn read(path: &Path) -> Result<(Got, Summary), CaptureError> {
-    read_below(path, None)
+fn read(path: &Path) -> Result<(RecordingSink, CaptureSummary), CaptureError> {
+    read_with_chroot(path, None)
 }
 
-fn read_below(path: &Path, chroot: Option<&str>) -> Result<(Got, Summary), CaptureError> {
-    let mut got = Got::default();
-    let summary = DataDir::open(path, None, chroot)?.read(&mut got)?;
-    Ok((got, summary))
+fn read_with_chroot(
+    path: &Path,
+    chroot: Option<&str>,
+) -> Result<(RecordingSink, CaptureSummary), CaptureError> {
+    let mut sink = RecordingSink::default();
+    let summary = DataDir::open(path, None, chroot)?.read(&mut sink)?;
+    Ok((sink, summary))
 }
 
-/// What clients read from the living server.
+/// Returns the znodes that clients read from the running server.
 fn live(name: &str) -> BTreeMap<String, (Vec<u8>, Stat)> {
     let text = fs::read_to_string(fixture(name).join("live.json")).unwrap();
     let znodes: Vec<serde_json::Value> = serde_json::from_str(&text).unwrap();
@@ -79,15 +82,15 @@ fn live(name: &str) -> BTreeMap<String, (Vec<u8>, Stat)> {
     znodes.iter().map(read).collect()
 }
 
-fn assert_live(got: &Got, name: &str) {
+fn assert_matches_live(sink: &RecordingSink, name: &str) {
     let live = live(name);
     for (path, znode) in &live {
-        assert_eq!(got.znodes.get(path), Some(znode), "{name} {path}");
+        assert_eq!(sink.znodes.get(path), Some(znode), "{name} {path}");
     }
-    assert_eq!(got.znodes.len(), live.len(), "{name}");
+    assert_eq!(sink.znodes.len(), live.len(), "{name}");
 }
 
-/// A copy of a fixture's `version-2` that a test may change.
+/// Copies a fixture's `version-2` directory so that a test can modify it.
 fn copy(name: &str) -> tempfile::TempDir {
     let target = tempfile::tempdir().unwrap();
     for entry in fs::read_dir(fixture(name).join("version-2")).unwrap() {
@@ -115,48 +118,48 @@ fn logs(dir: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-fn damage(path: &Path, at: usize) {
+fn corrupt_byte(path: &Path, at: usize) {
     let mut bytes = fs::read(path).unwrap();
     bytes[at] ^= 0x55;
     fs::write(path, bytes).unwrap();
 }
 
-/// Length of a log up to the preallocated zeros.
-fn written(path: &Path) -> usize {
+/// Returns the length of a log without its preallocated zeros.
+fn written_len(path: &Path) -> usize {
     let mut reader = TxnLogReader::open(path, u64::MAX).unwrap();
     while reader.next_txn().unwrap().is_some() {}
     usize::try_from(reader.position()).unwrap()
 }
 
 #[test]
-fn a_killed_server_is_read_as_its_clients_saw_it() {
+fn killed_server_data_matches_live_view() {
     for name in FIXTURES {
-        let (got, summary) = read(&fixture(name)).unwrap();
-        assert_live(&got, name);
-        assert_eq!(summary.znodes, got.znodes.len() as u64);
+        let (sink, summary) = read(&fixture(name)).unwrap();
+        assert_matches_live(&sink, name);
+        assert_eq!(summary.znodes, sink.znodes.len() as u64);
         assert!(summary.consistent_cut);
-        assert_eq!((summary.chroot.as_str(), got.unreadable.len()), ("/", 0));
+        assert_eq!((summary.chroot.as_str(), sink.unreadable.len()), ("/", 0));
     }
 }
 
 #[test]
-fn older_snapshots_and_the_logs_alone_give_the_same_tree() {
+fn older_snapshots_or_logs_alone_give_same_tree() {
     for name in FIXTURES {
         let dir = copy(name);
         for snapshot in snapshots(dir.path()).iter().rev() {
             fs::remove_file(snapshot).unwrap();
-            let (got, _) = read(dir.path()).unwrap();
-            assert_live(&got, name);
+            let (sink, _) = read(dir.path()).unwrap();
+            assert_matches_live(&sink, name);
         }
     }
 }
 
 #[test]
-fn parents_come_before_their_children_and_subtrees_whole() {
+fn znodes_are_delivered_depth_first() {
     for name in FIXTURES {
-        let (got, _) = read(&fixture(name)).unwrap();
+        let (sink, _) = read(&fixture(name)).unwrap();
         let mut open = vec![String::new()];
-        for path in &got.order {
+        for path in &sink.order {
             let path = path.trim_end_matches('/');
             while !path.is_empty() && open.last().unwrap() != overlay::parent_of(path) {
                 open.pop();
@@ -168,58 +171,62 @@ fn parents_come_before_their_children_and_subtrees_whole() {
 }
 
 #[test]
-fn a_transaction_that_was_not_written_whole_is_left_out() {
+fn torn_transaction_is_ignored() {
     let dir = copy("3.8.4");
     let last = logs(dir.path()).pop().unwrap();
-    let end = written(&last);
+    let end = written_len(&last);
     let bytes = fs::read(&last).unwrap();
-    let (_, whole) = read(dir.path()).unwrap();
+    let (_, intact) = read(dir.path()).unwrap();
     for cut in [1, 9, 20, 40] {
         fs::write(&last, &bytes[..end - cut]).unwrap();
         let (_, summary) = read(dir.path()).unwrap();
-        assert_eq!(summary.last_zxid.0, whole.last_zxid.0 - 1, "{cut} bytes cut off");
+        assert_eq!(
+            summary.last_zxid.0,
+            intact.last_zxid.0 - 1,
+            "{cut} bytes truncated"
+        );
     }
 }
 
 #[test]
-fn a_damaged_transaction_is_refused_with_its_offset() {
+fn corrupt_transaction_is_rejected_with_offset() {
     let dir = copy("3.5.9");
     let last = logs(dir.path()).pop().unwrap();
-    damage(&last, 16 + 12 + 30);
+    corrupt_byte(&last, 16 + 12 + 30);
     match read(dir.path()) {
-        Err(CaptureError::Damaged { path, offset, .. }) => assert_eq!((path, offset), (last, 16)),
+        Err(CaptureError::Corrupt { path, offset, .. }) => assert_eq!((path, offset), (last, 16)),
         other => panic!("{:?}", other.map(|(_, summary)| summary)),
     }
 }
 
 #[test]
-fn a_damaged_snapshot_is_passed_over_when_the_logs_cover_it() {
+fn corrupt_snapshot_is_skipped_if_logs_cover_it() {
     for name in FIXTURES {
         let dir = copy(name);
         let newest = snapshots(dir.path()).pop().unwrap();
-        damage(&newest, 100);
-        let (got, _) = read(dir.path()).unwrap();
-        assert_live(&got, name);
+        corrupt_byte(&newest, 100);
+        let (sink, _) = read(dir.path()).unwrap();
+        assert_matches_live(&sink, name);
     }
 }
 
 #[test]
-fn a_damaged_snapshot_without_logs_to_cover_it_is_refused() {
+fn corrupt_snapshot_is_rejected_if_logs_do_not_cover_it() {
     let dir = copy("3.4.14");
     let newest = snapshots(dir.path()).pop().unwrap();
-    damage(&newest, 300);
+    corrupt_byte(&newest, 300);
     fs::remove_file(&logs(dir.path())[1]).unwrap();
     for older in &snapshots(dir.path())[1..2] {
         fs::remove_file(older).unwrap();
     }
     match read(dir.path()) {
-        Err(CaptureError::Damaged { path, .. }) => assert_eq!(path, newest),
+        Err(CaptureError::Corrupt { path, .. }) => assert_eq!(path, newest),
         other => panic!("{:?}", other.map(|(_, summary)| summary)),
     }
 }
 
 #[test]
-fn a_missing_log_is_noticed() {
+fn missing_log_is_detected() {
     let dir = copy("3.9.4");
     for snapshot in &snapshots(dir.path())[1..] {
         fs::remove_file(snapshot).unwrap();
@@ -233,7 +240,7 @@ fn a_missing_log_is_noticed() {
 }
 
 #[test]
-fn snapshots_without_logs_ask_for_the_log_directory() {
+fn snapshots_without_logs_require_log_dir() {
     let (dir, log_dir) = (copy("3.8.4"), tempfile::tempdir().unwrap());
     for log in logs(dir.path()) {
         fs::rename(&log, log_dir.path().join(log.file_name().unwrap())).unwrap();
@@ -241,27 +248,28 @@ fn snapshots_without_logs_ask_for_the_log_directory() {
     let error = DataDir::open(dir.path(), None, None).unwrap_err().to_string();
     assert!(error.contains("dataLogDir"), "{error}");
 
-    let mut got = Got::default();
+    let mut sink = RecordingSink::default();
     DataDir::open(dir.path(), Some(log_dir.path()), None)
         .unwrap()
-        .read(&mut got)
+        .read(&mut sink)
         .unwrap();
-    assert_live(&got, "3.8.4");
+    assert_matches_live(&sink, "3.8.4");
 }
 
-fn staleness(summary: &Summary) -> Option<Finding> {
+fn staleness(summary: &CaptureSummary) -> Option<Finding> {
     summary.staleness(Timestamp(0), Timestamp(7_200_000))
 }
 
-fn error_of(data_dir: &Path, log_dir: &Path) -> String {
-    let read = DataDir::open(data_dir, Some(log_dir), None).and_then(|mut dir| dir.read(&mut Got::default()));
+fn read_error(data_dir: &Path, log_dir: &Path) -> String {
+    let read = DataDir::open(data_dir, Some(log_dir), None)
+        .and_then(|mut dir| dir.read(&mut RecordingSink::default()));
     read.unwrap_err().to_string()
 }
 
 #[test]
-fn log_dir_without_logs_is_rejected_and_named() {
+fn log_dir_without_logs_is_rejected_with_its_path() {
     let empty = tempfile::tempdir().unwrap();
-    let error = error_of(&fixture("3.8.4"), empty.path());
+    let error = read_error(&fixture("3.8.4"), empty.path());
     assert!(
         error.starts_with(&format!("{}: no transaction logs", empty.path().display())),
         "{error}"
@@ -269,7 +277,7 @@ fn log_dir_without_logs_is_rejected_and_named() {
 }
 
 #[test]
-fn missing_newest_logs_are_never_silent() {
+fn missing_newest_logs_are_always_reported() {
     for name in FIXTURES {
         let dir = copy(name);
         assert_eq!(staleness(&read(dir.path()).unwrap().1), None, "{name}");
@@ -280,9 +288,9 @@ fn missing_newest_logs_are_never_silent() {
             (Severity::Blocker, "transaction-log-may-be-missing")
         );
         fs::remove_file(logs(dir.path()).pop().unwrap()).unwrap();
-        let error = error_of(dir.path(), dir.path());
+        let error = read_error(dir.path(), dir.path());
         assert!(
-            error.contains("the transaction logs here end at zxid"),
+            error.contains("the transaction logs end at zxid"),
             "{name}: {error}"
         );
     }
@@ -292,13 +300,16 @@ fn missing_newest_logs_are_never_silent() {
 fn log_dir_older_than_the_logs_in_the_data_dir_is_rejected() {
     let old = copy("3.8.4");
     fs::remove_file(logs(old.path()).pop().unwrap()).unwrap();
-    let error = error_of(&fixture("3.8.4"), old.path());
-    assert!(error.contains("log.6e is newer than every log here"), "{error}");
+    let error = read_error(&fixture("3.8.4"), old.path());
+    assert!(
+        error.contains("log.6e is newer than every log in this directory"),
+        "{error}"
+    );
 }
 
 #[test]
 fn logs_of_another_ensemble_are_rejected() {
-    let error = error_of(&fixture("3.9.4"), &fixture("3.8.4"));
+    let error = read_error(&fixture("3.9.4"), &fixture("3.8.4"));
     assert!(error.contains("from different ensembles"), "{error}");
 }
 
@@ -308,9 +319,9 @@ fn symbolic_link_to_a_log_is_followed() {
     let (newest, moved) = (logs(dir.path()).pop().unwrap(), dir.path().join("moved"));
     fs::rename(&newest, &moved).unwrap();
     std::os::unix::fs::symlink(&moved, &newest).unwrap();
-    assert_live(&read(dir.path()).unwrap().0, "3.8.4");
+    assert_matches_live(&read(dir.path()).unwrap().0, "3.8.4");
     fs::remove_file(moved).unwrap();
-    assert!(error_of(dir.path(), dir.path()).contains("log.6e"));
+    assert!(read_error(dir.path(), dir.path()).contains("log.6e"));
 }
 
 #[test]
@@ -363,7 +374,7 @@ fn coverage_handles_epoch_changes() {
             file.zxid = Zxid(*zxid);
             file
         };
-        let logs: Vec<NamedFile> = names.iter().map(named).collect();
+        let logs: Vec<DataFile> = names.iter().map(named).collect();
         assert_eq!(
             coverage(Zxid(snapshot), &logs, Zxid(last_logged)),
             expected,
@@ -376,16 +387,16 @@ fn coverage_handles_epoch_changes() {
 fn snapshot_file_is_read_with_its_zxid_and_age() {
     for name in FIXTURES {
         let dir = copy(name);
-        assert!(!SnapshotFile::is_one(&logs(dir.path())[0]));
+        assert!(!SnapshotFile::is_snapshot(&logs(dir.path())[0]));
         let newest = Files::list(dir.path(), dir.path())
             .unwrap()
             .snapshots
             .pop()
             .unwrap();
-        assert!(SnapshotFile::is_one(&newest.path));
-        let mut got = Got::default();
-        let summary = SnapshotFile::new(&newest.path, None).read(&mut got).unwrap();
-        assert!(got.znodes.contains_key("/brokers/topics"));
+        assert!(SnapshotFile::is_snapshot(&newest.path));
+        let mut sink = RecordingSink::default();
+        let summary = SnapshotFile::new(&newest.path, None).read(&mut sink).unwrap();
+        assert!(sink.znodes.contains_key("/brokers/topics"));
         assert_eq!(summary.first_zxid, newest.zxid);
         let finding = staleness(&summary).unwrap();
         assert_eq!(
@@ -401,12 +412,15 @@ fn snapshot_file_is_read_with_its_zxid_and_age() {
 }
 
 #[test]
-fn a_chroot_is_the_root_of_what_is_delivered() {
-    let (got, summary) = read_below(&fixture("3.8.4"), Some("config/")).unwrap();
-    assert_eq!((summary.chroot.as_str(), got.order[0].as_str()), ("/config", "/"));
-    assert!(got.znodes.contains_key("/users/näme") && !got.znodes.contains_key("/brokers"));
+fn paths_are_relative_to_chroot() {
+    let (sink, summary) = read_with_chroot(&fixture("3.8.4"), Some("config/")).unwrap();
+    assert_eq!(
+        (summary.chroot.as_str(), sink.order[0].as_str()),
+        ("/config", "/")
+    );
+    assert!(sink.znodes.contains_key("/users/näme") && !sink.znodes.contains_key("/brokers"));
 
-    let error = read_below(&fixture("3.8.4"), Some("/nowhere"))
+    let error = read_with_chroot(&fixture("3.8.4"), Some("/nowhere"))
         .map(|_| ())
         .unwrap_err()
         .to_string();
@@ -414,7 +428,7 @@ fn a_chroot_is_the_root_of_what_is_delivered() {
 }
 
 #[test]
-fn a_synthetic_cluster_decodes_without_a_finding() {
+fn synthetic_cluster_decodes_without_findings() {
     let dir = tempfile::tempdir().unwrap();
     write_synthetic(dir.path(), 25).unwrap();
     let mut decoder = crate::legacy::Decoder::new();
@@ -433,17 +447,17 @@ fn a_synthetic_cluster_decodes_without_a_finding() {
 }
 
 #[test]
-fn what_is_no_data_directory_is_said_to_be_none() {
+fn empty_directory_is_rejected() {
     let empty = tempfile::tempdir().unwrap();
     let error = DataDir::open(empty.path(), None, None).unwrap_err().to_string();
-    assert!(error.contains("no ZooKeeper data directory"), "{error}");
+    assert!(error.contains("not a ZooKeeper data directory"), "{error}");
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn any_bytes_as_files_are_an_error_and_never_a_panic(
+    fn arbitrary_files_fail_without_panic(
         snapshot in proptest::collection::vec(any::<u8>(), 0..300),
         log in proptest::collection::vec(any::<u8>(), 0..300),
     ) {
@@ -454,7 +468,7 @@ proptest! {
     }
 
     #[test]
-    fn any_damage_is_an_error_or_harmless(which in 0..FIXTURES.len(), file: usize, at: usize, to: u8) {
+    fn corruption_is_detected_or_harmless(which in 0..FIXTURES.len(), file: usize, at: usize, to: u8) {
         let name = FIXTURES[which];
         let dir = copy(name);
         let files = [snapshots(dir.path()), logs(dir.path())].concat();
@@ -463,10 +477,10 @@ proptest! {
         let at = at % bytes.len();
         bytes[at] = to;
         fs::write(path, bytes).unwrap();
-        if let Ok((got, summary)) = read(dir.path()) {
-            // Damage to the last log's end looks like a transaction that was not written whole.
-            let (_, whole) = read(&fixture(name)).unwrap();
-            prop_assert!(summary.last_zxid < whole.last_zxid || got.znodes == live(name));
+        if let Ok((sink, summary)) = read(dir.path()) {
+            // Corruption at the end of the last log is indistinguishable from a torn write.
+            let (_, intact) = read(&fixture(name)).unwrap();
+            prop_assert!(summary.last_zxid < intact.last_zxid || sink.znodes == live(name));
         }
     }
 }

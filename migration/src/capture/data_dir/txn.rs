@@ -1,4 +1,4 @@
-//! Transactions of ZooKeeper's log, as far as they change znodes.
+//! Decodes ZooKeeper log transactions, keeping only the fields that affect znodes.
 //!
 //! ```text
 //!  session:8 cxid:4 zxid:8 time:8 type:4   then, by type
@@ -20,72 +20,72 @@
 
 use crate::znode::Zxid;
 
-/// What every transaction says about itself.
+/// Header common to all transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct TxnHeader {
-    /// Session that asked for it.
+    /// Session that sent the request.
     pub session: i64,
-    /// Its place in the order of all changes.
+    /// Transaction id.
     pub zxid: Zxid,
-    /// When, in milliseconds since 1970.
+    /// Time of the transaction, in milliseconds since the Unix epoch.
     pub time: i64,
 }
 
-/// One change. It borrows from the log's entry, and its lists are decoded as they are walked through: an entry that
-/// holds much takes no memory but its own.
+/// A transaction body. It borrows from the log entry and decodes its lists lazily, so a large entry needs no
+/// extra memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Txn<'a> {
-    /// A new znode.
+    /// Creates a znode.
     Create {
-        /// Its path.
+        /// Path of the znode.
         path: &'a str,
-        /// Its payload.
+        /// Initial payload.
         data: &'a [u8],
-        /// Session, or ZooKeeper's marks for containers and times to live; 0 for a persistent one.
+        /// Owning session, or ZooKeeper's container or TTL marker; 0 for a persistent znode.
         ephemeral_owner: i64,
-        /// Children its parent ever had, itself included; `None` in logs of 3.3.
+        /// Number of children ever created under the parent, including this one; `None` in 3.3 logs.
         parent_cversion: Option<i32>,
     },
-    /// A znode is removed.
+    /// Deletes a znode.
     Delete {
-        /// Its path.
+        /// Path of the znode.
         path: &'a str,
     },
-    /// A new payload.
+    /// Replaces a znode's payload.
     SetData {
-        /// Its path.
+        /// Path of the znode.
         path: &'a str,
-        /// The payload.
+        /// New payload.
         data: &'a [u8],
-        /// The version it gets.
+        /// New data version.
         version: i32,
     },
-    /// A new access control list.
+    /// Replaces a znode's ACL.
     SetAcl {
-        /// Its path.
+        /// Path of the znode.
         path: &'a str,
-        /// The version the list gets.
+        /// New ACL version.
         version: i32,
     },
-    /// All of them, or none.
+    /// Applies several operations atomically.
     Multi(Multi<'a>),
-    /// A session began.
+    /// Opens a session.
     CreateSession,
-    /// A session ended, and its ephemeral znodes with it.
+    /// Closes a session and deletes its ephemeral znodes.
     CloseSession {
-        /// Those that the server knew of; before 3.6 it didn't say.
+        /// The session's ephemeral znodes; not logged before ZooKeeper 3.6.
         paths: Paths<'a>,
     },
-    /// A version was right; changes nothing.
+    /// A successful version check; changes nothing.
     Check,
-    /// The request was refused; changes nothing.
+    /// A rejected request; changes nothing.
     Error {
         /// ZooKeeper's error code.
         code: i32,
     },
 }
 
-/// Transactions that were all applied, or none.
+/// Operations that were applied atomically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Multi<'a> {
     session: i64,
@@ -94,19 +94,20 @@ pub struct Multi<'a> {
 }
 
 impl<'a> Multi<'a> {
-    /// The transactions, in order.
+    /// Iterates over the operations in order.
     pub fn iter(&self) -> impl Iterator<Item = Txn<'a>> + use<'a> {
         let Multi {
             session,
             count,
             bytes,
         } = *self;
-        let mut body = Body { bytes, at: 0 };
-        (0..count).map(move |_| decode_part(&mut body, session).expect("was decoded once"))
+        let mut body = Body { bytes, offset: 0 };
+        (0..count)
+            .map(move |_| decode_part(&mut body, session).expect("validated when the entry was decoded"))
     }
 }
 
-/// Paths of znodes.
+/// A lazily decoded list of znode paths.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Paths<'a> {
     count: i32,
@@ -114,13 +115,13 @@ pub struct Paths<'a> {
 }
 
 impl<'a> Paths<'a> {
-    /// The paths, in order.
+    /// Iterates over the paths in order.
     pub fn iter(&self) -> impl Iterator<Item = &'a str> + use<'a> {
         let mut list = Body {
             bytes: self.bytes,
-            at: 0,
+            offset: 0,
         };
-        (0..self.count).map(move |_| list.path().expect("was decoded once"))
+        (0..self.count).map(move |_| list.path().expect("validated when the entry was decoded"))
     }
 }
 
@@ -128,16 +129,16 @@ const CONTAINER_OWNER: i64 = i64::MIN;
 const TTL_OWNER: i64 = 0xff << 56;
 const TTL_MASK: i64 = !0 << 40;
 
-/// Whether an owner is a session, and no mark of a container or a time to live (which clients don't see).
+/// Returns whether an owner is a session rather than a container or TTL marker (hidden from clients).
 pub(crate) fn is_session(ephemeral_owner: i64) -> bool {
     ephemeral_owner != CONTAINER_OWNER && ephemeral_owner & TTL_MASK != TTL_OWNER
 }
 
-/// Decodes one entry of the log; on failure, says how far into `bytes` and what.
+/// Decodes one log entry. An error contains the offset into `bytes` and a description.
 pub(crate) fn decode(bytes: &[u8]) -> Result<(TxnHeader, Txn<'_>), (usize, String)> {
-    let mut body = Body { bytes, at: 0 };
+    let mut body = Body { bytes, offset: 0 };
     let decoded = decode_entry(&mut body);
-    decoded.map_err(|problem| (body.at, problem))
+    decoded.map_err(|problem| (body.offset, problem))
 }
 
 fn decode_entry<'a>(body: &mut Body<'a>) -> Result<(TxnHeader, Txn<'a>), String> {
@@ -172,7 +173,7 @@ fn decode_multi<'a>(body: &mut Body<'a>, session: i64) -> Result<Txn<'a>, String
 fn decode_part<'a>(body: &mut Body<'a>, session: i64) -> Result<Txn<'a>, String> {
     let kind = body.i32()?;
     let bytes = body.bytes()?;
-    decode_single(kind, &mut Body { bytes, at: 0 }, session)
+    decode_single(kind, &mut Body { bytes, offset: 0 }, session)
 }
 
 fn decode_single<'a>(kind: i32, body: &mut Body<'a>, session: i64) -> Result<Txn<'a>, String> {
@@ -198,7 +199,7 @@ fn decode_single<'a>(kind: i32, body: &mut Body<'a>, session: i64) -> Result<Txn
         -11 => Txn::CloseSession {
             paths: decode_closed(body),
         },
-        other => return Err(format!("transaction type {other} is unknown")),
+        other => return Err(format!("unknown transaction type {other}")),
     })
 }
 
@@ -225,11 +226,11 @@ fn decode_create<'a>(kind: i32, body: &mut Body<'a>, session: i64) -> Result<Txn
     })
 }
 
-/// The paths of a closed session; none if the body is not a list (servers before 3.6, or told not to write it).
+/// Decodes the paths of a closed session; empty if they were not logged (before 3.6, or disabled).
 fn decode_closed<'a>(body: &mut Body<'a>) -> Paths<'a> {
     let mut list = Body {
         bytes: body.rest(),
-        at: 0,
+        offset: 0,
     };
     let Ok(count) = list.i32() else {
         return Paths::default();
@@ -238,19 +239,19 @@ fn decode_closed<'a>(body: &mut Body<'a>) -> Paths<'a> {
     if (0..count).any(|_| list.path().is_err()) {
         return Paths::default();
     }
-    body.at += list.at;
+    body.offset += list.offset;
     Paths { count, bytes }
 }
 
-/// A transaction's bytes, read forward.
+/// A cursor over the bytes of a transaction.
 struct Body<'a> {
     bytes: &'a [u8],
-    at: usize,
+    offset: usize,
 }
 
 impl<'a> Body<'a> {
     fn rest(&self) -> &'a [u8] {
-        &self.bytes[self.at..]
+        &self.bytes[self.offset..]
     }
 
     fn take(&mut self, length: usize) -> Result<&'a [u8], String> {
@@ -258,7 +259,7 @@ impl<'a> Body<'a> {
             .rest()
             .get(..length)
             .ok_or("the transaction ends in the middle of a field")?;
-        self.at += length;
+        self.offset += length;
         Ok(taken)
     }
 
@@ -276,17 +277,16 @@ impl<'a> Body<'a> {
         match self.i32()? {
             -1 => Ok(&[]),
             length => {
-                let length =
-                    usize::try_from(length).map_err(|_| format!("a length of {length} can't be right"))?;
+                let length = usize::try_from(length).map_err(|_| format!("invalid field length {length}"))?;
                 self.take(length)
             }
         }
     }
 
     fn path(&mut self) -> Result<&'a str, String> {
-        let path = std::str::from_utf8(self.bytes()?).map_err(|_| "a path that is not UTF-8")?;
+        let path = std::str::from_utf8(self.bytes()?).map_err(|_| "path is not valid UTF-8")?;
         if !path.starts_with('/') {
-            return Err("a path that does not begin with /".to_owned());
+            return Err("path does not start with /".to_owned());
         }
         Ok(path)
     }

@@ -1,4 +1,4 @@
-//! One file of ZooKeeper's transaction log.
+//! Reader for one file of ZooKeeper's transaction log.
 //!
 //! ```text
 //!  "ZKLG" version:4 dbid:8
@@ -6,8 +6,8 @@
 //!  0 0 0 …                                 preallocated
 //! ```
 //!
-//! The file ends, as for ZooKeeper itself, at its last byte, at a length of zero, or at an entry whose `B` is
-//! not there: that one was being written when the server died. Anything else that is wrong is damage.
+//! As in ZooKeeper, the log ends at the end of the file, at a zero length, or at an entry without its `B`
+//! marker (a torn write). Any other inconsistency is corruption.
 //!
 //! Source: ZooKeeper's `FileTxnLog` and `Util`, 3.4 to 3.9.
 
@@ -18,18 +18,18 @@ use std::path::{Path, PathBuf};
 use super::txn::{self, Txn, TxnHeader};
 use crate::capture::CaptureError;
 
-/// How a transaction log begins.
+/// Magic bytes of a transaction log.
 pub(crate) const MAGIC: [u8; 4] = *b"ZKLG";
 
-/// No transaction is longer, whatever its length field says.
+/// Maximum accepted length of a transaction.
 const TXN_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-/// Reads a log file from front to end.
+/// Sequential reader for a transaction log file.
 #[derive(Debug)]
 pub struct TxnLogReader {
     path: PathBuf,
     file: BufReader<io::Take<File>>,
-    /// As it was opened, `end_offset` at most: no length in it can be right beyond that.
+    /// File length when opened, capped at `end_offset`. Bounds allocations for untrusted lengths.
     file_length: u64,
     position: u64,
     entry: Vec<u8>,
@@ -37,11 +37,11 @@ pub struct TxnLogReader {
 }
 
 impl TxnLogReader {
-    /// Opens a log file, to be read up to `end_offset` at most.
+    /// Opens a log file for reading up to `end_offset` (exclusive).
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Io`] if it can't be read, [`CaptureError::Damaged`] if it is no transaction log.
+    /// [`CaptureError::Io`] if it cannot be read, [`CaptureError::Corrupt`] if it is not a transaction log.
     pub fn open(path: &Path, end_offset: u64) -> Result<TxnLogReader, CaptureError> {
         let io = |source| CaptureError::Io {
             path: path.to_owned(),
@@ -61,21 +61,21 @@ impl TxnLogReader {
         Ok(reader)
     }
 
-    /// Where the next transaction begins.
+    /// Returns the offset of the next transaction.
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Whether something that is no whole transaction follows the last one.
+    /// Returns whether an incomplete transaction follows the last complete one.
     pub fn is_torn(&self) -> bool {
         self.torn
     }
 
-    /// The next transaction; `None` at the end.
+    /// Returns the next transaction, or `None` at the end of the log.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Damaged`] with the position, [`CaptureError::Io`].
+    /// [`CaptureError::Corrupt`] with the offset of the corruption, or [`CaptureError::Io`].
     pub fn next_txn(&mut self) -> Result<Option<(TxnHeader, Txn<'_>)>, CaptureError> {
         let mut head = [0; 12];
         if self.fill(&mut head)? < head.len() {
@@ -85,12 +85,12 @@ impl TxnLogReader {
         let [checksum @ .., l0, l1, l2, l3] = head;
         let length = match i32::from_be_bytes([l0, l1, l2, l3]) {
             0 => {
-                self.torn = self.torn || self.goes_on()?;
+                self.torn = self.torn || self.has_trailing_data()?;
                 return Ok(None);
             }
             length => match u64::try_from(length) {
                 Ok(length) if length <= TXN_BYTES_MAX => length,
-                _ => return Err(self.damaged(8, format!("a length of {length} can't be right"))),
+                _ => return Err(self.corrupt(8, format!("invalid transaction length {length}"))),
             },
         };
         if !self.read_entry(length)? {
@@ -99,22 +99,22 @@ impl TxnLogReader {
         }
         let computed = i64::from(simd_adler32::adler32(&self.entry.as_slice()));
         if computed != i64::from_be_bytes(checksum) {
-            return Err(self.damaged(
+            return Err(self.corrupt(
                 0,
                 format!(
-                    "the checksum of this transaction is wrong ({computed:#x} computed): this file is damaged; \
-                     take the data directory of another server of the ensemble"
+                    "transaction checksum mismatch (computed {computed:#x}); the file is corrupt. Use the \
+                     data directory of another server in the ensemble"
                 ),
             ));
         }
-        let decoded = txn::decode(&self.entry).map_err(|(at, problem)| self.damaged(12 + at, problem))?;
+        let decoded = txn::decode(&self.entry).map_err(|(at, problem)| self.corrupt(12 + at, problem))?;
         self.position += 12 + length + 1;
         Ok(Some(decoded))
     }
 
-    /// The error for what stands `at` bytes after the last transaction read.
-    pub(crate) fn damaged(&self, at: usize, problem: impl Into<String>) -> CaptureError {
-        CaptureError::Damaged {
+    /// Creates a corruption error for the data `at` bytes after the last transaction read.
+    pub(crate) fn corrupt(&self, at: usize, problem: impl Into<String>) -> CaptureError {
+        CaptureError::Corrupt {
             path: self.path.clone(),
             offset: self.position + at as u64,
             problem: problem.into(),
@@ -123,28 +123,31 @@ impl TxnLogReader {
 
     fn read_header(&mut self) -> Result<(), CaptureError> {
         let mut header = [0; 16];
-        // The server died before it had written as much: no transaction is in it.
+        // The server stopped before it finished the header, so the file contains no transactions.
         if self.fill(&mut header)? < header.len() {
             return Ok(());
         }
         if header[..4] != MAGIC {
-            return Err(self.damaged(
+            return Err(self.corrupt(
                 0,
-                "this is no ZooKeeper transaction log: it does not begin with ZKLG",
+                "not a ZooKeeper transaction log: the file does not start with ZKLG",
             ));
         }
         if header[4..8] != [0, 0, 0, 2] {
-            return Err(self.damaged(4, "this transaction log's format is unknown: only 2 is"));
+            return Err(self.corrupt(
+                4,
+                "unsupported transaction log format version; only version 2 is supported",
+            ));
         }
         self.position = 16;
         Ok(())
     }
 
-    /// Reads `length` bytes and the `B` after them; `false` if it is not there.
+    /// Reads `length` bytes and the `B` marker after them. Returns `false` if the marker is missing.
     fn read_entry(&mut self, length: u64) -> Result<bool, CaptureError> {
         self.entry.clear();
-        let left = self.file_length.saturating_sub(self.position).min(length);
-        self.entry.reserve_exact(usize::try_from(left).unwrap_or(0));
+        let remaining = self.file_length.saturating_sub(self.position).min(length);
+        self.entry.reserve_exact(usize::try_from(remaining).unwrap_or(0));
         let read = (&mut self.file)
             .take(length)
             .read_to_end(&mut self.entry)
@@ -153,8 +156,8 @@ impl TxnLogReader {
         Ok(read as u64 == length && self.fill(&mut end)? == 1 && end == *b"B")
     }
 
-    /// Whether anything but preallocated zeros follows.
-    fn goes_on(&mut self) -> Result<bool, CaptureError> {
+    /// Returns whether anything other than preallocated zeros follows.
+    fn has_trailing_data(&mut self) -> Result<bool, CaptureError> {
         let mut chunk = [0; 4096];
         loop {
             match self.fill(&mut chunk)? {

@@ -1,34 +1,35 @@
-//! A capture in a file: the same on every machine, complete or refused.
+//! The capture file format. It is portable, and an incomplete file is rejected.
 //!
 //! ```text
 //!  header, 49 bytes              all integers big-endian
 //!     0   8  "KBCAPTUR"
 //!     8   4  format version      1
-//!    12   1  secrets             0 included, 1 left out, 2 sealed
-//!    13  16  salt                of the passphrase's key; 0 unless sealed
-//!    29  16  key check           tells a wrong passphrase from damage; 0 unless sealed
+//!    12   1  secrets             0 included, 1 redacted, 2 encrypted
+//!    13  16  salt                for key derivation; 0 unless encrypted
+//!    29  16  key check           detects a wrong passphrase; 0 unless encrypted
 //!    45   4  CRC-32 of bytes 0 to 44
 //!  frames, the trailer last
 //!     0   1  kind                1 events, 2 events (zstd), 3 trailer
-//!     1   4  events' length      as bincode, before compression
-//!     5   4  body's length
+//!     1   4  events length       as bincode, before compression
+//!     5   4  body length
 //!     9   4  CRC-32 of kind, lengths and body
 //!    13   n  body
 //! ```
 //!
-//! Events that zstd would make smaller by more than 512 KiB stay uncompressed, so that no reader needs more memory
-//! than twice the file and a mebibyte. Events (znode, gone, unreadable) and the trailer are bincode 2's standard configuration (little-endian
-//! varints). The trailer holds the capture's summary and the SHA-256 of all bytes before it, so that a file
-//! that was cut off, or put together from two, is noticed.
+//! A frame that zstd would shrink by more than 512 KiB stays uncompressed, which bounds a reader's memory at
+//! twice the file size plus 1 MiB. Events (znode, deleted, unreadable) and the trailer use bincode 2's
+//! standard configuration (little-endian varints). The trailer contains the capture summary and the SHA-256
+//! of all preceding bytes, which detects truncated and spliced files.
 //!
-//! Sealed, every body is ChaCha20-Poly1305 under a key that Argon2id (19 MiB, 2 passes, 1 lane) makes of the
-//! passphrase and the salt; the nonce is the frame's number (12 bytes), and the frame's kind and events' length
-//! are authenticated with it. The key check is the tag of nothing under the nonce of all ones.
-//! Left out, [`crate::secrets::LEFT_OUT`] stands where a secret was.
+//! In an encrypted file, each body is encrypted with ChaCha20-Poly1305. The key is derived from the
+//! passphrase and the salt with Argon2id (19 MiB, 2 passes, 1 lane). The nonce is the frame number (12
+//! bytes), and the associated data is the frame's kind and events length. The key check is the tag of an
+//! empty message under the all-ones nonce. In a redacted file, [`crate::secrets::REDACTED_SECRET`] replaces
+//! each secret.
 
+mod cipher;
 mod frame;
 mod reader;
-mod seal;
 mod writer;
 
 #[cfg(test)]
@@ -38,36 +39,36 @@ use bincode::{BorrowDecode, Encode};
 pub use reader::CaptureFile;
 pub use writer::{CaptureFileError, CaptureFileWriter};
 
-use super::Summary;
+use super::CaptureSummary;
 use crate::znode::{Stat, Zxid};
 
-/// How a capture file begins.
+/// Magic bytes of a capture file.
 pub(crate) const MAGIC: [u8; 8] = *b"KBCAPTUR";
 const FORMAT_VERSION: u32 = 1;
 const HEADER_BYTES: usize = 49;
 
-/// What becomes of the secrets in a capture file.
+/// How secrets are stored in a capture file.
 #[derive(Clone, Copy)]
-pub enum Secrets<'a> {
-    /// They are in it, readable by everybody.
+pub enum SecretsMode<'a> {
+    /// Secrets are stored unencrypted.
     Included,
-    /// They are not in it; such a capture shows everything but can't be migrated with its users.
-    LeftOut,
+    /// Secrets are redacted. The capture can be inspected, but its users cannot be migrated.
+    Redacted,
     /// The whole capture is encrypted.
-    Sealed {
-        /// Opens it again.
+    Encrypted {
+        /// Passphrase from which the key is derived.
         passphrase: &'a str,
-        /// Random, and never used twice with one passphrase.
+        /// Random salt. Must never be reused with the same passphrase.
         salt: [u8; 16],
     },
 }
 
-impl std::fmt::Debug for Secrets<'_> {
+impl std::fmt::Debug for SecretsMode<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Secrets::Included => "Included",
-            Secrets::LeftOut => "LeftOut",
-            Secrets::Sealed { .. } => "Sealed",
+            SecretsMode::Included => "Included",
+            SecretsMode::Redacted => "LeftOut",
+            SecretsMode::Encrypted { .. } => "Sealed",
         })
     }
 }
@@ -75,11 +76,11 @@ impl std::fmt::Debug for Secrets<'_> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SecretsKind {
     Included = 0,
-    LeftOut = 1,
-    Sealed = 2,
+    Redacted = 1,
+    Encrypted = 2,
 }
 
-/// One call of a [`super::ZnodeSink`].
+/// One recorded [`super::ZnodeSink`] call.
 #[derive(Debug, Encode, BorrowDecode)]
 enum Event<'a> {
     Znode {
@@ -87,7 +88,7 @@ enum Event<'a> {
         data: &'a [u8],
         stat: StoredStat,
     },
-    Gone {
+    Deleted {
         path: &'a str,
     },
     Unreadable {
@@ -135,7 +136,7 @@ impl From<StoredStat> for Stat {
     }
 }
 
-/// Lengths beyond what a frame can hold are refused before anything else looks at them.
+/// Returns the bincode configuration, which rejects lengths that cannot fit in a frame.
 fn bincode_config() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<{ frame::EVENTS_BYTES_MAX }>()
 }
@@ -154,7 +155,7 @@ struct Trailer<'a> {
 }
 
 impl<'a> Trailer<'a> {
-    fn new(summary: &'a Summary, sha256: [u8; 32]) -> Trailer<'a> {
+    fn new(summary: &'a CaptureSummary, sha256: [u8; 32]) -> Trailer<'a> {
         Trailer {
             source: &summary.source,
             chroot: &summary.chroot,
@@ -168,8 +169,8 @@ impl<'a> Trailer<'a> {
         }
     }
 
-    fn summary(&self) -> Summary {
-        Summary {
+    fn summary(&self) -> CaptureSummary {
+        CaptureSummary {
             source: self.source.to_owned(),
             chroot: self.chroot.to_owned(),
             first_zxid: Zxid(self.first_zxid),

@@ -1,4 +1,4 @@
-//! Reads a capture file back, from front to end.
+//! Sequential reader for capture files.
 
 use std::fs::File;
 use std::io::{BufReader, Read};
@@ -6,17 +6,17 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 
-use super::frame::{HEAD_BYTES, Head, Kind};
-use super::seal::Seal;
+use super::cipher::CaptureCipher;
+use super::frame::{FRAME_HEADER_BYTES, FrameHeader, FrameKind};
 use super::{Event, FORMAT_VERSION, HEADER_BYTES, MAGIC, SecretsKind, Trailer, bincode_config};
-use crate::capture::{Capture, CaptureError, Summary};
+use crate::capture::{Capture, CaptureError, CaptureSummary};
 use crate::znode::{SinkError, Znode, ZnodeSink};
 
 /// A capture file as a source.
 pub struct CaptureFile {
     path: PathBuf,
     secrets: SecretsKind,
-    seal: Option<Seal>,
+    cipher: Option<CaptureCipher>,
 }
 
 impl std::fmt::Debug for CaptureFile {
@@ -29,44 +29,44 @@ impl std::fmt::Debug for CaptureFile {
 }
 
 impl CaptureFile {
-    /// Opens a capture; `passphrase` only matters if it is sealed.
+    /// Opens a capture file. `passphrase` is used only if the file is encrypted.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Io`], [`CaptureError::Damaged`], and [`CaptureError::Secrets`] if the capture is sealed
+    /// [`CaptureError::Io`], [`CaptureError::Corrupt`], or [`CaptureError::Secrets`] if the file is encrypted
     /// and the passphrase is missing or wrong.
     pub fn open(path: &Path, passphrase: Option<&str>) -> Result<CaptureFile, CaptureError> {
         let mut input = Input::open(path)?;
         let header = input.header()?;
         let secrets = match header[12] {
             0 => SecretsKind::Included,
-            1 => SecretsKind::LeftOut,
-            2 => SecretsKind::Sealed,
-            other => return Err(input.damaged(12, format!("{other} is no way to treat secrets"))),
+            1 => SecretsKind::Redacted,
+            2 => SecretsKind::Encrypted,
+            other => return Err(input.corrupt(12, format!("unknown secrets mode {other}"))),
         };
-        let seal = match (secrets, passphrase) {
-            (SecretsKind::Included | SecretsKind::LeftOut, _) => None,
-            (SecretsKind::Sealed, None) => {
+        let cipher = match (secrets, passphrase) {
+            (SecretsKind::Included | SecretsKind::Redacted, _) => None,
+            (SecretsKind::Encrypted, None) => {
                 return Err(CaptureError::Secrets(format!(
-                    "{}: this capture is sealed: give its passphrase",
+                    "{}: the capture is encrypted; a passphrase is required",
                     path.display()
                 )));
             }
-            (SecretsKind::Sealed, Some(passphrase)) => Some(open_seal(path, &header, passphrase)?),
+            (SecretsKind::Encrypted, Some(passphrase)) => Some(derive_cipher(path, &header, passphrase)?),
         };
         Ok(CaptureFile {
             path: path.to_owned(),
             secrets,
-            seal,
+            cipher,
         })
     }
 
-    /// Whether the file at `path` begins as a capture does.
+    /// Returns whether the file at `path` starts with the capture magic bytes.
     ///
     /// # Errors
     ///
-    /// [`CaptureError::Io`] if there is such a file, but it cannot be read.
-    pub fn is_one(path: &Path) -> Result<bool, CaptureError> {
+    /// [`CaptureError::Io`] if the file exists but cannot be read.
+    pub fn is_capture(path: &Path) -> Result<bool, CaptureError> {
         let io = |source| CaptureError::Io {
             path: path.to_owned(),
             source,
@@ -82,62 +82,63 @@ impl CaptureFile {
         Ok(start == MAGIC)
     }
 
-    /// Whether the secrets were left out when it was made.
-    pub fn lacks_secrets(&self) -> bool {
-        self.secrets == SecretsKind::LeftOut
+    /// Returns whether the capture's secrets were redacted.
+    pub fn is_redacted(&self) -> bool {
+        self.secrets == SecretsKind::Redacted
     }
 }
 
 impl Capture for CaptureFile {
-    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
+    fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
         let mut input = Input::open(&self.path)?;
         input.header()?;
         for frame in 0.. {
             let start = input.position;
-            let before: [u8; 32] = input.sha256.clone().finalize().into();
-            let (head, events) = input.frame(frame, self.seal.as_ref())?;
-            if head.kind != Kind::Trailer {
-                deliver(&events, sink, |problem| input.damaged(start, problem))?;
+            let digest: [u8; 32] = input.sha256.clone().finalize().into();
+            let (head, events) = input.frame(frame, self.cipher.as_ref())?;
+            if head.kind != FrameKind::Trailer {
+                deliver(&events, sink, |problem| input.corrupt(start, problem))?;
                 continue;
             }
             let (trailer, length): (Trailer<'_>, usize) =
                 bincode::borrow_decode_from_slice(&events, bincode_config())
-                    .map_err(|_| input.damaged(start, "the trailer can't be decoded"))?;
-            if trailer.sha256 != before || length != events.len() {
-                return Err(input.damaged(
-                    start,
-                    "the digest of the whole file is wrong: frames were changed",
-                ));
+                    .map_err(|_| input.corrupt(start, "cannot decode the trailer"))?;
+            if trailer.sha256 != digest || length != events.len() {
+                return Err(input.corrupt(start, "file digest mismatch; frames were modified or removed"));
             }
             if !input.is_at_end()? {
-                return Err(input.damaged(input.position, "bytes after the trailer"));
+                return Err(input.corrupt(input.position, "unexpected data after the trailer"));
             }
             return Ok(trailer.summary());
         }
-        Err(input.damaged(input.position, "more frames than a file can hold"))
+        Err(input.corrupt(input.position, "too many frames"))
     }
 }
 
-fn open_seal(path: &Path, header: &[u8; HEADER_BYTES], passphrase: &str) -> Result<Seal, CaptureError> {
+fn derive_cipher(
+    path: &Path,
+    header: &[u8; HEADER_BYTES],
+    passphrase: &str,
+) -> Result<CaptureCipher, CaptureError> {
     let mut salt = [0; 16];
     salt.copy_from_slice(&header[13..29]);
-    let seal = Seal::new(passphrase, &salt);
-    if seal.key_check() != header[29..45] {
-        let problem = format!("{}: the passphrase is wrong", path.display());
+    let cipher = CaptureCipher::new(passphrase, &salt);
+    if cipher.key_check() != header[29..45] {
+        let problem = format!("{}: wrong passphrase", path.display());
         return Err(CaptureError::Secrets(problem));
     }
-    Ok(seal)
+    Ok(cipher)
 }
 
-/// Hands the events to `sink`. They borrow from the frame: no length makes us allocate.
+/// Delivers the events to `sink`. They borrow from the frame, so untrusted lengths cause no allocation.
 fn deliver(
     mut events: &[u8],
     sink: &mut dyn ZnodeSink,
-    damaged: impl Fn(String) -> CaptureError,
+    corrupt: impl Fn(String) -> CaptureError,
 ) -> Result<(), CaptureError> {
     while !events.is_empty() {
         let (event, length): (Event<'_>, usize) = bincode::borrow_decode_from_slice(events, bincode_config())
-            .map_err(|error| damaged(format!("an event of this frame can't be decoded: {error}")))?;
+            .map_err(|error| corrupt(format!("cannot decode an event in this frame: {error}")))?;
         deliver_one(event, sink)?;
         events = &events[length..];
     }
@@ -151,16 +152,16 @@ fn deliver_one(event: Event<'_>, sink: &mut dyn ZnodeSink) -> Result<(), SinkErr
             data,
             stat: stat.into(),
         }),
-        Event::Gone { path } => sink.gone(path),
+        Event::Deleted { path } => sink.deleted(path),
         Event::Unreadable { path, reason } => sink.unreadable(path, reason),
     }
 }
 
-/// The file, read forward.
+/// A sequential reader that tracks its position and the SHA-256 of the bytes read.
 struct Input {
     path: PathBuf,
     file: BufReader<File>,
-    /// As it was opened: no length in it can be right beyond that.
+    /// File length when opened. Bounds allocations for untrusted lengths.
     file_length: u64,
     position: u64,
     sha256: Sha256,
@@ -186,43 +187,49 @@ impl Input {
     fn header(&mut self) -> Result<[u8; HEADER_BYTES], CaptureError> {
         let bytes = self.read(HEADER_BYTES)?;
         if !bytes.starts_with(&MAGIC) {
-            return Err(self.damaged(0, "this is no capture: it does not begin with KBCAPTUR"));
+            return Err(self.corrupt(0, "not a capture file: it does not start with KBCAPTUR"));
         }
         let Ok(header) = <[u8; HEADER_BYTES]>::try_from(bytes) else {
-            return Err(self.cut_off());
+            return Err(self.truncated_error());
         };
         let version = u32::from_be_bytes([header[8], header[9], header[10], header[11]]);
         if version != FORMAT_VERSION {
-            let problem =
-                format!("capture format {version} is unknown (1 is known): a newer kraft-bridge made it");
-            return Err(self.damaged(8, problem));
+            let problem = format!(
+                "unsupported capture format version {version} (supported: 1); it was written by a newer \
+                 kraft-bridge"
+            );
+            return Err(self.corrupt(8, problem));
         }
         if crc32fast::hash(&header[..45]).to_be_bytes() != header[45..] {
-            return Err(self.damaged(45, "the checksum of the header is wrong: the file is damaged"));
+            return Err(self.corrupt(45, "header checksum mismatch; the file is corrupt"));
         }
         Ok(header)
     }
 
-    fn frame(&mut self, frame: u64, seal: Option<&Seal>) -> Result<(Head, Vec<u8>), CaptureError> {
+    fn frame(
+        &mut self,
+        frame: u64,
+        cipher: Option<&CaptureCipher>,
+    ) -> Result<(FrameHeader, Vec<u8>), CaptureError> {
         let start = self.position;
-        let Ok(head) = <[u8; HEAD_BYTES]>::try_from(self.read(HEAD_BYTES)?) else {
-            return Err(self.cut_off());
+        let Ok(head) = <[u8; FRAME_HEADER_BYTES]>::try_from(self.read(FRAME_HEADER_BYTES)?) else {
+            return Err(self.truncated_error());
         };
-        let head = Head::decode(head).map_err(|problem| self.damaged(start, problem))?;
+        let head = FrameHeader::decode(head).map_err(|problem| self.corrupt(start, problem))?;
         let body = self.read(head.body_length)?;
         if body.len() < head.body_length {
-            return Err(self.cut_off());
+            return Err(self.truncated_error());
         }
         let events = head
-            .open(frame, body, seal)
-            .map_err(|problem| self.damaged(start, problem))?;
+            .decode_body(frame, body, cipher)
+            .map_err(|problem| self.corrupt(start, problem))?;
         Ok((head, events))
     }
 
-    /// Reads `length` bytes, or what is left.
+    /// Reads up to `length` bytes, fewer at the end of the file.
     fn read(&mut self, length: usize) -> Result<Vec<u8>, CaptureError> {
-        let left = self.file_length.saturating_sub(self.position);
-        let reserved = usize::try_from(left).unwrap_or(usize::MAX).min(length);
+        let remaining = self.file_length.saturating_sub(self.position);
+        let reserved = usize::try_from(remaining).unwrap_or(usize::MAX).min(length);
         let mut bytes = Vec::with_capacity(reserved);
         let read = (&mut self.file).take(length as u64).read_to_end(&mut bytes);
         read.map_err(|source| CaptureError::Io {
@@ -238,15 +245,15 @@ impl Input {
         Ok(self.read(1)?.is_empty())
     }
 
-    fn cut_off(&self) -> CaptureError {
-        self.damaged(
+    fn truncated_error(&self) -> CaptureError {
+        self.corrupt(
             self.position,
-            "the file is cut off here: the capture was not completed, or not copied whole",
+            "the file is truncated; the capture or a copy of it did not complete",
         )
     }
 
-    fn damaged(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
-        CaptureError::Damaged {
+    fn corrupt(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
+        CaptureError::Corrupt {
             path: self.path.clone(),
             offset,
             problem: problem.into(),

@@ -6,16 +6,16 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::capture::{Capture, CaptureError};
-use crate::znode::redacted::LEFT_OUT;
+use crate::znode::redacted::REDACTED_SECRET;
 use crate::znode::{SinkError, Znode, ZnodeSink};
 
 const SALT: [u8; 16] = [7; 16];
 
-/// A sink's calls, as values.
+/// A recorded sink call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Call {
     Znode(String, Vec<u8>, Stat),
-    Gone(String),
+    Deleted(String),
     Unreadable(String, String),
 }
 
@@ -32,8 +32,8 @@ impl ZnodeSink for Calls {
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.0.push(Call::Gone(path.to_owned()));
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.0.push(Call::Deleted(path.to_owned()));
         Ok(())
     }
 
@@ -43,8 +43,8 @@ impl ZnodeSink for Calls {
     }
 }
 
-fn summary(calls: &[Call]) -> Summary {
-    Summary {
+fn summary(calls: &[Call]) -> CaptureSummary {
+    CaptureSummary {
         source: "zk1:2181".to_owned(),
         chroot: "/kafka".to_owned(),
         first_zxid: Zxid(5),
@@ -56,7 +56,7 @@ fn summary(calls: &[Call]) -> Summary {
     }
 }
 
-fn write(path: &Path, secrets: Secrets<'_>, calls: &[Call]) {
+fn write(path: &Path, secrets: SecretsMode<'_>, calls: &[Call]) {
     let mut writer = CaptureFileWriter::create(path, secrets).unwrap();
     for call in calls {
         match call {
@@ -65,7 +65,7 @@ fn write(path: &Path, secrets: Secrets<'_>, calls: &[Call]) {
                 data,
                 stat: *stat,
             }),
-            Call::Gone(path) => writer.gone(path),
+            Call::Deleted(path) => writer.deleted(path),
             Call::Unreadable(path, reason) => writer.unreadable(path, reason),
         }
         .unwrap();
@@ -73,13 +73,13 @@ fn write(path: &Path, secrets: Secrets<'_>, calls: &[Call]) {
     writer.finish(&summary(calls)).unwrap();
 }
 
-fn read(path: &Path, passphrase: Option<&str>) -> Result<(Vec<Call>, Summary), CaptureError> {
+fn read(path: &Path, passphrase: Option<&str>) -> Result<(Vec<Call>, CaptureSummary), CaptureError> {
     let mut calls = Calls::default();
     let summary = CaptureFile::open(path, passphrase)?.read(&mut calls)?;
     Ok((calls.0, summary))
 }
 
-fn problem(path: &Path, passphrase: Option<&str>) -> String {
+fn read_error(path: &Path, passphrase: Option<&str>) -> String {
     read(path, passphrase).unwrap_err().to_string()
 }
 
@@ -93,101 +93,101 @@ fn znode(path: &str, data: &[u8]) -> Call {
     Call::Znode(path.to_owned(), data.to_vec(), stat)
 }
 
-fn some_calls() -> Vec<Call> {
+fn sample_calls() -> Vec<Call> {
     let mut calls: Vec<Call> = (0..9000)
         .map(|i| znode(&format!("/topics/{i}"), &[b'x'; 80]))
         .collect();
-    calls.push(Call::Gone("/topics/5".to_owned()));
+    calls.push(Call::Deleted("/topics/5".to_owned()));
     calls.push(Call::Unreadable("/a".to_owned(), "no permission".to_owned()));
     calls
 }
 
-fn sealed<'a>() -> Secrets<'a> {
-    Secrets::Sealed {
+fn encrypted<'a>() -> SecretsMode<'a> {
+    SecretsMode::Encrypted {
         passphrase: "open sesame",
         salt: SALT,
     }
 }
 
 #[test]
-fn a_file_with_secrets_is_for_its_owner_alone() {
+fn file_with_secrets_is_readable_only_by_owner() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
-    // Of a killed attempt.
+    // Left behind by a killed capture.
     fs::write(dir.path().join("capture.partial"), "half").unwrap();
-    write(&path, Secrets::Included, &[]);
+    write(&path, SecretsMode::Included, &[]);
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
 }
 
 #[test]
-fn a_capture_reads_back_as_it_was_written() {
+fn capture_round_trips() {
     let dir = tempfile::tempdir().unwrap();
-    for (name, secrets) in [("plain", Secrets::Included), ("sealed", sealed())] {
+    for (name, secrets) in [("plain", SecretsMode::Included), ("sealed", encrypted())] {
         let path = dir.path().join(name);
-        write(&path, secrets, &some_calls());
+        write(&path, secrets, &sample_calls());
         let (calls, read_summary) = read(&path, Some("open sesame")).unwrap();
-        assert_eq!((calls, read_summary), (some_calls(), summary(&some_calls())));
+        assert_eq!((calls, read_summary), (sample_calls(), summary(&sample_calls())));
     }
 }
 
 #[test]
-fn the_same_capture_gives_the_same_bytes() {
+fn output_is_deterministic() {
     let dir = tempfile::tempdir().unwrap();
-    for (name, secrets) in [("plain", Secrets::Included), ("sealed", sealed())] {
+    for (name, secrets) in [("plain", SecretsMode::Included), ("sealed", encrypted())] {
         let (one, two) = (dir.path().join(name), dir.path().join(format!("{name}-again")));
-        write(&one, secrets, &some_calls());
-        write(&two, secrets, &some_calls());
+        write(&one, secrets, &sample_calls());
+        write(&two, secrets, &sample_calls());
         assert_eq!(fs::read(one).unwrap(), fs::read(two).unwrap());
     }
 }
 
 #[test]
-fn a_large_payload_of_zeros_is_stored_so_that_reading_it_allocates_no_more_than_the_file_has() {
+fn highly_compressible_payload_is_stored_uncompressed() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
     let calls = [znode("/zeros", &[0; 3 * 1024 * 1024])];
-    write(&path, Secrets::Included, &calls);
+    write(&path, SecretsMode::Included, &calls);
     assert!(fs::metadata(&path).unwrap().len() > 3 * 1024 * 1024);
     assert_eq!(read(&path, None).unwrap().0, calls);
 }
 
 #[test]
-fn secrets_that_are_left_out_are_nowhere_in_the_file() {
+fn redacted_file_contains_no_secrets() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
     let credential = br#"{"version":1,"config":{"SCRAM-SHA-256":"salt=c2VjcmV0"}}"#;
     write(
         &path,
-        Secrets::LeftOut,
+        SecretsMode::Redacted,
         &[znode("/config/users/alice", credential)],
     );
     let file = CaptureFile::open(&path, None).unwrap();
-    assert!(file.lacks_secrets());
+    assert!(file.is_redacted());
     let (calls, _) = read(&path, None).unwrap();
-    let expected = format!(r#"{{"config":{{"SCRAM-SHA-256":"{LEFT_OUT}"}},"version":1}}"#);
+    let expected = format!(r#"{{"config":{{"SCRAM-SHA-256":"{REDACTED_SECRET}"}},"version":1}}"#);
     assert_eq!(calls, [znode("/config/users/alice", expected.as_bytes())]);
 }
 
 #[test]
-fn a_sealed_capture_opens_with_its_passphrase_alone() {
+fn encrypted_capture_requires_correct_passphrase() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
-    write(&path, sealed(), &some_calls());
-    assert!(problem(&path, None).contains("is sealed: give its passphrase"));
-    assert!(problem(&path, Some("open")).contains("the passphrase is wrong"));
+    write(&path, encrypted(), &sample_calls());
+    assert!(read_error(&path, None).contains("is encrypted; a passphrase is required"));
+    assert!(read_error(&path, Some("open")).contains("wrong passphrase"));
 }
 
 #[test]
-fn nothing_is_overwritten_and_nothing_unfinished_stays() {
+fn writer_never_overwrites_and_removes_partial_file() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
     fs::write(&path, "precious").unwrap();
-    let error = CaptureFileWriter::create(&path, Secrets::Included).unwrap_err();
+    let error = CaptureFileWriter::create(&path, SecretsMode::Included).unwrap_err();
     assert!(matches!(error, CaptureFileError::Exists { .. }));
 
     let other = dir.path().join("other");
-    let writer = CaptureFileWriter::create(&other, Secrets::Included).unwrap();
-    let second = CaptureFileWriter::create(&other, Secrets::Included).unwrap_err();
+    let writer = CaptureFileWriter::create(&other, SecretsMode::Included).unwrap();
+    let second = CaptureFileWriter::create(&other, SecretsMode::Included).unwrap_err();
     assert!(matches!(second, CaptureFileError::Busy { .. }));
     drop(writer);
     let left: Vec<_> = fs::read_dir(dir.path())
@@ -198,46 +198,46 @@ fn nothing_is_overwritten_and_nothing_unfinished_stays() {
 }
 
 #[test]
-fn what_a_killed_capture_left_is_replaced() {
+fn stale_partial_file_is_replaced() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
     fs::write(dir.path().join("capture.partial"), vec![1; 100_000]).unwrap();
-    write(&path, Secrets::Included, &[]);
+    write(&path, SecretsMode::Included, &[]);
     assert_eq!(read(&path, None).unwrap().0, []);
 }
 
 #[test]
-fn a_file_that_was_cut_off_anywhere_is_refused() {
+fn truncated_file_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let (path, cut) = (dir.path().join("capture"), dir.path().join("cut"));
-    write(&path, Secrets::Included, &some_calls());
+    write(&path, SecretsMode::Included, &sample_calls());
     let bytes = fs::read(&path).unwrap();
     for length in (0..bytes.len()).step_by(97) {
         fs::write(&cut, &bytes[..length]).unwrap();
         assert!(
-            matches!(read(&cut, None), Err(CaptureError::Damaged { .. })),
+            matches!(read(&cut, None), Err(CaptureError::Corrupt { .. })),
             "{length}"
         );
     }
 }
 
 #[test]
-fn a_frame_that_is_missing_is_noticed() {
+fn missing_frame_is_detected() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
-    write(&path, Secrets::Included, &some_calls());
+    write(&path, SecretsMode::Included, &sample_calls());
     let mut bytes = fs::read(&path).unwrap();
     let body = u32::from_be_bytes(bytes[54..58].try_into().unwrap()) as usize;
     bytes.drain(49..49 + 13 + body);
     fs::write(&path, bytes).unwrap();
-    assert!(problem(&path, None).contains("digest"));
+    assert!(read_error(&path, None).contains("digest"));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn decoding_undoes_encoding(
+    fn arbitrary_znodes_round_trip(
         znodes in proptest::collection::vec((".*", any::<Vec<u8>>(), any::<[i64; 6]>(), any::<[i32; 3]>()), 0..20),
     ) {
         let calls: Vec<Call> = znodes.into_iter().map(|(path, data, longs, versions)| {
@@ -247,15 +247,15 @@ proptest! {
         }).collect();
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("capture");
-        write(&path, Secrets::Included, &calls);
+        write(&path, SecretsMode::Included, &calls);
         prop_assert_eq!(read(&path, None).unwrap().0, calls);
     }
 
     #[test]
-    fn any_changed_byte_is_noticed(at: usize, change in 1..=255u8) {
+    fn any_changed_byte_is_detected(at: usize, change in 1..=255u8) {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("capture");
-        write(&path, Secrets::Included, &some_calls()[8990..]);
+        write(&path, SecretsMode::Included, &sample_calls()[8990..]);
         let mut bytes = fs::read(&path).unwrap();
         let at = at % bytes.len();
         bytes[at] ^= change;
@@ -264,10 +264,10 @@ proptest! {
     }
 
     #[test]
-    fn any_frames_are_an_error_and_never_a_panic(kind in 0..5u8, events: u32, body: Vec<u8>) {
+    fn arbitrary_frame_fails_without_panic(kind in 0..5u8, events: u32, body: Vec<u8>) {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("capture");
-        write(&path, Secrets::Included, &[]);
+        write(&path, SecretsMode::Included, &[]);
         let mut bytes = fs::read(&path).unwrap()[..49].to_vec();
         let mut frame = vec![kind];
         frame.extend(events.to_be_bytes());

@@ -1,4 +1,4 @@
-//! Writes a capture file: beside its place, and put there when it is complete.
+//! Writes a capture to a temporary file and renames it into place when it is complete.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
@@ -7,54 +7,55 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 
-use super::frame::{self, EVENTS_BYTES_MAX, EVENTS_BYTES_TARGET, Kind};
-use super::seal::Seal;
-use super::{Event, FORMAT_VERSION, MAGIC, Secrets, SecretsKind, Trailer, bincode_config};
-use crate::capture::Summary;
+use super::cipher::CaptureCipher;
+use super::frame::{self, EVENTS_BYTES_MAX, EVENTS_BYTES_TARGET, FrameKind};
+use super::{Event, FORMAT_VERSION, MAGIC, SecretsKind, SecretsMode, Trailer, bincode_config};
+use crate::capture::CaptureSummary;
 use crate::capture::redact::redact;
 use crate::znode::{SinkError, Znode, ZnodeSink};
 
-/// Permissions of a file with secrets, which only who may read all of the ensemble sees there.
-const OWNER_ALONE: u32 = 0o600;
-/// As the system has it for others.
-const EVERYBODY: u32 = 0o666;
+/// Mode of a file with secrets, which in ZooKeeper only privileged clients can read.
+const PRIVATE_MODE: u32 = 0o600;
+/// Mode of a redacted file, subject to the umask.
+const DEFAULT_MODE: u32 = 0o666;
 
-/// Why a capture file was not written.
+/// Error while writing a capture file.
 #[derive(Debug, thiserror::Error)]
 pub enum CaptureFileError {
-    /// Nothing is ever overwritten.
-    #[error("{path} exists: name a file that does not")]
+    /// The output file exists. It is never overwritten.
+    #[error("{path} already exists; choose another file name")]
     Exists {
-        /// The file.
+        /// The output file.
         path: PathBuf,
     },
     /// The temporary file is locked.
-    #[error("{path} is being written by another capture: wait for it, or name another file")]
+    #[error("{path} is being written by another capture; wait for it to finish or choose another file name")]
     Busy {
         /// The temporary file.
         path: PathBuf,
     },
-    /// The system refused.
+    /// A file system operation failed.
     #[error("{path}: {source}")]
     Io {
-        /// The file, temporary or final.
+        /// The temporary or the output file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// A znode is larger than ZooKeeper can serve.
-    #[error("{path}: {length} bytes are more than a znode can hold")]
+    #[error("{path}: payload of {length} bytes exceeds the maximum znode size")]
     TooLarge {
-        /// The znode.
+        /// Path of the znode.
         path: String,
-        /// Its payload's length.
+        /// Payload length, in bytes.
         length: usize,
     },
 }
 
-/// Receives a capture and writes it to a file.
+/// A sink that writes a capture file.
 ///
-/// Until [`CaptureFileWriter::finish`] the file does not exist; one that is dropped leaves nothing.
+/// The file appears only after [`CaptureFileWriter::finish`]. Dropping the writer earlier removes the partial
+/// file.
 pub struct CaptureFileWriter {
     path: PathBuf,
     temporary: PathBuf,
@@ -62,8 +63,8 @@ pub struct CaptureFileWriter {
     sha256: Sha256,
     events: Vec<u8>,
     frames: u64,
-    leaves_out: bool,
-    seal: Option<Seal>,
+    redacts: bool,
+    cipher: Option<CaptureCipher>,
     finished: bool,
 }
 
@@ -77,26 +78,28 @@ impl std::fmt::Debug for CaptureFileWriter {
 }
 
 impl CaptureFileWriter {
-    /// Starts a capture that will stand at `path`.
+    /// Starts writing a capture file at `path`.
     ///
     /// # Errors
     ///
-    /// [`CaptureFileError::Exists`], [`CaptureFileError::Busy`], [`CaptureFileError::Io`].
-    pub fn create(path: &Path, secrets: Secrets<'_>) -> Result<CaptureFileWriter, CaptureFileError> {
-        refuse_existing(path)?;
+    /// [`CaptureFileError::Exists`], [`CaptureFileError::Busy`] or [`CaptureFileError::Io`].
+    pub fn create(path: &Path, secrets: SecretsMode<'_>) -> Result<CaptureFileWriter, CaptureFileError> {
+        ensure_absent(path)?;
         let mut name = path.file_name().unwrap_or_default().to_owned();
         name.push(".partial");
         let temporary = path.with_file_name(name);
         let mode = match secrets {
-            Secrets::Included | Secrets::Sealed { .. } => OWNER_ALONE,
-            Secrets::LeftOut => EVERYBODY,
+            SecretsMode::Included | SecretsMode::Encrypted { .. } => PRIVATE_MODE,
+            SecretsMode::Redacted => DEFAULT_MODE,
         };
-        let file = begin(&temporary, mode)?;
-        let seal = match secrets {
-            Secrets::Sealed { passphrase, salt } => Some((Seal::new(passphrase, &salt), salt)),
-            Secrets::Included | Secrets::LeftOut => None,
+        let file = create_temporary(&temporary, mode)?;
+        let cipher = match secrets {
+            SecretsMode::Encrypted { passphrase, salt } => {
+                Some((CaptureCipher::new(passphrase, &salt), salt))
+            }
+            SecretsMode::Included | SecretsMode::Redacted => None,
         };
-        let header = header(secrets, seal.as_ref());
+        let header = header(secrets, cipher.as_ref());
         let mut writer = CaptureFileWriter {
             path: path.to_owned(),
             temporary,
@@ -104,31 +107,37 @@ impl CaptureFileWriter {
             sha256: Sha256::new(),
             events: Vec::new(),
             frames: 0,
-            leaves_out: matches!(secrets, Secrets::LeftOut),
-            seal: seal.map(|(seal, _)| seal),
+            redacts: matches!(secrets, SecretsMode::Redacted),
+            cipher: cipher.map(|(cipher, _)| cipher),
             finished: false,
         };
         writer.write(&header)?;
         Ok(writer)
     }
 
-    /// Completes the file and puts it in its place.
+    /// Writes the trailer, syncs the file and renames it into place.
     ///
     /// # Errors
     ///
-    /// [`CaptureFileError::Io`], and [`CaptureFileError::Exists`] if somebody else put a file there meanwhile.
-    pub fn finish(mut self, summary: &Summary) -> Result<(), CaptureFileError> {
+    /// [`CaptureFileError::Io`], or [`CaptureFileError::Exists`] if another process created the file in the
+    /// meantime.
+    pub fn finish(mut self, summary: &CaptureSummary) -> Result<(), CaptureFileError> {
         self.write_frame()?;
         let trailer = Trailer::new(summary, self.sha256.clone().finalize().into());
         encode_into(&trailer, &mut self.events);
-        let bytes = frame::encode(Kind::Trailer, self.frames, &self.events, self.seal.as_ref())
-            .map_err(|source| self.io(source))?;
+        let bytes = frame::encode(
+            FrameKind::Trailer,
+            self.frames,
+            &self.events,
+            self.cipher.as_ref(),
+        )
+        .map_err(|source| self.io(source))?;
         self.write(&bytes)?;
         self.file
             .flush()
             .and_then(|()| self.file.get_ref().sync_all())
             .map_err(|source| self.io(source))?;
-        refuse_existing(&self.path)?;
+        ensure_absent(&self.path)?;
         fs::rename(&self.temporary, &self.path).map_err(|source| self.io(source))?;
         self.finished = true;
         sync_parent(&self.path).map_err(|source| self.io(source))
@@ -146,7 +155,7 @@ impl CaptureFileWriter {
         if self.events.is_empty() {
             return Ok(());
         }
-        let bytes = frame::encode(Kind::Events, self.frames, &self.events, self.seal.as_ref())
+        let bytes = frame::encode(FrameKind::Events, self.frames, &self.events, self.cipher.as_ref())
             .map_err(|source| self.io(source))?;
         self.write(&bytes)?;
         self.frames += 1;
@@ -170,59 +179,59 @@ impl CaptureFileWriter {
 impl ZnodeSink for CaptureFileWriter {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
         let Znode { path, data, stat } = *znode;
-        // Room for the path, the stat and lengths in the same frame.
+        // Leave room in the frame for the path, the stat and the length prefixes.
         if data.len() > EVENTS_BYTES_MAX - 1024 * 1024 {
-            return Err(sink(CaptureFileError::TooLarge {
+            return Err(sink_error(CaptureFileError::TooLarge {
                 path: path.to_owned(),
                 length: data.len(),
             }));
         }
-        let kept = if self.leaves_out {
+        let payload = if self.redacts {
             redact(path, data)
         } else {
             data.into()
         };
         self.push(&Event::Znode {
             path,
-            data: &kept,
+            data: &payload,
             stat: (&stat).into(),
         })
-        .map_err(sink)
+        .map_err(sink_error)
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.push(&Event::Gone { path }).map_err(sink)
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.push(&Event::Deleted { path }).map_err(sink_error)
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        self.push(&Event::Unreadable { path, reason }).map_err(sink)
+        self.push(&Event::Unreadable { path, reason }).map_err(sink_error)
     }
 }
 
 impl Drop for CaptureFileWriter {
     fn drop(&mut self) {
         if !self.finished {
-            // Whatever is left then is replaced by the next capture to this place.
+            // If this fails, the next capture to the same path replaces the file.
             let _ = fs::remove_file(&self.temporary);
         }
     }
 }
 
-fn sink(error: CaptureFileError) -> SinkError {
+fn sink_error(error: CaptureFileError) -> SinkError {
     SinkError(Box::new(error))
 }
 
 fn encode_into(value: &impl bincode::Encode, into: &mut Vec<u8>) {
-    bincode::encode_into_std_write(value, into, bincode_config()).expect("encoding to memory does not fail");
+    bincode::encode_into_std_write(value, into, bincode_config()).expect("encoding to a Vec cannot fail");
 }
 
-fn header(secrets: Secrets<'_>, seal: Option<&(Seal, [u8; 16])>) -> Vec<u8> {
+fn header(secrets: SecretsMode<'_>, cipher: Option<&(CaptureCipher, [u8; 16])>) -> Vec<u8> {
     let kind = match secrets {
-        Secrets::Included => SecretsKind::Included,
-        Secrets::LeftOut => SecretsKind::LeftOut,
-        Secrets::Sealed { .. } => SecretsKind::Sealed,
+        SecretsMode::Included => SecretsKind::Included,
+        SecretsMode::Redacted => SecretsKind::Redacted,
+        SecretsMode::Encrypted { .. } => SecretsKind::Encrypted,
     };
-    let (salt, key_check) = seal.map_or(([0; 16], [0; 16]), |(seal, salt)| (*salt, seal.key_check()));
+    let (salt, key_check) = cipher.map_or(([0; 16], [0; 16]), |(cipher, salt)| (*salt, cipher.key_check()));
     let mut header = MAGIC.to_vec();
     header.extend(FORMAT_VERSION.to_be_bytes());
     header.push(kind as u8);
@@ -232,7 +241,7 @@ fn header(secrets: Secrets<'_>, seal: Option<&(Seal, [u8; 16])>) -> Vec<u8> {
     header
 }
 
-fn refuse_existing(path: &Path) -> Result<(), CaptureFileError> {
+fn ensure_absent(path: &Path) -> Result<(), CaptureFileError> {
     if path.symlink_metadata().is_ok() {
         return Err(CaptureFileError::Exists {
             path: path.to_owned(),
@@ -241,16 +250,16 @@ fn refuse_existing(path: &Path) -> Result<(), CaptureFileError> {
     Ok(())
 }
 
-/// Makes the temporary file, for this writer alone. What a killed capture has left goes before, and what anybody else has put there:
-/// whoever owns the file could read it.
-fn begin(path: &Path, mode: u32) -> Result<File, CaptureFileError> {
+/// Creates and locks the temporary file. An existing file, such as one left by a killed capture, is removed
+/// first, because its owner could read it.
+fn create_temporary(path: &Path, mode: u32) -> Result<File, CaptureFileError> {
     let io = |source| CaptureFileError::Io {
         path: path.to_owned(),
         source,
     };
     match OpenOptions::new().write(true).open(path) {
-        Ok(left) => {
-            lock(&left, path)?;
+        Ok(stale) => {
+            lock(&stale, path)?;
             fs::remove_file(path).map_err(io)?;
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -263,9 +272,9 @@ fn begin(path: &Path, mode: u32) -> Result<File, CaptureFileError> {
         .open(path)
         .map_err(io)?;
     lock(&file, path)?;
-    // Another writer may have taken it for one that was left, before it was locked.
-    let is_there = fs::symlink_metadata(path).map(|there| there.ino());
-    match is_there.ok() == file.metadata().ok().map(|own| own.ino()) {
+    // Another writer may have removed the file as stale before it was locked.
+    let inode_at_path = fs::symlink_metadata(path).map(|metadata| metadata.ino());
+    match inode_at_path.ok() == file.metadata().ok().map(|opened| opened.ino()) {
         true => Ok(file),
         false => Err(CaptureFileError::Busy {
             path: path.to_owned(),

@@ -1,14 +1,14 @@
-//! ACL equivalence: whether both sides answer requests alike, whatever their entries look like.
+//! ACL equivalence: checks whether ZooKeeper and KRaft authorize the same requests.
 //!
 //! ```text
-//! both sides' ACLs ─▶ Matrix: principal × host × operation × resource ─┬─ ZooKeeper mode's authorizer ─┐
-//!                                                                      └─ KRaft's authorizer ──────────┴─ one difference
-//!                                                                                         for each pair of causes ◀┘
+//! ACLs of both sides ─▶ Matrix: principal × host × operation × resource ─┬─ ZooKeeper authorizer ─┐
+//!                                                                        └─ KRaft authorizer ─────┴─ one difference
+//!                                                                                                    per pair of causes
 //! ```
 //!
-//! Entries that differ need not matter (an ALLOW under a DENY), and equal entries need not decide alike ([`Mode`]), so
-//! this stands beside the comparison of the entries. Where `allow.everyone.if.no.acl.found` is not known, each request
-//! is judged under both values.
+//! This complements the comparison of the entries: different entries can be equivalent (an ALLOW hidden by a
+//! DENY), and equal entries can give different decisions ([`AuthorizerMode`]). If
+//! `allow.everyone.if.no.acl.found` is unknown, each request is evaluated with both values.
 
 mod axes;
 mod selection;
@@ -19,22 +19,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use axes::Matrix;
-use kraft_bridge_metadata::authorizer::{Authorizer, Mode, Request, Rule};
+use kraft_bridge_metadata::authorizer::{AccessRequest, AccessRule, Authorizer, AuthorizerMode};
 use serde::Serialize;
 
 use crate::legacy::acls::Acls;
 use crate::legacy::{Acl, AclPermission, ResourcePattern};
 
-/// What is to be asked, and under which settings of the brokers.
+/// The brokers' authorizer settings, and limits on the requests to evaluate.
 #[derive(Clone, Debug)]
 pub struct DecisionOptions {
-    /// `super.users`, each as `User:admin`.
+    /// `super.users`, each in the form `User:admin`.
     pub super_users: BTreeSet<String>,
-    /// `allow.everyone.if.no.acl.found`; `None` when it is not known.
+    /// `allow.everyone.if.no.acl.found`; `None` if unknown.
     pub allow_everyone: Option<bool>,
-    /// No more requests than these are asked.
+    /// Maximum number of requests to evaluate.
     pub requests_max: u64,
-    /// Chooses among the requests when there are more.
+    /// Seed for sampling when there are more requests than the maximum.
     pub seed: u64,
 }
 
@@ -49,15 +49,15 @@ impl Default for DecisionOptions {
     }
 }
 
-/// Which requests of the matrix were asked.
+/// The part of the request matrix that was evaluated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Coverage {
-    /// Every one.
+    /// All requests.
     Whole,
-    /// Every one that may be answered otherwise because of an ACL that only one side has.
+    /// All requests that an ACL present on only one side can affect.
     Differing,
-    /// Some, spread evenly; of each ACL that only one side has, if there is one.
+    /// An evenly spread sample, which includes requests for each ACL present on only one side.
     Sample,
 }
 
@@ -65,46 +65,47 @@ impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Coverage::Whole => "every request",
-            Coverage::Differing => "every request that an ACL of only one side can decide",
+            Coverage::Differing => "every request affected by an ACL that exists on only one side",
             Coverage::Sample => "a sample",
         })
     }
 }
 
-/// How the two sides decide.
+/// Result of comparing the authorization decisions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DecisionComparison {
-    /// Requests in the matrix; `u64::MAX` if there are more.
+    /// Number of requests in the matrix, saturating at `u64::MAX`.
     pub requests: u64,
-    /// Requests that both sides were asked.
+    /// Number of requests evaluated on both sides.
     pub asked: u64,
-    /// Which ones these were.
+    /// The part of the matrix that was evaluated.
     pub coverage: Coverage,
-    /// The worst first: what only KRaft allows, then what only ZooKeeper allows; each by its causes.
+    /// Requests that only KRaft allows, then those that only ZooKeeper allows, each sorted by cause.
     pub differences: Vec<DecisionDifference>,
 }
 
-/// Requests that one side allows and the other denies, for the same two causes.
+/// A group of requests that one side allows and the other denies, for the same pair of causes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DecisionDifference {
-    /// The first of the requests.
-    pub request: Request<'static>,
-    /// How many of those that were asked are answered so.
+    /// The first request of the group.
+    pub request: AccessRequest<'static>,
+    /// Number of evaluated requests in the group.
     pub requests: u64,
-    /// ZooKeeper's answer.
-    pub zookeeper: Answer,
-    /// KRaft's answer.
-    pub kraft: Answer,
-    /// The value of `allow.everyone.if.no.acl.found` that makes them differ, if it is not known and matters.
+    /// ZooKeeper's decision.
+    pub zookeeper: AclDecision,
+    /// KRaft's decision.
+    pub kraft: AclDecision,
+    /// The `allow.everyone.if.no.acl.found` value that causes the difference, if it is unknown and matters.
     pub only_if_allow_everyone: Option<bool>,
 }
 
-/// `User:alice may Write Topic:orders from 10.0.0.1 in ZooKeeper (ALLOW …) but not in KRaft (no ACL matches)`.
+/// `User:alice may Write Topic:orders from 10.0.0.1 in ZooKeeper (ALLOW …) but not in KRaft (no ACL
+/// matches)`.
 impl fmt::Display for DecisionDifference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Request {
+        let AccessRequest {
             principal,
             host,
             operation,
@@ -130,98 +131,98 @@ impl fmt::Display for DecisionDifference {
         }
         match self.requests {
             0 | 1 => Ok(()),
-            requests => write!(f, "; {requests} requests in all"),
+            requests => write!(f, "; {requests} requests in total"),
         }
     }
 }
 
-/// What one side answers, and why.
+/// One side's authorization decision and its cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Answer {
-    /// Whether the request may go on.
+pub struct AclDecision {
+    /// True if the request is allowed.
     pub allowed: bool,
-    /// Why.
-    pub cause: Cause,
+    /// Cause of the decision.
+    pub cause: DecisionCause,
 }
 
-impl Answer {
-    fn of(rule: Rule<'_>, allow_everyone: bool) -> Answer {
-        Answer {
+impl AclDecision {
+    fn new(rule: AccessRule<'_>, allow_everyone: bool) -> AclDecision {
+        AclDecision {
             allowed: rule.allows(allow_everyone),
-            cause: Cause::from(rule),
+            cause: DecisionCause::from(rule),
         }
     }
 }
 
-/// What decides a request: an ACL, or what there is instead.
+/// The ACL or default rule that decides a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "rule", rename_all = "kebab-case")]
-pub enum Cause {
-    /// The principal may do everything.
+pub enum DecisionCause {
+    /// The principal is a super user.
     SuperUser,
-    /// This ACL allows or denies it.
+    /// An ACL allows or denies the request.
     Acl {
-        /// What it applies to.
+        /// The ACL's resource pattern.
         pattern: ResourcePattern,
-        /// What it says.
+        /// The matching entry.
         acl: Acl,
     },
-    /// The resource has ACLs, but none speaks of the request.
+    /// The resource has ACLs, but none matches the request.
     NoMatchingAcl,
     /// The resource has no ACL.
     NoAclForResource,
 }
 
-impl Cause {
-    fn rule(&self) -> Rule<'_> {
+impl DecisionCause {
+    fn rule(&self) -> AccessRule<'_> {
         match self {
-            Cause::SuperUser => Rule::SuperUser,
-            Cause::Acl { pattern, acl } => match acl.permission {
-                AclPermission::Deny => Rule::Deny(pattern, acl),
-                AclPermission::Allow => Rule::Allow(pattern, acl),
+            DecisionCause::SuperUser => AccessRule::SuperUser,
+            DecisionCause::Acl { pattern, acl } => match acl.permission {
+                AclPermission::Deny => AccessRule::Deny(pattern, acl),
+                AclPermission::Allow => AccessRule::Allow(pattern, acl),
             },
-            Cause::NoMatchingAcl => Rule::NoMatchingAcl,
-            Cause::NoAclForResource => Rule::NoAclForResource,
+            DecisionCause::NoMatchingAcl => AccessRule::NoMatchingAcl,
+            DecisionCause::NoAclForResource => AccessRule::NoAclForResource,
         }
     }
 }
 
-impl From<Rule<'_>> for Cause {
-    fn from(rule: Rule<'_>) -> Cause {
+impl From<AccessRule<'_>> for DecisionCause {
+    fn from(rule: AccessRule<'_>) -> DecisionCause {
         match rule {
-            Rule::SuperUser => Cause::SuperUser,
-            Rule::Deny(pattern, acl) | Rule::Allow(pattern, acl) => Cause::Acl {
+            AccessRule::SuperUser => DecisionCause::SuperUser,
+            AccessRule::Deny(pattern, acl) | AccessRule::Allow(pattern, acl) => DecisionCause::Acl {
                 pattern: pattern.clone(),
                 acl: acl.clone(),
             },
-            Rule::NoMatchingAcl => Cause::NoMatchingAcl,
-            Rule::NoAclForResource => Cause::NoAclForResource,
+            AccessRule::NoMatchingAcl => DecisionCause::NoMatchingAcl,
+            AccessRule::NoAclForResource => DecisionCause::NoAclForResource,
         }
     }
 }
 
-impl fmt::Display for Cause {
+impl fmt::Display for DecisionCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.rule().fmt(f)
     }
 }
 
-/// Requests with the same two causes.
+/// Requests with the same pair of causes.
 struct Group {
-    first: Request<'static>,
+    first: AccessRequest<'static>,
     requests: u64,
 }
 
-/// Asks both sides the same requests. The same ACLs and options give the same result.
+/// Evaluates the same requests against both sets of ACLs. The result is deterministic.
 pub fn compare_decisions(zookeeper: &Acls, kraft: &Acls, options: &DecisionOptions) -> DecisionComparison {
-    let observed = authorizer(Mode::Zookeeper, zookeeper, options);
-    let wanted = authorizer(Mode::Kraft, kraft, options);
-    let matrix = Matrix::of(zookeeper, kraft);
+    let observed = authorizer(AuthorizerMode::Zookeeper, zookeeper, options);
+    let wanted = authorizer(AuthorizerMode::Kraft, kraft, options);
+    let matrix = Matrix::new(zookeeper, kraft);
     let (indices, coverage) = selection::select(&matrix, zookeeper, kraft, options);
     let settings = options
         .allow_everyone
         .map_or(vec![false, true], |value| vec![value]);
-    let mut groups: BTreeMap<(Rule<'_>, Rule<'_>), Group> = BTreeMap::new();
+    let mut groups: BTreeMap<(AccessRule<'_>, AccessRule<'_>), Group> = BTreeMap::new();
     for request in indices.iter().map(|index| matrix.request(*index)) {
         let rules = (observed.rule(&request), wanted.rule(&request));
         if settings.iter().any(|setting| differ(rules, *setting)) {
@@ -236,7 +237,7 @@ pub fn compare_decisions(zookeeper: &Acls, kraft: &Acls, options: &DecisionOptio
         .into_iter()
         .filter_map(|(rules, group)| difference(rules, group, &settings))
         .collect();
-    // A stable sort: within each half they stay in the order of their causes.
+    // The sort is stable, so each half stays ordered by cause.
     differences.sort_by_key(|difference| difference.zookeeper.allowed);
     DecisionComparison {
         requests: u64::try_from(matrix.requests()).unwrap_or(u64::MAX),
@@ -246,29 +247,33 @@ pub fn compare_decisions(zookeeper: &Acls, kraft: &Acls, options: &DecisionOptio
     }
 }
 
-fn authorizer(mode: Mode, acls: &Acls, options: &DecisionOptions) -> Authorizer {
+fn authorizer(mode: AuthorizerMode, acls: &Acls, options: &DecisionOptions) -> Authorizer {
     let entries = acls
         .iter()
         .flat_map(|(pattern, acls)| acls.iter().map(|acl| (pattern.clone(), acl.clone())));
-    // The setting is left to `Rule::allows`.
+    // The setting is applied later, by `AccessRule::allows`.
     Authorizer::new(mode, options.super_users.clone(), false, entries.collect())
 }
 
-/// Whether the two rules give different answers where `allow.everyone.if.no.acl.found` is set so.
-fn differ((zookeeper, kraft): (Rule<'_>, Rule<'_>), allow_everyone: bool) -> bool {
+/// Returns whether the two rules decide differently for this `allow.everyone.if.no.acl.found` value.
+fn differ((zookeeper, kraft): (AccessRule<'_>, AccessRule<'_>), allow_everyone: bool) -> bool {
     zookeeper.allows(allow_everyone) != kraft.allows(allow_everyone)
 }
 
-/// The difference that a group of requests makes; `None` if it makes none under any of the settings.
-fn difference(rules: (Rule<'_>, Rule<'_>), group: Group, settings: &[bool]) -> Option<DecisionDifference> {
+/// Returns the difference for a group of requests; `None` if there is none under any setting.
+fn difference(
+    rules: (AccessRule<'_>, AccessRule<'_>),
+    group: Group,
+    settings: &[bool],
+) -> Option<DecisionDifference> {
     let mut differing = settings.iter().copied().filter(|setting| differ(rules, *setting));
     let setting = differing.next()?;
-    let everywhere = settings.len() == 1 || differing.next().is_some();
+    let unconditional = settings.len() == 1 || differing.next().is_some();
     Some(DecisionDifference {
         request: group.first,
         requests: group.requests,
-        zookeeper: Answer::of(rules.0, setting),
-        kraft: Answer::of(rules.1, setting),
-        only_if_allow_everyone: (!everywhere).then_some(setting),
+        zookeeper: AclDecision::new(rules.0, setting),
+        kraft: AclDecision::new(rules.1, setting),
+        only_if_allow_everyone: (!unconditional).then_some(setting),
     })
 }

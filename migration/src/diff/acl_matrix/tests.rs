@@ -1,4 +1,4 @@
-//! Which decisions differ, how they are told, and that nothing that can differ is left out.
+//! Tests that differing decisions are all found and are reported correctly.
 
 use kraft_bridge_metadata::acls::{ANY_PRINCIPAL, WILDCARD};
 use proptest::collection::btree_set;
@@ -49,7 +49,7 @@ fn acls(entries: impl IntoIterator<Item = (ResourcePattern, Acl)>) -> Acls {
     acls
 }
 
-/// The setting is known to be false, as it is by default.
+/// Returns options with `allow.everyone.if.no.acl.found=false`, the default.
 fn strict() -> DecisionOptions {
     DecisionOptions {
         allow_everyone: Some(false),
@@ -57,27 +57,27 @@ fn strict() -> DecisionOptions {
     }
 }
 
-fn sentences(comparison: &DecisionComparison) -> Vec<String> {
+fn messages(comparison: &DecisionComparison) -> Vec<String> {
     comparison.differences.iter().map(ToString::to_string).collect()
 }
 
 #[test]
-fn an_acl_that_kraft_lacks_is_told_with_both_causes_and_once_for_all_its_requests() {
+fn acl_missing_in_kraft_is_reported_once_with_both_causes() {
     let zookeeper = acls([(prefixed("ord"), allow("User:alice", AclOperation::Write))]);
     let comparison = compare_decisions(&zookeeper, &Acls::new(), &strict());
     assert_eq!(comparison.coverage, Coverage::Whole);
     assert_eq!(comparison.asked, comparison.requests);
     assert_eq!(
-        sentences(&comparison),
+        messages(&comparison),
         [
             "User:alice may Write Topic:ord from 192.0.2.1 in ZooKeeper (ALLOW User:alice Write from * on \
-             Topic:PREFIXED:ord) but not in KRaft (the resource has no ACL); 4 requests in all"
+             Topic:PREFIXED:ord) but not in KRaft (the resource has no ACL); 4 requests in total"
         ]
     );
 }
 
 #[test]
-fn what_only_kraft_allows_comes_first() {
+fn requests_allowed_only_by_kraft_are_listed_first() {
     let orders = || literal("orders");
     let write = || (orders(), allow("User:alice", AclOperation::Write));
     let zookeeper = acls([
@@ -87,18 +87,18 @@ fn what_only_kraft_allows_comes_first() {
     ]);
     let kraft = acls([(orders(), allow("User:bob", AclOperation::Read))]);
     assert_eq!(
-        sentences(&compare_decisions(&zookeeper, &kraft, &strict())),
+        messages(&compare_decisions(&zookeeper, &kraft, &strict())),
         [
             "User:bob may Read Topic:orders from 192.0.2.1 in KRaft (ALLOW User:bob Read from * on \
              Topic:LITERAL:orders) but not in ZooKeeper (DENY User:bob Read from * on Topic:LITERAL:orders)",
-            "User:alice may Write Topic:orders from 192.0.2.1 in ZooKeeper (ALLOW User:alice Write from * on \
-             Topic:LITERAL:orders) but not in KRaft (no ACL matches); 2 requests in all",
+            "User:alice may Write Topic:orders from 192.0.2.1 in ZooKeeper (ALLOW User:alice Write from * \
+             on Topic:LITERAL:orders) but not in KRaft (no ACL matches); 2 requests in total",
         ]
     );
 }
 
 #[test]
-fn entries_that_decide_nothing_make_no_difference() {
+fn ineffective_entries_cause_no_difference() {
     let denied = (literal("*"), deny(ANY_PRINCIPAL, AclOperation::All));
     let useless = (literal("orders"), allow("User:alice", AclOperation::Read));
     let comparison = compare_decisions(&acls([denied.clone(), useless]), &acls([denied]), &strict());
@@ -106,20 +106,20 @@ fn entries_that_decide_nothing_make_no_difference() {
 }
 
 #[test]
-fn a_literal_that_became_a_prefix_is_found_though_no_entry_names_the_topics_it_opens() {
+fn literal_changed_to_prefix_is_detected() {
     let read = allow("User:alice", AclOperation::Read);
     let zookeeper = acls([(literal("ord"), read.clone())]);
     let kraft = acls([(prefixed("ord"), read)]);
     let comparison = compare_decisions(&zookeeper, &kraft, &strict());
     let [opened] = &comparison.differences[..] else {
-        panic!("{:?}", sentences(&comparison));
+        panic!("{:?}", messages(&comparison));
     };
     assert_eq!(opened.request.resource_name, "ordexample");
     assert!(opened.kraft.allowed && !opened.zookeeper.allowed);
 }
 
 #[test]
-fn where_the_setting_is_not_known_a_difference_says_under_which_value_it_shows() {
+fn unknown_allow_everyone_is_reported_with_its_value() {
     let zookeeper = acls([(literal("audit"), allow("User:alice", AclOperation::Read))]);
     let comparison = compare_decisions(&zookeeper, &Acls::new(), &DecisionOptions::default());
     let under: BTreeSet<_> = comparison
@@ -143,7 +143,7 @@ fn where_the_setting_is_not_known_a_difference_says_under_which_value_it_shows()
 }
 
 #[test]
-fn super_users_are_not_told_of() {
+fn super_users_cause_no_difference() {
     let zookeeper = acls([(literal("audit"), allow("User:admin", AclOperation::Read))]);
     let options = DecisionOptions {
         super_users: BTreeSet::from(["User:admin".to_owned()]),
@@ -156,19 +156,19 @@ fn super_users_are_not_told_of() {
 }
 
 #[test]
-fn without_any_acl_there_are_still_requests_to_ask() {
+fn requests_are_evaluated_without_any_acls() {
     let comparison = compare_decisions(&Acls::new(), &Acls::new(), &DecisionOptions::default());
     assert!(comparison.asked > 0 && comparison.differences.is_empty());
 }
 
 #[test]
-fn the_same_acls_decide_otherwise_for_names_that_begin_with_the_wildcard() {
+fn authorizers_differ_in_wildcard_matching() {
     let both = acls([
         (literal("*"), deny(ANY_PRINCIPAL, AclOperation::Read)),
         (literal("*x"), allow("User:alice", AclOperation::Read)),
     ]);
     assert_eq!(
-        sentences(&compare_decisions(&both, &both, &strict())),
+        messages(&compare_decisions(&both, &both, &strict())),
         [
             "User:alice may Read Topic:*x from 192.0.2.1 in KRaft (ALLOW User:alice Read from * on \
              Topic:LITERAL:*x) but not in ZooKeeper (DENY User:* Read from * on Topic:LITERAL:*)"
@@ -176,11 +176,11 @@ fn the_same_acls_decide_otherwise_for_names_that_begin_with_the_wildcard() {
     );
 }
 
-/// CVE-2024-27309, Kafka 3.5.0 to 3.6.1: while a cluster migrates, an ACL is removed from a resource that keeps two or
-/// more. The controller writes only one of these back to ZooKeeper, and brokers in ZooKeeper mode enforce that one;
-/// KRaft has them all.
+/// CVE-2024-27309 (Kafka 3.5.0 to 3.6.1): during a migration, the controller can write only one of a
+/// resource's ACLs back to ZooKeeper. ZooKeeper-mode brokers then enforce only that one, while KRaft has all
+/// of them.
 #[test]
-fn cve_2024_27309_a_resource_left_with_one_of_its_acls_is_found_above_all_for_its_deny() {
+fn acls_lost_by_cve_2024_27309_are_detected() {
     let payments = || literal("payments");
     let read = allow(ANY_PRINCIPAL, AclOperation::Read);
     let write = allow("User:till", AclOperation::Write);
@@ -191,18 +191,19 @@ fn cve_2024_27309_a_resource_left_with_one_of_its_acls_is_found_above_all_for_it
     let comparison = compare_decisions(&enforced, &acls(kept), &strict());
 
     assert_eq!(
-        sentences(&comparison),
+        messages(&comparison),
         [
             "User:till may Write Topic:payments from 192.0.2.1 in KRaft (ALLOW User:till Write from * on \
              Topic:LITERAL:payments) but not in ZooKeeper (no ACL matches)",
             "User:guest may Read Topic:payments from 192.0.2.1 in ZooKeeper (ALLOW User:* Read from * on \
-             Topic:LITERAL:payments) but not in KRaft (DENY User:guest Read from * on Topic:LITERAL:payments)",
+             Topic:LITERAL:payments) but not in KRaft (DENY User:guest Read from * on \
+             Topic:LITERAL:payments)",
         ]
     );
 }
 
 #[test]
-fn with_more_requests_than_may_be_asked_those_that_a_differing_acl_decides_are() {
+fn over_limit_evaluates_requests_of_differing_acls() {
     let entry = |number: u32| {
         let principal = format!("User:user-{number:03}");
         (
@@ -223,8 +224,8 @@ fn with_more_requests_than_may_be_asked_those_that_a_differing_acl_decides_are()
         differing.asked < 100 && differing.requests > 500_000,
         "{differing:?}"
     );
-    let sentences = sentences(&differing);
-    assert!(sentences.len() == 1 && sentences[0].contains("Topic:PREFIXED:team-077."));
+    let messages = messages(&differing);
+    assert!(messages.len() == 1 && messages[0].contains("Topic:PREFIXED:team-077."));
 
     let sample = compare_decisions(&zookeeper, &kraft, &options(10));
     assert_eq!((sample.coverage, sample.asked), (Coverage::Sample, 10));
@@ -236,8 +237,8 @@ fn with_more_requests_than_may_be_asked_those_that_a_differing_acl_decides_are()
 }
 
 #[test]
-fn the_same_seed_makes_the_same_sample_and_many_acls_of_everybody_stay_within_the_limit() {
-    let everybody = |number: u32| {
+fn sample_is_deterministic_and_within_limit() {
+    let deny_all = |number: u32| {
         let entry = deny(
             ANY_PRINCIPAL,
             AclOperation::ALL[usize::try_from(number % 13).unwrap()],
@@ -245,7 +246,7 @@ fn the_same_seed_makes_the_same_sample_and_many_acls_of_everybody_stay_within_th
         (prefixed(&format!("p{number}")), entry)
     };
     let named = (0..300).map(|number| (literal("*"), allow(&format!("User:{number}"), AclOperation::Read)));
-    let zookeeper = acls((0..300).map(everybody).chain(named.clone()));
+    let zookeeper = acls((0..300).map(deny_all).chain(named.clone()));
     let kraft = acls(named);
     let options = DecisionOptions {
         requests_max: 5000,
@@ -275,8 +276,8 @@ prop_compose! {
     }
 }
 
-/// All names of up to four of these letters, but of those that begin with `*` only the ones that a pattern names:
-/// that the modes think otherwise of the rest is no news of these two sides.
+/// Returns all names of up to four letters. Names that start with `*` are included only if a pattern mentions
+/// them, because the two authorizers always treat the others differently.
 fn short_names(zookeeper: &Acls, kraft: &Acls) -> Vec<String> {
     let mut names = vec![String::new()];
     for length in 0..4 {
@@ -300,15 +301,15 @@ fn short_names(zookeeper: &Acls, kraft: &Acls) -> Vec<String> {
     names
 }
 
-/// Whether the two sides answer any request otherwise for a topic with a short name.
+/// Returns whether the two sides decide any request for a short topic name differently.
 fn differ_somewhere(zookeeper: &Acls, kraft: &Acls, allow_everyone: bool) -> bool {
-    let observed = authorizer(Mode::Zookeeper, zookeeper, &strict());
-    let wanted = authorizer(Mode::Kraft, kraft, &strict());
+    let observed = authorizer(AuthorizerMode::Zookeeper, zookeeper, &strict());
+    let wanted = authorizer(AuthorizerMode::Kraft, kraft, &strict());
     for name in short_names(zookeeper, kraft) {
         for principal in ["User:a", "User:b", "User:c"] {
             for host in ["10.0.0.1", "10.0.0.2"] {
                 for operation in [AclOperation::Read, AclOperation::Describe, AclOperation::Write] {
-                    let request = Request {
+                    let request = AccessRequest {
                         principal: principal.into(),
                         host: host.into(),
                         operation,
@@ -327,7 +328,7 @@ fn differ_somewhere(zookeeper: &Acls, kraft: &Acls, allow_everyone: bool) -> boo
 
 proptest! {
     #[test]
-    fn a_difference_that_there_is_is_found_whether_all_are_asked_or_only_those_that_may_differ(
+    fn differences_are_found_with_full_or_differing_coverage(
         common in btree_set(any_entry(), 0..6),
         left in btree_set(any_entry(), 0..3),
         right in btree_set(any_entry(), 0..3),
@@ -336,14 +337,14 @@ proptest! {
         let options = DecisionOptions { allow_everyone: Some(allow_everyone), ..strict() };
         let zookeeper = acls(common.union(&left).cloned());
         let kraft = acls(common.union(&right).cloned());
-        let whole = compare_decisions(&zookeeper, &kraft, &options);
-        prop_assert_eq!(whole.coverage, Coverage::Whole);
+        let full = compare_decisions(&zookeeper, &kraft, &options);
+        prop_assert_eq!(full.coverage, Coverage::Whole);
         let differ = differ_somewhere(&zookeeper, &kraft, allow_everyone);
-        prop_assert_eq!(!whole.differences.is_empty(), differ);
-        let fewer = DecisionOptions { requests_max: whole.requests - 1, ..options };
+        prop_assert_eq!(!full.differences.is_empty(), differ);
+        let fewer = DecisionOptions { requests_max: full.requests - 1, ..options };
         let fewer = compare_decisions(&zookeeper, &kraft, &fewer);
         if fewer.coverage == Coverage::Differing {
-            prop_assert!(fewer.asked < whole.asked);
+            prop_assert!(fewer.asked < full.asked);
             prop_assert_eq!(!fewer.differences.is_empty(), differ);
         }
     }

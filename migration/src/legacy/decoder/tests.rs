@@ -1,4 +1,4 @@
-//! What znodes of every release say; numbers are those of the known traps of reading ZooKeeper mode.
+//! Tests for decoding the znode formats of all releases.
 
 use std::collections::BTreeSet;
 
@@ -33,7 +33,7 @@ fn decode(znodes: &[(&str, &str)]) -> (LegacyCluster, Vec<Finding>) {
 
 fn cluster(znodes: &[(&str, &str)]) -> LegacyCluster {
     let (cluster, findings) = decode(znodes);
-    assert_eq!(findings, [], "nothing odd here");
+    assert_eq!(findings, [], "expected no findings");
     cluster
 }
 
@@ -50,7 +50,7 @@ fn nodes(ids: &[i32]) -> NodeIds {
 }
 
 #[test]
-fn a_topic_is_its_assignment_and_its_partitions_states() {
+fn topic_combines_assignment_and_partition_states() {
     let cluster = cluster(&[
         (
             "/brokers/topics/orders",
@@ -69,7 +69,7 @@ fn a_topic_is_its_assignment_and_its_partitions_states() {
     assert_eq!(topic.czxid, Zxid(9));
     let partition = &topic.partitions[&PartitionId(0)];
     assert_eq!(partition.replicas, nodes(&[4, 2, 3, 1]));
-    let reassigned = partition.reassigned.as_ref().unwrap();
+    let reassigned = partition.reassignment.as_ref().unwrap();
     assert_eq!(
         (&reassigned.adding, &reassigned.removing),
         (&nodes(&[4]), &nodes(&[1]))
@@ -84,7 +84,7 @@ fn a_topic_is_its_assignment_and_its_partitions_states() {
 }
 
 #[test]
-fn topics_of_0_11_to_2_3_and_of_2_4_to_2_7_have_no_id() {
+fn topics_before_2_8_have_no_id() {
     let cluster = cluster(&[
         (
             "/brokers/topics/old",
@@ -103,7 +103,7 @@ fn topics_of_0_11_to_2_3_and_of_2_4_to_2_7_have_no_id() {
 }
 
 #[test]
-fn an_id_that_begins_with_a_dash_is_an_id() {
+fn topic_id_may_start_with_dash() {
     let cluster = cluster(&[(
         "/brokers/topics/t",
         r#"{"version":3,"topic_id":"-k3vWq1xTLa0hM6tPz8sCg","partitions":{}}"#,
@@ -112,13 +112,13 @@ fn an_id_that_begins_with_a_dash_is_an_id() {
 }
 
 #[test]
-fn t12_a_partition_without_a_state_is_kept() {
+fn partition_without_state_is_kept() {
     let cluster = cluster(&[("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[1]}}"#)]);
     assert_eq!(cluster.topics["t"].partitions[&PartitionId(0)].state, None);
 }
 
 #[test]
-fn t21_recovery_is_recovered_when_absent_or_zero() {
+fn recovery_state_defaults_to_recovered() {
     for (extra, recovering) in [
         ("", false),
         (r#","leader_recovery_state":0"#, false),
@@ -135,7 +135,7 @@ fn t21_recovery_is_recovered_when_absent_or_zero() {
 }
 
 #[test]
-fn t22_null_empty_and_an_empty_object_all_mean_nothing() {
+fn null_empty_and_empty_object_decode_as_empty() {
     for nothing in [
         "",
         " ",
@@ -158,7 +158,7 @@ fn t22_null_empty_and_an_empty_object_all_mean_nothing() {
 }
 
 #[test]
-fn t25_config_values_that_are_no_text_are_taken_as_text_and_reported() {
+fn non_string_config_values_are_converted_and_reported() {
     let (cluster, findings) = decode(&[(
         "/config/topics/t",
         r#"{"version":1,"config":{"a":1,"b":true,"c":"x"}}"#,
@@ -174,7 +174,7 @@ fn t25_config_values_that_are_no_text_are_taken_as_text_and_reported() {
 }
 
 #[test]
-fn t25_a_config_that_is_no_object_is_a_blocker() {
+fn non_object_config_is_blocker() {
     assert_eq!(
         codes(&[("/config/topics/t", r#"{"version":1,"config":[]}"#)]),
         [(Severity::Blocker, "undecodable")]
@@ -182,7 +182,7 @@ fn t25_a_config_that_is_no_object_is_a_blocker() {
 }
 
 #[test]
-fn t4_t5_names_of_quota_entities_are_unescaped_at_every_level_and_default_is_apart() {
+fn quota_names_are_unescaped_and_distinct_from_default() {
     let quota = r#"{"version":1,"config":{"producer_byte_rate":"2048"}}"#;
     let cluster = cluster(&[
         ("/config/users/user%40corp", quota),
@@ -218,7 +218,7 @@ fn t4_t5_names_of_quota_entities_are_unescaped_at_every_level_and_default_is_apa
 }
 
 #[test]
-fn t7_a_users_znode_holds_quotas_and_credentials() {
+fn user_znode_contains_quotas_and_credentials() {
     let cluster = cluster(&[(
         "/config/users/alice",
         r#"{"version":1,"config":{"request_percentage":"12.5","SCRAM-SHA-256":
@@ -232,12 +232,12 @@ fn t7_a_users_znode_holds_quotas_and_credentials() {
     );
     assert!(
         !format!("{credential:?}").contains("server_key: [5"),
-        "secrets do not print"
+        "secrets must be redacted"
     );
 }
 
 #[test]
-fn a_broken_credential_is_a_blocker_that_does_not_tell_the_secret() {
+fn malformed_credential_is_blocker_without_leaking_secret() {
     let (_, findings) = decode(&[(
         "/config/users/a",
         r#"{"config":{"SCRAM-SHA-512":"salt=hidden!"}}"#,
@@ -247,7 +247,7 @@ fn a_broken_credential_is_a_blocker_that_does_not_tell_the_secret() {
 }
 
 #[test]
-fn t8_acls_of_both_stores_and_every_entry_are_read() {
+fn literal_and_prefixed_acls_are_decoded() {
     let acls = r#"{"version":1,"acls":[
         {"principal":"User:alice","permissionType":"Allow","operation":"Read","host":"*"},
         {"principal":"User:bob","permissionType":"Deny","operation":"DescribeConfigs","host":"10.0.0.1"},
@@ -273,7 +273,7 @@ fn t8_acls_of_both_stores_and_every_entry_are_read() {
 }
 
 #[test]
-fn an_acl_that_kafka_would_not_understand_is_a_blocker_since_it_may_deny() {
+fn unrecognized_acl_is_blocker() {
     let acl = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Deny","operation":"Peek","host":"*"}]}"#;
     assert_eq!(
         codes(&[("/kafka-acl/Topic/t", acl)]),
@@ -290,7 +290,7 @@ fn an_acl_that_kafka_would_not_understand_is_a_blocker_since_it_may_deny() {
 }
 
 #[test]
-fn acls_on_a_name_with_a_slash_are_a_blocker_since_they_may_deny_and_their_parents_are_nothing_odd() {
+fn acl_on_name_with_slash_is_blocker_but_parents_are_not() {
     let acl = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Deny","operation":"Read","host":"*"}]}"#;
     let found = [(Severity::Blocker, "acl-on-name-with-slash")];
     for path in ["/kafka-acl/Group/team", "/kafka-acl-extended/prefixed/Group/team"] {
@@ -301,7 +301,7 @@ fn acls_on_a_name_with_a_slash_are_a_blocker_since_they_may_deny_and_their_paren
 }
 
 #[test]
-fn t1_the_producer_id_block_is_inclusive_on_both_ends() {
+fn producer_id_block_bounds_are_inclusive() {
     let block = cluster(&[(
         "/latest_producer_id_block",
         r#"{"version":1,"broker":4,"block_start":"17000","block_end":"17999"}"#,
@@ -315,7 +315,7 @@ fn t1_the_producer_id_block_is_inclusive_on_both_ends() {
 }
 
 #[test]
-fn t23_a_quota_that_is_no_number_is_a_blocker_with_path_and_key() {
+fn non_numeric_quota_is_blocker_with_path_and_key() {
     let (_, findings) = decode(&[("/config/clients/c", r#"{"config":{"request_percentage":"lots"}}"#)]);
     assert_eq!(findings[0].path, "/config/clients/c");
     assert!(findings[0].problem.contains("request_percentage"));
@@ -323,7 +323,7 @@ fn t23_a_quota_that_is_no_number_is_a_blocker_with_path_and_key() {
 }
 
 #[test]
-fn t156_a_whole_numbered_quota_with_a_fraction_is_carried_and_reported() {
+fn fractional_integer_quota_is_warning() {
     let found = codes(&[(
         "/config/clients/c",
         r#"{"config":{"producer_byte_rate":"1024.5"}}"#,
@@ -332,7 +332,7 @@ fn t156_a_whole_numbered_quota_with_a_fraction_is_carried_and_reported() {
 }
 
 #[test]
-fn t6_t24_broker_configs_are_a_numbers_or_the_defaults_and_nothing_else() {
+fn broker_config_entity_must_be_id_or_default() {
     let config = r#"{"config":{"log.cleaner.threads":"2"}}"#;
     let cluster = cluster(&[
         ("/config/brokers/<default>", config),
@@ -349,7 +349,7 @@ fn t6_t24_broker_configs_are_a_numbers_or_the_defaults_and_nothing_else() {
 }
 
 #[test]
-fn t35_a_cluster_id_is_any_text() {
+fn cluster_id_can_be_any_string() {
     assert_eq!(
         cluster(&[("/cluster/id", r#"{"version":"1","id":"my cluster"}"#)])
             .cluster_id
@@ -359,7 +359,7 @@ fn t35_a_cluster_id_is_any_text() {
 }
 
 #[test]
-fn tokens_of_every_payload_version_are_read() {
+fn decodes_all_token_payload_versions() {
     let times = r#""issueTimestamp":1,"maxTimestamp":3,"expiryTimestamp":2,"tokenId":"t""#;
     let old = format!(r#"{{"version":1,"owner":"User%3Aalice","renewers":[],{times}}}"#);
     let new = format!(
@@ -377,7 +377,7 @@ fn tokens_of_every_payload_version_are_read() {
 }
 
 #[test]
-fn t144_brokers_of_every_payload_version_are_read() {
+fn decodes_all_broker_payload_versions() {
     for (payload, listeners) in [
         (
             r#"{"version":1,"host":"h","port":9092,"jmx_port":9999,"timestamp":"1"}"#,
@@ -402,7 +402,7 @@ fn t144_brokers_of_every_payload_version_are_read() {
 }
 
 #[test]
-fn the_controller_may_be_a_bare_number() {
+fn controller_may_be_bare_broker_id() {
     assert_eq!(
         cluster(&[("/controller", "4")]).controller.unwrap().node,
         NodeId(4)
@@ -415,7 +415,7 @@ fn the_controller_may_be_a_bare_number() {
 }
 
 #[test]
-fn requests_and_leftovers_are_read() {
+fn decodes_admin_requests_and_other_znodes() {
     let cluster = cluster(&[
         (
             "/admin/reassign_partitions",
@@ -446,7 +446,7 @@ fn requests_and_leftovers_are_read() {
 }
 
 #[test]
-fn one_bad_znode_does_not_hide_the_next() {
+fn malformed_znode_does_not_affect_others() {
     let (cluster, findings) = decode(&[
         ("/brokers/topics/bad", "{"),
         ("/brokers/topics/good", r#"{"version":1,"partitions":{"0":[1]}}"#),
@@ -472,19 +472,19 @@ fn foreign_znodes_are_counted_by_subtree() {
     assert_eq!(
         found,
         [
-            ("/admin/mine", "1 znodes here are not Kafka's"),
-            ("/storm", "2 znodes here are not Kafka's")
+            ("/admin/mine", "1 non-Kafka znodes in this subtree"),
+            ("/storm", "2 non-Kafka znodes in this subtree")
         ]
     );
 }
 
 #[test]
-fn what_other_programs_let_nobody_read_is_in_nobodys_way() {
+fn unreadable_foreign_znode_is_not_blocker() {
     let mut decoder = Decoder::new();
     for path in ["/hbase/tokenauth/keys", "/config/users/alice", "/"] {
         decoder.unreadable(path, "access is denied").unwrap();
     }
-    let told = |decoder: &Decoder| -> Vec<_> {
+    let summarize = |decoder: &Decoder| -> Vec<_> {
         let findings = decoder.findings().into_iter();
         findings
             .map(|finding| (finding.path, finding.severity, finding.code))
@@ -493,13 +493,13 @@ fn what_other_programs_let_nobody_read_is_in_nobodys_way() {
     let blocker = |path: &str| (path.to_owned(), Severity::Blocker, "unreadable");
     let foreign = ("/hbase".to_owned(), Severity::Info, "foreign-znodes");
     let [root, alice] = ["/", "/config/users/alice"].map(blocker);
-    assert_eq!(told(&decoder), [root.clone(), alice.clone(), foreign]);
-    decoder.gone("/hbase").unwrap();
-    assert_eq!(told(&decoder), [root, alice]);
+    assert_eq!(summarize(&decoder), [root.clone(), alice.clone(), foreign]);
+    decoder.deleted("/hbase").unwrap();
+    assert_eq!(summarize(&decoder), [root, alice]);
 }
 
 #[test]
-fn a_znode_delivered_again_replaces_what_it_said() {
+fn redelivered_znode_replaces_previous_content() {
     let (cluster, findings) = decode(&[
         ("/brokers/topics/t", "{"),
         (
@@ -514,7 +514,7 @@ fn a_znode_delivered_again_replaces_what_it_said() {
 }
 
 #[test]
-fn what_is_gone_is_forgotten_with_all_below_it() {
+fn deletion_removes_whole_subtree() {
     let quota = r#"{"config":{"request_percentage":"1"}}"#;
     let mut decoder = Decoder::new();
     for (path, data) in [
@@ -539,14 +539,14 @@ fn what_is_gone_is_forgotten_with_all_below_it() {
         "/config/brokers/1",
         "/controller",
     ] {
-        decoder.gone(path).unwrap();
+        decoder.deleted(path).unwrap();
     }
     assert_eq!(decoder.finish(), (LegacyCluster::default(), Vec::new()));
 }
 
-/// Whoever deletes them all at once has each of them told: a walk through the rest for each would take minutes.
+/// A bulk deletion is delivered znode by znode; a linear scan for each would take minutes.
 #[test]
-fn tens_of_thousands_of_entries_are_forgotten_one_by_one() {
+fn many_individual_deletions_are_fast() {
     let acl = r#"{"version":1,"acls":[{"principal":"User:a","permissionType":"Deny","operation":"Read","host":"*"}]}"#;
     let quota = r#"{"config":{"request_percentage":"1"}}"#;
     let mut before = Znodes::default();
@@ -556,14 +556,14 @@ fn tens_of_thousands_of_entries_are_forgotten_one_by_one() {
         before.set(format!("/consumers/g/offsets/t/{number}"), "1", 0);
     }
     let mut decoder = Decoder::new();
-    tell(&mut decoder, &Znodes::default(), &before);
+    deliver_changes(&mut decoder, &Znodes::default(), &before);
     assert_eq!(decoder.cluster().consumer_offsets.len(), 50_000);
-    tell(&mut decoder, &before, &Znodes::default());
+    deliver_changes(&mut decoder, &before, &Znodes::default());
     assert_eq!(decoder.finish(), (LegacyCluster::default(), Vec::new()));
 }
 
 #[test]
-fn a_user_who_stays_loses_the_quotas_of_his_clients_when_their_parent_is_gone() {
+fn deleting_clients_parent_keeps_user_quota() {
     let quota = r#"{"config":{"request_percentage":"1"}}"#;
     for user in ["a", "<default>"] {
         let mut before = Znodes::default();
@@ -573,31 +573,31 @@ fn a_user_who_stays_loses_the_quotas_of_his_clients_when_their_parent_is_gone() 
         ] {
             before.set(path, quota, 0);
         }
-        let left = before.decode();
+        let expected = before.decode();
         before.set(format!("/config/users/{user}/clients/c"), quota, 0);
         let mut decoder = Decoder::new();
-        tell(&mut decoder, &Znodes::default(), &before);
-        decoder.gone(&format!("/config/users/{user}/clients")).unwrap();
-        assert_eq!(decoder.finish(), left);
+        deliver_changes(&mut decoder, &Znodes::default(), &before);
+        decoder.deleted(&format!("/config/users/{user}/clients")).unwrap();
+        assert_eq!(decoder.finish(), expected);
     }
 }
 
 #[test]
-fn a_topic_that_cannot_be_read_is_there_still_when_its_states_are_gone() {
+fn malformed_topic_survives_deletion_of_its_states() {
     let state = "/brokers/topics/b/partitions/0/state";
     let mut before = Znodes::default();
     before.set("/brokers/topics/b", r#"{"partitions":{"0":[4]}}"#, 0);
     before.set(state, r#"{"leader":-1,"leader_epoch":0,"isr":[]}"#, 0);
-    let mut now = Znodes::default();
-    now.set("/brokers/topics/b", "{", 1);
+    let mut after = Znodes::default();
+    after.set("/brokers/topics/b", "{", 1);
     let mut decoder = Decoder::new();
-    tell(&mut decoder, &Znodes::default(), &before);
-    tell(&mut decoder, &before, &now);
-    assert_eq!(decoder.finish(), now.decode());
+    deliver_changes(&mut decoder, &Znodes::default(), &before);
+    deliver_changes(&mut decoder, &before, &after);
+    assert_eq!(decoder.finish(), after.decode());
 }
 
 #[test]
-fn reserved_topic_ids_are_not_ids() {
+fn reserved_topic_id_is_rejected() {
     let zero = Uuid::ZERO;
     let payload = format!(r#"{{"topic_id":"{zero}","partitions":{{}}}}"#);
     assert_eq!(
@@ -629,11 +629,11 @@ const PATHS: &[&str] = &[
     "/consumers/g/offsets/t/0",
 ];
 
-/// Any cluster, with old consumers, in which one znode or another may be no JSON.
+/// Generates a cluster with ZooKeeper-based consumers and possibly one znode with invalid JSON.
 fn any_znodes() -> impl Strategy<Value = Znodes> {
-    let damaged = proptest::option::weighted(0.3, any::<Index>());
+    let corrupted = proptest::option::weighted(0.3, any::<Index>());
     let consumers = proptest::collection::btree_map(0..12, 0_i64..5, 0..4);
-    (any_legacy_cluster(), consumers, damaged).prop_map(|(mut znodes, consumers, damaged)| {
+    (any_legacy_cluster(), consumers, corrupted).prop_map(|(mut znodes, consumers, corrupted)| {
         for (partition, offset) in consumers {
             znodes.set(
                 format!("/consumers/g/offsets/t/{partition}"),
@@ -642,19 +642,19 @@ fn any_znodes() -> impl Strategy<Value = Znodes> {
             );
         }
         let paths: Vec<String> = znodes.0.keys().cloned().collect();
-        if let Some(at) = damaged.filter(|_| !paths.is_empty()) {
+        if let Some(at) = corrupted.filter(|_| !paths.is_empty()) {
             znodes.set(at.get(&paths), "{", 1);
         }
         znodes
     })
 }
 
-/// Tells a decoder that knows `before` what is another now, path by path.
-fn tell(decoder: &mut Decoder, before: &Znodes, now: &Znodes) {
-    let paths: BTreeSet<&String> = before.0.keys().chain(now.0.keys()).collect();
+/// Delivers the changes from `before` to `after` to the decoder, path by path.
+fn deliver_changes(decoder: &mut Decoder, before: &Znodes, after: &Znodes) {
+    let paths: BTreeSet<&String> = before.0.keys().chain(after.0.keys()).collect();
     for path in paths {
-        match now.0.get(path) {
-            None => decoder.gone(path).unwrap(),
+        match after.0.get(path) {
+            None => decoder.deleted(path).unwrap(),
             znode if znode == before.0.get(path) => {}
             Some((data, version)) => {
                 let (data, stat) = (data.as_bytes(), Znodes::stat(*version));
@@ -673,7 +673,7 @@ proptest! {
     ]) {
         let mut decoder = Decoder::new();
         decoder.znode(&Znode { path: PATHS[at], data: &data, stat: Stat::default() }).unwrap();
-        decoder.gone(PATHS[at]).unwrap();
+        decoder.deleted(PATHS[at]).unwrap();
         let (cluster, _) = decoder.finish();
         prop_assert_eq!(cluster, LegacyCluster::default());
     }
@@ -682,19 +682,19 @@ proptest! {
     fn any_path_is_known_or_foreign(path in "(/[a-z<>%_-]{0,12}){0,9}") {
         let mut decoder = Decoder::new();
         decoder.znode(&Znode { path: &path, data: b"{}", stat: Stat::default() }).unwrap();
-        decoder.gone(&path).unwrap();
+        decoder.deleted(&path).unwrap();
     }
 
     #[test]
-    fn a_decoder_that_is_told_of_changes_knows_what_one_that_reads_everything_does(
+    fn incremental_decode_matches_full_decode(
         before in any_znodes(),
-        now in any_znodes(),
+        after in any_znodes(),
     ) {
         let mut decoder = Decoder::new();
-        tell(&mut decoder, &Znodes::default(), &before);
+        deliver_changes(&mut decoder, &Znodes::default(), &before);
         let known = decoder.changed_findings().unwrap_or_default();
-        tell(&mut decoder, &before, &now);
+        deliver_changes(&mut decoder, &before, &after);
         prop_assert_eq!(decoder.changed_findings().unwrap_or(known), decoder.findings());
-        prop_assert_eq!(decoder.finish(), now.decode());
+        prop_assert_eq!(decoder.finish(), after.decode());
     }
 }

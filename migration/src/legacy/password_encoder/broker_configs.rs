@@ -1,4 +1,4 @@
-//! The step between decoding and everything else: broker configs get their passwords in clear, as KRaft keeps them.
+//! Decrypts the passwords in broker configs, because KRaft stores them in plaintext.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,9 @@ use kraft_bridge_protocol::{NodeId, Secret};
 use super::{PasswordEncoder, PasswordError, is_encoded};
 use crate::finding::{Finding, Severity};
 use crate::legacy::ConfigMap;
-use crate::znode::redacted::LEFT_OUT;
+use crate::znode::redacted::REDACTED_SECRET;
 
-/// What Kafka's own password-typed dynamic configs end with; before it may stand a listener's prefix.
+/// Suffixes of Kafka's password-typed dynamic configs. A listener prefix can precede them.
 const PASSWORD_SUFFIXES: [&str; 7] = [
     "ssl.keystore.password",
     "ssl.key.password",
@@ -20,75 +20,75 @@ const PASSWORD_SUFFIXES: [&str; 7] = [
     "sasl.jaas.config",
 ];
 
-/// Whether brokers in ZooKeeper mode encode this config, and take nothing for it that is not encoded.
+/// Returns whether ZooKeeper-mode brokers encrypt this config and ignore unencrypted values for it.
 pub fn is_password(key: &str) -> bool {
     PASSWORD_SUFFIXES.iter().any(|suffix| key.ends_with(suffix))
 }
 
-/// Replaces every encoded password among the configs of a broker (`None`: the default of all) by its clear text, and
-/// says what stands in the way.
+/// Decrypts the passwords in a broker's configs in place and returns the findings. `broker` is `None` for the
+/// cluster-wide default, and `encoder` is `None` if `password.encoder.secret` is unknown.
 ///
-/// What cannot be opened is taken away and put into `unopened`, with a blocker for each: a broker in KRaft mode would
-/// take the encoded text for the password, so whoever goes on in spite of the blocker goes on without it. `encoder` is
-/// `None` when no `password.encoder.secret` is known.
-pub fn open_passwords(
+/// A password that cannot be decrypted is moved to `undecrypted` and reported as a blocker. A KRaft broker
+/// would use the ciphertext as the password, so accepting the blocker migrates the cluster without that
+/// config.
+pub fn decrypt_passwords(
     broker: Option<NodeId>,
     configs: &mut ConfigMap,
     encoder: Option<&PasswordEncoder>,
-    unopened: &mut BTreeMap<(Option<NodeId>, String), Secret<String>>,
+    undecrypted: &mut BTreeMap<(Option<NodeId>, String), Secret<String>>,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let mut opened = 0;
-    configs.retain(|key, value| match open(key, value, encoder) {
-        Opened::NoPassword => true,
-        Opened::Clear(clear) => {
-            *value = clear;
-            opened += 1;
+    let mut decrypted_count = 0;
+    configs.retain(|key, value| match decrypt(key, value, encoder) {
+        Decryption::NotPassword => true,
+        Decryption::Plaintext(plaintext) => {
+            *value = plaintext;
+            decrypted_count += 1;
             true
         }
-        Opened::Not(problem) => {
-            let stays = matches!(problem, Problem::NotEncoded);
-            if !stays {
-                unopened.insert((broker, key.clone()), Secret(value.clone()));
+        Decryption::Failed(problem) => {
+            let keep = matches!(problem, Problem::NotEncoded);
+            if !keep {
+                undecrypted.insert((broker, key.clone()), Secret(value.clone()));
             }
             findings.push(problem.finding(broker, key));
-            stays
+            keep
         }
     });
-    if opened > 0 {
-        findings.push(in_clear(broker, opened));
+    if decrypted_count > 0 {
+        findings.push(plaintext_notice(broker, decrypted_count));
     }
     findings
 }
 
-enum Opened {
-    NoPassword,
-    Clear(String),
-    Not(Problem),
+enum Decryption {
+    NotPassword,
+    Plaintext(String),
+    Failed(Problem),
 }
 
 enum Problem {
-    LeftOut,
+    Redacted,
     NoSecret,
     Password(PasswordError),
     NotEncoded,
 }
 
-fn open(key: &str, value: &str, encoder: Option<&PasswordEncoder>) -> Opened {
-    if value.contains(LEFT_OUT) {
-        return Opened::Not(Problem::LeftOut);
+fn decrypt(key: &str, value: &str, encoder: Option<&PasswordEncoder>) -> Decryption {
+    if value.contains(REDACTED_SECRET) {
+        return Decryption::Failed(Problem::Redacted);
     }
     if !is_encoded(value) {
         return if is_password(key) && !value.is_empty() {
-            Opened::Not(Problem::NotEncoded)
+            Decryption::Failed(Problem::NotEncoded)
         } else {
-            Opened::NoPassword
+            Decryption::NotPassword
         };
     }
     match encoder.map(|encoder| encoder.decode(value)) {
-        None => Opened::Not(Problem::NoSecret),
-        Some(Ok(clear)) => Opened::Clear(clear.0),
-        Some(Err(error)) => Opened::Not(Problem::Password(error)),
+        None => Decryption::Failed(Problem::NoSecret),
+        Some(Ok(plaintext)) => Decryption::Plaintext(plaintext.0),
+        Some(Err(error)) => Decryption::Failed(Problem::Password(error)),
     }
 }
 
@@ -96,32 +96,34 @@ impl Problem {
     fn finding(self, broker: Option<NodeId>, key: &str) -> Finding {
         let mut severity = Severity::Blocker;
         let (code, problem, action) = match self {
-            Problem::LeftOut => (
+            Problem::Redacted => (
                 "secret-left-out",
-                format!("{key} was left out when the capture was made"),
-                "refused: make the capture with secrets, or read the source itself",
+                format!("{key} was redacted from the capture"),
+                "create a capture that includes secrets, or read from ZooKeeper directly",
             ),
             Problem::NoSecret => (
                 "password-encoder-secret-missing",
-                format!("{key} is encoded, and no password.encoder.secret is known to open it"),
-                "refused: give a broker's server.properties that holds it, with --old-config",
+                format!("{key} is encrypted, but password.encoder.secret is unknown"),
+                "pass a broker's server.properties that sets password.encoder.secret with --old-config",
             ),
             Problem::Password(PasswordError::WrongSecret) => (
                 "password-encoder-secret-wrong",
-                format!("{key} was encoded with another password.encoder.secret than the one given"),
-                "refused: give the server.properties of this broker, or delete the config with kafka-configs and set it anew",
+                format!("{key} was encrypted with a different password.encoder.secret than the one provided"),
+                "pass this broker's server.properties with --old-config, or delete the config with \
+                 kafka-configs.sh and set it again",
             ),
             Problem::Password(error) => (
                 "password-not-decodable",
-                format!("{key} cannot be opened: {error}"),
-                "refused: set the config anew with kafka-configs, or delete it there",
+                format!("cannot decrypt {key}: {error}"),
+                "set the config again or delete it with kafka-configs.sh",
             ),
             Problem::NotEncoded => {
                 severity = Severity::Warning;
                 (
                     "password-not-encoded",
-                    format!("{key} is stored in clear: brokers in ZooKeeper mode ignore such a value"),
-                    "carried as it is, and heeded in KRaft mode: delete it with kafka-configs if that is not wanted",
+                    format!("{key} is stored in plaintext, so ZooKeeper-mode brokers ignore it"),
+                    "migrated unchanged, and it will take effect in KRaft mode; if that is not intended, \
+                     delete it with kafka-configs.sh",
                 )
             }
         };
@@ -135,13 +137,15 @@ impl Problem {
     }
 }
 
-fn in_clear(broker: Option<NodeId>, opened: usize) -> Finding {
+fn plaintext_notice(broker: Option<NodeId>, decrypted_count: usize) -> Finding {
     Finding {
         severity: Severity::Info,
         path: path(broker),
         code: "password-in-clear",
-        problem: format!("passwords are encrypted here ({opened} of them), and KRaft keeps them in clear"),
-        action: "carried in clear: protect the directories that hold the metadata log".to_owned(),
+        problem: format!(
+            "{decrypted_count} encrypted passwords will be stored in plaintext in the KRaft metadata log"
+        ),
+        action: "migrated in plaintext; restrict access to the metadata log directories".to_owned(),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The algorithms that a password may be encoded with, by the names that Java gives them.
+//! The supported password encryption algorithms, identified by their Java names.
 
 use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::consts::U12;
@@ -23,8 +23,8 @@ pub(super) enum Hash {
 }
 
 impl Hash {
-    /// The hash function of a `keyFactoryAlgorithm`.
-    pub(super) fn named(name: &str) -> Result<Hash, PasswordError> {
+    /// Parses a `keyFactoryAlgorithm`.
+    pub(super) fn from_name(name: &str) -> Result<Hash, PasswordError> {
         Ok(match name.to_ascii_lowercase().as_str() {
             "pbkdf2withhmacsha1" => Hash::Sha1,
             "pbkdf2withhmacsha224" => Hash::Sha224,
@@ -35,7 +35,7 @@ impl Hash {
         })
     }
 
-    /// Fills `key` with PBKDF2 of the secret.
+    /// Derives `key` from the secret with PBKDF2.
     pub(super) fn derive_key(self, secret: &[u8], salt: &[u8], iterations: u32, key: &mut [u8]) {
         match self {
             Hash::Sha1 => pbkdf2_hmac::<Sha1>(secret, salt, iterations, key),
@@ -47,7 +47,7 @@ impl Hash {
     }
 }
 
-/// How AES is applied.
+/// AES mode of operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cipher {
     Cbc,
@@ -55,8 +55,8 @@ pub(super) enum Cipher {
 }
 
 impl Cipher {
-    /// The mode of a `cipherAlgorithm`.
-    pub(super) fn named(name: &str) -> Result<Cipher, PasswordError> {
+    /// Parses a `cipherAlgorithm`.
+    pub(super) fn from_name(name: &str) -> Result<Cipher, PasswordError> {
         match name.to_ascii_lowercase().as_str() {
             "aes/cbc/pkcs5padding" => Ok(Cipher::Cbc),
             "aes/gcm/nopadding" => Ok(Cipher::Gcm),
@@ -64,7 +64,7 @@ impl Cipher {
         }
     }
 
-    /// The clear bytes; `None` when the key, or the length of the initialization vector, does not fit.
+    /// Decrypts `data`. Returns `None` if the key is wrong or the initialization vector has the wrong length.
     pub(super) fn decrypt(self, key: &[u8], initialization_vector: &[u8], data: &[u8]) -> Option<Vec<u8>> {
         match (self, key.len()) {
             (Cipher::Cbc, 16) => cbc::<cbc::Decryptor<Aes128>>(key, initialization_vector, data),
@@ -78,19 +78,19 @@ impl Cipher {
     }
 }
 
-/// Bytes encrypted as [`Cipher::Cbc`] opens them, with a key of 128 bits.
+/// Encrypts `data` with [`Cipher::Cbc`] and a 128-bit key.
 pub(super) fn encrypt(key: [u8; 16], initialization_vector: [u8; 16], data: &[u8]) -> Vec<u8> {
     let encryptor = cbc::Encryptor::<Aes128>::new(&key.into(), &initialization_vector.into());
     encryptor.encrypt_padded_vec_mut::<Pkcs7>(data)
 }
 
-fn cbc<D: BlockDecryptMut + KeyIvInit>(key: &[u8], vector: &[u8], data: &[u8]) -> Option<Vec<u8>> {
-    let decryptor = D::new_from_slices(key, vector).ok()?;
+fn cbc<D: BlockDecryptMut + KeyIvInit>(key: &[u8], iv: &[u8], data: &[u8]) -> Option<Vec<u8>> {
+    let decryptor = D::new_from_slices(key, iv).ok()?;
     decryptor.decrypt_padded_vec_mut::<Pkcs7>(data).ok()
 }
 
-fn gcm<C: Aead<NonceSize = U12> + KeyInit>(key: &[u8], vector: &[u8], data: &[u8]) -> Option<Vec<u8>> {
-    (vector.len() == 12).then_some(())?;
+fn gcm<C: Aead<NonceSize = U12> + KeyInit>(key: &[u8], iv: &[u8], data: &[u8]) -> Option<Vec<u8>> {
+    (iv.len() == 12).then_some(())?;
     let cipher = C::new_from_slice(key).ok()?;
-    cipher.decrypt(Nonce::from_slice(vector), data).ok()
+    cipher.decrypt(Nonce::from_slice(iv), data).ok()
 }

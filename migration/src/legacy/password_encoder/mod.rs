@@ -1,14 +1,14 @@
-//! Passwords as Kafka keeps them in ZooKeeper: encrypted, with all but the secret standing beside them.
+//! Kafka's encrypted format for passwords in ZooKeeper. It stores every parameter except the secret.
 //!
 //! ```text
 //! keyFactoryAlgorithm:PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,salt:…,iterations:4096,
 //! initializationVector:…,encryptedPassword:…,passwordLength:6                       (GCM adds authenticationTagLength)
 //!
-//!  secret ──PBKDF2(salt, iterations)──▶ key ──AES(initializationVector)──▶ clear text of passwordLength UTF-16 units
+//!  secret ──PBKDF2(salt, iterations)──▶ key ──AES(initializationVector)──▶ plaintext of passwordLength UTF-16 units
 //! ```
 //!
-//! The order of the pairs is free, blanks around them do not count, and each is split at its last colon. The secret is
-//! `password.encoder.secret` of the brokers, or the one before it while it is being replaced.
+//! The pairs can be in any order, surrounding whitespace is ignored, and each pair is split at its last
+//! colon. The secret is the brokers' `password.encoder.secret`, or the previous one during a rotation.
 //!
 //! Source: KIP-226; checked against `fixtures/passwords/`.
 
@@ -20,122 +20,123 @@ use std::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-pub use broker_configs::{is_password, open_passwords};
+pub use broker_configs::{decrypt_passwords, is_password};
 use cipher::{Cipher, Hash};
 use kraft_bridge_protocol::Secret;
 use sha2::{Digest, Sha512};
 
-/// More rounds than anybody configures; each password would take minutes.
+/// Maximum accepted iteration count. With more, each password would take minutes to decrypt.
 const ITERATIONS_MAX: u32 = 10_000_000;
 
-/// How brokers encode passwords unless they are configured otherwise.
+/// The brokers' default iteration count.
 const ITERATIONS: u32 = 4096;
-/// In bytes.
+/// Salt length, in bytes.
 const SALT_LENGTH: usize = 256;
 
-/// Opens passwords with the brokers' secret, and encodes them with it.
+/// Encrypts and decrypts passwords with the brokers' secret.
 #[derive(Clone, Debug)]
 pub struct PasswordEncoder {
-    /// The secret in use, then the one before it.
+    /// The current secret, followed by the old one if any.
     secrets: Vec<Secret<String>>,
 }
 
-/// Why a password could not be opened. Holds no part of it.
+/// Error while decrypting a password. Never contains any part of it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasswordError {
-    /// It is not what Kafka writes.
+    /// The value is not in Kafka's format.
     #[error("{0}")]
     Malformed(String),
-    /// It is encrypted in a way that is not understood here: set the password anew with another one.
+    /// The algorithm is not supported. The password must be set again with a supported one.
     #[error("{0:?} is not supported")]
     Unsupported(String),
-    /// None of the secrets opens it.
-    #[error("it was encoded with another password.encoder.secret")]
+    /// None of the secrets decrypts the value.
+    #[error("it was encrypted with a different password.encoder.secret")]
     WrongSecret,
 }
 
 impl PasswordEncoder {
-    /// An encoder with `password.encoder.secret` and, if there is one, `password.encoder.old.secret`.
+    /// Creates an encoder from `password.encoder.secret` and the optional `password.encoder.old.secret`.
     pub fn new(secret: Secret<String>, old_secret: Option<Secret<String>>) -> PasswordEncoder {
         PasswordEncoder {
             secrets: std::iter::once(secret).chain(old_secret).collect(),
         }
     }
 
-    /// The clear text of an encoded password.
+    /// Decrypts an encoded password.
     ///
     /// # Errors
     ///
-    /// [`PasswordError`] says whether the text, the algorithm or the secret is at fault.
+    /// [`PasswordError`] if the value is malformed, its algorithm is unsupported, or the secret is wrong.
     pub fn decode(&self, text: &str) -> Result<Secret<String>, PasswordError> {
-        let encoded = Encoded::decode(text)?;
+        let encoded = EncodedPassword::parse(text)?;
         self.secrets
             .iter()
-            .find_map(|secret| encoded.open(secret))
+            .find_map(|secret| encoded.decrypt(secret))
             .ok_or(PasswordError::WrongSecret)
     }
 
-    /// The text that brokers with this secret can open, encoded as 3.9 does it by default.
+    /// Encrypts a password with the current secret and the defaults of Kafka 3.9.
     ///
-    /// `seed` must be random, and another one for each password: salt and initialization vector come from it.
-    pub fn encode(&self, clear: &str, seed: [u8; 32]) -> String {
+    /// `seed` must be random and unique per password; the salt and the initialization vector are derived from
+    /// it.
+    pub fn encode(&self, plaintext: &str, seed: [u8; 32]) -> String {
         let blocks =
             (0..=u8::MAX).flat_map(|block| Sha512::new_with_prefix(seed).chain_update([block]).finalize());
         let random: Vec<u8> = blocks.take(SALT_LENGTH + 16).collect();
-        let (salt, vector) = random.split_at(SALT_LENGTH);
-        let vector = vector.try_into().expect("16 bytes were taken for it");
-        encode(&self.secrets[0], clear, salt, vector)
+        let (salt, iv) = random.split_at(SALT_LENGTH);
+        let iv = iv.try_into().expect("exactly 16 bytes follow the salt");
+        encode(&self.secrets[0], plaintext, salt, iv)
     }
 }
 
-fn encode(secret: &Secret<String>, clear: &str, salt: &[u8], initialization_vector: [u8; 16]) -> String {
+fn encode(secret: &Secret<String>, plaintext: &str, salt: &[u8], initialization_vector: [u8; 16]) -> String {
     let mut key = [0; 16];
     Hash::Sha512.derive_key(secret.0.as_bytes(), salt, ITERATIONS, &mut key);
-    let encrypted = cipher::encrypt(key, initialization_vector, clear.as_bytes());
+    let encrypted = cipher::encrypt(key, initialization_vector, plaintext.as_bytes());
     format!(
         "keyFactoryAlgorithm:PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,salt:{},\
          iterations:{ITERATIONS},initializationVector:{},encryptedPassword:{},passwordLength:{}",
         STANDARD.encode(salt),
         STANDARD.encode(initialization_vector),
         STANDARD.encode(encrypted),
-        clear.encode_utf16().count()
+        plaintext.encode_utf16().count()
     )
 }
 
-/// Whether a value was written by Kafka's encoder, or by one that wanted to be like it.
+/// Returns whether a value looks like the output of Kafka's password encoder.
 pub fn is_encoded(text: &str) -> bool {
     let pairs = pairs(text);
     pairs.contains_key("encryptedPassword") && pairs.contains_key("cipherAlgorithm")
 }
 
-/// An encoded password, taken apart.
-struct Encoded {
+/// A parsed encrypted password.
+struct EncodedPassword {
     hash: Hash,
     cipher: Cipher,
-    /// In bytes.
+    /// Key length, in bytes.
     key_length: usize,
     salt: Vec<u8>,
     iterations: u32,
     initialization_vector: Vec<u8>,
     encrypted: Vec<u8>,
-    /// In UTF-16 units.
+    /// Plaintext length, in UTF-16 code units.
     length: usize,
 }
 
-impl Encoded {
-    fn decode(text: &str) -> Result<Encoded, PasswordError> {
+impl EncodedPassword {
+    fn parse(text: &str) -> Result<EncodedPassword, PasswordError> {
         let pairs = pairs(text);
-        let cipher = Cipher::named(required(&pairs, "cipherAlgorithm")?)?;
+        let cipher = Cipher::from_name(required(&pairs, "cipherAlgorithm")?)?;
         let iterations = number(&pairs, "iterations")?;
         if !(1..=ITERATIONS_MAX).contains(&iterations) {
             return Err(malformed(format_args!(
-                "iterations is {iterations}, not from 1 to {ITERATIONS_MAX}"
+                "iterations is {iterations}; expected 1 to {ITERATIONS_MAX}"
             )));
         }
         let key_length: usize = number(&pairs, "keyLength")?;
         if !matches!(key_length, 128 | 192 | 256) {
             return Err(malformed(format_args!(
-                "keyLength is {key_length}, not 128, 192 or 256"
+                "keyLength is {key_length}; expected 128, 192 or 256"
             )));
         }
         if pairs
@@ -144,8 +145,8 @@ impl Encoded {
         {
             return Err(malformed("authenticationTagLength is not 128"));
         }
-        Ok(Encoded {
-            hash: Hash::named(required(&pairs, "keyFactoryAlgorithm")?)?,
+        Ok(EncodedPassword {
+            hash: Hash::from_name(required(&pairs, "keyFactoryAlgorithm")?)?,
             cipher,
             key_length: key_length / 8,
             salt: bytes(&pairs, "salt")?,
@@ -156,18 +157,18 @@ impl Encoded {
         })
     }
 
-    /// The clear text, if this is the secret it was encoded with.
-    fn open(&self, secret: &Secret<String>) -> Option<Secret<String>> {
+    /// Returns the plaintext, or `None` if `secret` is wrong.
+    fn decrypt(&self, secret: &Secret<String>) -> Option<Secret<String>> {
         let mut key = [0; 32];
         let key = &mut key[..self.key_length];
         self.hash
             .derive_key(secret.0.as_bytes(), &self.salt, self.iterations, key);
-        let clear = self
+        let plaintext = self
             .cipher
             .decrypt(key, &self.initialization_vector, &self.encrypted)?;
-        String::from_utf8(clear)
+        String::from_utf8(plaintext)
             .ok()
-            .filter(|clear| clear.encode_utf16().count() == self.length)
+            .filter(|plaintext| plaintext.encode_utf16().count() == self.length)
             .map(Secret)
     }
 }
@@ -189,7 +190,7 @@ fn required<'a>(pairs: &BTreeMap<&str, &'a str>, name: &str) -> Result<&'a str, 
 fn number<T: FromStr>(pairs: &BTreeMap<&str, &str>, name: &str) -> Result<T, PasswordError> {
     required(pairs, name)?
         .parse()
-        .map_err(|_| malformed(format_args!("{name} is no number")))
+        .map_err(|_| malformed(format_args!("{name} is not a number")))
 }
 
 fn bytes(pairs: &BTreeMap<&str, &str>, name: &str) -> Result<Vec<u8>, PasswordError> {

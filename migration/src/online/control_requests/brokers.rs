@@ -1,11 +1,11 @@
-//! The brokers that are still in ZooKeeper mode, and how far each of them knows what is so.
+//! Tracks which image each ZooKeeper-mode broker has acknowledged, and builds its next requests.
 //!
 //! ```text
-//!             everything                 acknowledged                what has changed
-//!  Unknown ───────────────▶ on an errand ─────────────▶ in step ──────────────────────▶ on an errand
-//!     ▲                          │                         │
-//!     └── no answer, an error ───┘                         │
-//!     └── fenced, a new registration, another claim ───────┘
+//!            full update              acknowledged            incremental update
+//!  Unknown ───────────────▶ InFlight ──────────────▶ InSync ────────────────────▶ InFlight
+//!     ▲                         │                      │
+//!     └── no response, error ───┘                      │
+//!     └── fenced, re-registered, new claim ────────────┘
 //! ```
 
 use std::collections::BTreeMap;
@@ -16,93 +16,93 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset};
 
 use super::ClaimedImage;
 use super::former::FormerReplicas;
-use super::full::{Doubtful, Everything};
-use super::incremental::Change;
+use super::full::{FullUpdate, StalePartitions};
+use super::incremental::IncrementalUpdate;
 
-/// Tells errands apart.
+/// Unique id of an [`ControlRequestBatch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ErrandId(u64);
+pub struct RequestBatchId(u64);
 
-/// What one broker is to be told next.
+/// The next control requests for one broker.
 #[derive(Clone, Debug)]
-pub struct Errand {
-    /// Comes back with the outcome.
-    pub id: ErrandId,
-    /// The broker.
+pub struct ControlRequestBatch {
+    /// Id to report the outcome with.
+    pub id: RequestBatchId,
+    /// The destination broker.
     pub broker: NodeId,
-    /// Where it is reached.
+    /// The broker's inter-broker endpoint.
     pub endpoint: ListenerRecord,
-    /// To be sent one after the other, each once the one before it is answered.
+    /// Requests to send in order, each after the response to the previous one.
     pub requests: Vec<AnyRequest>,
 }
 
-/// What became of an errand.
+/// The outcome of sending an [`ControlRequestBatch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// Every request was answered, and none with an error.
+pub enum BatchOutcome {
+    /// Every request got a response without an error.
     Done,
-    /// The broker may not know all that it was told.
+    /// The broker may not have applied all requests.
     Uncertain,
-    /// The broker itself has failed at the list of all that it hosts (LeaderAndIsr of the type Full: UNKNOWN_SERVER_ERROR).
-    FailedAtWhole,
+    /// The broker failed a full LeaderAndIsr request with UNKNOWN_SERVER_ERROR.
+    FullRequestFailed,
 }
 
-/// Every broker that is registered and in ZooKeeper mode.
+/// Propagation state of all registered ZooKeeper-mode brokers.
 #[derive(Debug)]
 pub struct LegacyBrokers {
-    /// Name of the listener by which brokers are reached.
+    /// Name of the inter-broker listener.
     listener: String,
-    now: Option<ClaimedImage>,
+    current: Option<ClaimedImage>,
     brokers: BTreeMap<NodeId, Broker>,
-    errands: u64,
+    last_batch_id: u64,
 }
 
 #[derive(Debug)]
 struct Broker {
     epoch: BrokerEpoch,
-    knows: Knows,
+    state: SyncState,
     acknowledged: Option<Offset>,
-    /// What it knows of the replicas that it hosts: whichever comes later is new to it.
-    heard: Option<ClaimedImage>,
-    /// What it was told since, without saying that it has done so. It is told of the same replicas as new ones once more, and no
-    /// longer: they may well be there, and hold records.
-    missed: Option<ClaimedImage>,
-    /// What the broker may know a part of, since it acknowledged something last.
-    half_known: Vec<ClaimedImage>,
-    doubtful: Doubtful,
-    /// What it may have on its disks, and hosts no more.
+    /// The last image whose replicas the broker is assumed to know. Replicas added later are new to it.
+    baseline: Option<ClaimedImage>,
+    /// An image sent since then but not acknowledged. Its replicas are flagged as new only once more, because
+    /// they may already exist and contain records.
+    unacked: Option<ClaimedImage>,
+    /// Images that the broker may have partly applied since its last acknowledgement.
+    maybe_applied: Vec<ClaimedImage>,
+    stale: StalePartitions,
+    /// Replicas that the broker no longer hosts but may still have on disk.
     former: FormerReplicas,
-    /// Whether it has just failed at the list of all that it hosts. One of 3.9 does as long as it has a replica without a topic id
-    /// that no topic has any more: an empty one, left by an unclean end. Told the same as a change it leaves that alone, and
-    /// takes the rest.
-    fails_at_whole: bool,
+    /// True if the broker just failed a full LeaderAndIsr request. A 3.9 broker does so while it has a stray
+    /// replica without a topic id (an empty one left by an unclean shutdown). An incremental request with the
+    /// same contents skips that replica and applies the rest.
+    full_request_failed: bool,
 }
 
-/// What is certain of a broker.
+/// A broker's propagation state.
 #[derive(Debug)]
-enum Knows {
-    /// Nothing.
+enum SyncState {
+    /// The broker's metadata is unknown.
     Unknown,
-    /// It is being told this.
-    OnErrand(ErrandId, ClaimedImage),
-    /// This.
-    InStep(ClaimedImage),
+    /// Requests for this image are in flight.
+    InFlight(RequestBatchId, ClaimedImage),
+    /// The broker has acknowledged this image.
+    InSync(ClaimedImage),
 }
 
 impl LegacyBrokers {
-    /// Knows of no broker yet; each is reached by its listener of that name.
+    /// Creates an empty tracker that contacts brokers on `listener`.
     pub fn new(listener: String) -> LegacyBrokers {
         LegacyBrokers {
             listener,
-            now: None,
+            current: None,
             brokers: BTreeMap::new(),
-            errands: 0,
+            last_batch_id: 0,
         }
     }
 
-    /// Takes what is so from now on. Images of one claim are told in order.
-    pub fn tell(&mut self, now: ClaimedImage) {
-        let registered = now.image.brokers.values();
+    /// Sets the image to propagate. Images under the same claim must be published in order.
+    pub fn publish(&mut self, current: ClaimedImage) {
+        let registered = current.image.brokers.values();
         let registered: BTreeMap<NodeId, BrokerEpoch> = registered
             .filter(|broker| broker.is_migrating_zk_broker)
             .map(|broker| (broker.broker_id, broker.broker_epoch))
@@ -110,118 +110,130 @@ impl LegacyBrokers {
         self.brokers.retain(|id, _| registered.contains_key(id));
         for (id, epoch) in registered {
             let broker = self.brokers.entry(id).or_insert_with(|| {
-                if now.endpoint(id, &self.listener).is_none() {
-                    tracing::warn!(broker = %id, listener = self.listener, "has no such listener, and is told nothing");
+                if current.endpoint(id, &self.listener).is_none() {
+                    tracing::warn!(broker = %id, listener = self.listener, "Broker has no inter-broker listener; not sending control requests");
                 }
-                let heard = now.heard_of_others((id, epoch));
+                let baseline = current.inherited_baseline((id, epoch));
                 Broker {
-                    doubtful: Doubtful {
-                        is_incomplete: heard.is_some(),
-                        ..Doubtful::default()
+                    stale: StalePartitions {
+                        is_incomplete: baseline.is_some(),
+                        ..StalePartitions::default()
                     },
-                    heard,
+                    baseline,
                     ..Broker::new(epoch)
                 }
             });
             if broker.epoch != epoch {
-                broker.restart((id, epoch), &now);
+                broker.restart((id, epoch), &current);
             }
-            // Nobody reaches a broker that is fenced.
-            if !now.is_live(id) {
-                broker.lose();
+            // A fenced broker is treated as unreachable.
+            if !current.is_live(id) {
+                broker.invalidate();
             }
         }
-        self.now = Some(now);
+        self.current = Some(current);
     }
 
-    /// Nothing is to be told any more, until [`LegacyBrokers::tell`] says something new.
-    pub fn rest(&mut self) {
-        self.now = None;
+    /// Stops propagation until the next [`LegacyBrokers::publish`].
+    pub fn stop(&mut self) {
+        self.current = None;
         self.brokers.clear();
     }
 
-    /// What is to be told, at most one errand for each broker at a time.
-    pub fn due(&mut self) -> Vec<Errand> {
-        let Some(now) = &self.now else {
+    /// Returns the batches to send now. At most one batch per broker is in flight.
+    pub fn poll(&mut self) -> Vec<ControlRequestBatch> {
+        let Some(current) = &self.current else {
             return Vec::new();
         };
-        // Made once for all that have to be told the same.
-        let mut everything = None;
+        // Built once and shared by all brokers that need the same update.
+        let mut full_update = None;
         let mut changes = BTreeMap::new();
-        let mut errands = Vec::new();
+        let mut batches = Vec::new();
         for (id, broker) in &mut self.brokers {
-            let Some(endpoint) = now.endpoint(*id, &self.listener).filter(|_| now.is_live(*id)) else {
+            let Some(endpoint) = current
+                .endpoint(*id, &self.listener)
+                .filter(|_| current.is_live(*id))
+            else {
                 continue;
             };
-            if broker.is_uncertain(now) {
-                broker.lose();
-                broker.doubt(*id, now);
+            if broker.needs_full_update(current) {
+                broker.invalidate();
+                broker.record_stale(*id, current);
             }
             let to = (*id, broker.epoch);
-            let requests = match &broker.knows {
-                Knows::OnErrand(..) => continue,
-                Knows::InStep(known) if known.claim == now.claim && known.end == now.end => continue,
-                Knows::InStep(_) | Knows::Unknown if now.awaits_copy() => {
-                    vec![now.announcement(broker.epoch)]
+            let requests = match &broker.state {
+                SyncState::InFlight(..) => continue,
+                SyncState::InSync(known) if known.claim == current.claim && known.end == current.end => {
+                    continue;
                 }
-                Knows::InStep(known) if known.claim == now.claim && !known.awaits_copy() => changes
+                SyncState::InSync(_) | SyncState::Unknown if current.awaits_copy() => {
+                    vec![current.announcement(broker.epoch)]
+                }
+                SyncState::InSync(known) if known.claim == current.claim && !known.awaits_copy() => changes
                     .entry(known.end.offset)
-                    .or_insert_with(|| Change::between(known.clone(), now))
+                    .or_insert_with(|| IncrementalUpdate::between(known.clone(), current))
                     .requests(to, &self.listener),
-                Knows::InStep(_) | Knows::Unknown => {
-                    let everything = everything.get_or_insert_with(|| Everything::of(now));
-                    let as_whole = !broker.fails_at_whole;
-                    // Another controller may have told it of replicas in between.
-                    let heard = broker.heard.as_ref().filter(|heard| heard.claim == now.claim);
-                    let stopped = broker.former.stopped(to, now).map(AnyRequest::StopReplica);
-                    let all = everything.requests(now, to, &self.listener, heard, &broker.doubtful, as_whole);
+                SyncState::InSync(_) | SyncState::Unknown => {
+                    let full_update = full_update.get_or_insert_with(|| FullUpdate::new(current));
+                    let is_full = !broker.full_request_failed;
+                    // Another controller may have sent it replicas in the meantime.
+                    let baseline = broker
+                        .baseline
+                        .as_ref()
+                        .filter(|baseline| baseline.claim == current.claim);
+                    let stopped = broker
+                        .former
+                        .stop_replica(to, current)
+                        .map(AnyRequest::StopReplica);
+                    let all =
+                        full_update.requests(current, to, &self.listener, baseline, &broker.stale, is_full);
                     stopped.into_iter().chain(all).collect()
                 }
             };
             if requests.is_empty() {
-                broker.acknowledge(now.clone());
+                broker.acknowledge(current.clone());
                 continue;
             }
-            self.errands += 1;
-            let errand = ErrandId(self.errands);
-            broker.send(errand, now.clone());
-            errands.push(Errand {
-                id: errand,
+            self.last_batch_id += 1;
+            let batch_id = RequestBatchId(self.last_batch_id);
+            broker.send(batch_id, current.clone());
+            batches.push(ControlRequestBatch {
+                id: batch_id,
                 broker: *id,
                 endpoint: endpoint.clone(),
                 requests,
             });
         }
-        errands
+        batches
     }
 
-    /// Takes the outcome of an errand.
-    pub fn answered(&mut self, broker: NodeId, errand: ErrandId, outcome: Outcome) {
+    /// Records the outcome of a batch.
+    pub fn handle_outcome(&mut self, broker: NodeId, batch_id: RequestBatchId, outcome: BatchOutcome) {
         let Some(broker) = self.brokers.get_mut(&broker) else {
             return;
         };
-        match &broker.knows {
-            Knows::OnErrand(id, told) if *id == errand => {
-                let told = told.clone();
-                broker.fails_at_whole = outcome == Outcome::FailedAtWhole;
+        match &broker.state {
+            SyncState::InFlight(id, sent) if *id == batch_id => {
+                let sent = sent.clone();
+                broker.full_request_failed = outcome == BatchOutcome::FullRequestFailed;
                 match outcome {
-                    Outcome::Done => broker.acknowledge(told),
-                    Outcome::Uncertain if mutant!(TrustsLostErrands) => broker.acknowledge(told),
-                    Outcome::Uncertain | Outcome::FailedAtWhole => broker.lose(),
+                    BatchOutcome::Done => broker.acknowledge(sent),
+                    BatchOutcome::Uncertain if mutant!(TrustsLostErrands) => broker.acknowledge(sent),
+                    BatchOutcome::Uncertain | BatchOutcome::FullRequestFailed => broker.invalidate(),
                 }
             }
-            // The outcome of an errand to an earlier registration.
+            // Stale outcome of a batch for an earlier registration.
             _ => {}
         }
     }
 
-    /// Whether the outcome of an errand is still of interest.
-    pub fn waits_for(&self, broker: NodeId, errand: ErrandId) -> bool {
-        let knows = self.brokers.get(&broker).map(|broker| &broker.knows);
-        matches!(knows, Some(Knows::OnErrand(id, _)) if *id == errand)
+    /// Returns true if the batch is still the broker's in-flight batch.
+    pub fn is_in_flight(&self, broker: NodeId, batch_id: RequestBatchId) -> bool {
+        let state = self.brokers.get(&broker).map(|broker| &broker.state);
+        matches!(state, Some(SyncState::InFlight(id, _)) if *id == batch_id)
     }
 
-    /// Each broker with the offset up to which it has acknowledged what it hosts and who leads it, if it ever has.
+    /// Returns each broker with the end offset of the last image it acknowledged, if any.
     pub fn acknowledged(&self) -> impl Iterator<Item = (NodeId, Option<Offset>)> + '_ {
         self.brokers.iter().map(|(id, broker)| (*id, broker.acknowledged))
     }
@@ -231,85 +243,89 @@ impl Broker {
     fn new(epoch: BrokerEpoch) -> Broker {
         Broker {
             epoch,
-            knows: Knows::Unknown,
+            state: SyncState::Unknown,
             acknowledged: None,
-            heard: None,
-            missed: None,
-            half_known: Vec::new(),
-            doubtful: Doubtful::default(),
+            baseline: None,
+            unacked: None,
+            maybe_applied: Vec::new(),
+            stale: StalePartitions::default(),
             former: FormerReplicas::default(),
-            fails_at_whole: false,
+            full_request_failed: false,
         }
     }
 
-    fn acknowledge(&mut self, told: ClaimedImage) {
-        // Who the controller is says nothing of what the broker hosts.
-        if !told.awaits_copy() {
-            self.acknowledged = Some(told.end.offset);
-            (self.heard, self.missed) = (Some(told.clone()), None);
+    fn acknowledge(&mut self, image: ClaimedImage) {
+        // A controller announcement contains no replicas.
+        if !image.awaits_copy() {
+            self.acknowledged = Some(image.end.offset);
+            (self.baseline, self.unacked) = (Some(image.clone()), None);
         }
-        self.knows = Knows::InStep(told);
-        self.half_known.clear();
-        self.doubtful = Doubtful::default();
+        self.state = SyncState::InSync(image);
+        self.maybe_applied.clear();
+        self.stale = StalePartitions::default();
         self.former = FormerReplicas::default();
     }
 
-    /// Whether everything has to be told.
-    fn is_uncertain(&self, now: &ClaimedImage) -> bool {
-        match &self.knows {
-            Knows::Unknown => true,
-            Knows::OnErrand(..) => false,
-            Knows::InStep(known) => known.claim != now.claim,
+    /// Returns true if the broker needs a full update.
+    fn needs_full_update(&self, current: &ClaimedImage) -> bool {
+        match &self.state {
+            SyncState::Unknown => true,
+            SyncState::InFlight(..) => false,
+            SyncState::InSync(known) => known.claim != current.claim,
         }
     }
 
-    /// What it knew it may know still, or a part of what it is told now.
-    fn send(&mut self, errand: ErrandId, told: ClaimedImage) {
-        let before = std::mem::replace(&mut self.knows, Knows::OnErrand(errand, told));
-        if let Knows::InStep(known) = before {
-            self.half_known.push(known);
+    /// Marks a batch as in flight. Until it is acknowledged, the broker may be in either state.
+    fn send(&mut self, batch_id: RequestBatchId, image: ClaimedImage) {
+        let before = std::mem::replace(&mut self.state, SyncState::InFlight(batch_id, image));
+        if let SyncState::InSync(known) = before {
+            self.maybe_applied.push(known);
         }
     }
 
-    /// Nothing is certain any more.
-    fn lose(&mut self) {
-        match std::mem::replace(&mut self.knows, Knows::Unknown) {
-            Knows::OnErrand(_, image) => {
+    /// Resets the state to unknown, remembering what the broker may have applied.
+    fn invalidate(&mut self) {
+        match std::mem::replace(&mut self.state, SyncState::Unknown) {
+            SyncState::InFlight(_, image) => {
                 if !image.awaits_copy() {
-                    let before = self.missed.replace(image.clone());
-                    self.heard = before.or(self.heard.take());
+                    let before = self.unacked.replace(image.clone());
+                    self.baseline = before.or(self.baseline.take());
                 }
-                self.half_known.push(image);
+                self.maybe_applied.push(image);
             }
-            Knows::InStep(image) => self.half_known.push(image),
-            Knows::Unknown => {}
+            SyncState::InSync(image) => self.maybe_applied.push(image),
+            SyncState::Unknown => {}
         }
     }
 
-    /// It has started anew: what it knew is gone, and what it had is on its disks, of which one may have failed. It has nothing
-    /// that it was never told of.
-    fn restart(&mut self, (id, epoch): (NodeId, BrokerEpoch), now: &ClaimedImage) {
-        self.lose();
-        self.doubt(id, now);
+    /// Handles a re-registration. The broker lost its in-memory metadata but keeps its logs, possibly on a
+    /// failed disk. It cannot have replicas that it was never sent.
+    fn restart(&mut self, (id, epoch): (NodeId, BrokerEpoch), current: &ClaimedImage) {
+        self.invalidate();
+        self.record_stale(id, current);
         *self = Broker {
-            heard: self.missed.take().or(self.heard.take()),
+            baseline: self.unacked.take().or(self.baseline.take()),
             former: std::mem::take(&mut self.former),
             ..Broker::new(epoch)
         };
     }
 
-    /// Notes what the broker may know of, or have, that is no more.
-    fn doubt(&mut self, id: NodeId, now: &ClaimedImage) {
-        let known = std::mem::take(&mut self.half_known);
+    /// Records the deleted partitions and former replicas that the broker may still have.
+    fn record_stale(&mut self, id: NodeId, current: &ClaimedImage) {
+        let known = std::mem::take(&mut self.maybe_applied);
         for known in &known {
-            self.former.add(id, known, now);
+            self.former.add(id, known, current);
         }
         let topics = known.iter().flat_map(|known| known.image.topics.iter());
         for (name, topic) in topics {
-            let is_there = now.image.topics.get(name).is_some_and(|now| now.id == topic.id);
-            if !is_there {
+            let exists = current
+                .image
+                .topics
+                .get(name)
+                .is_some_and(|current| current.id == topic.id);
+            if !exists {
                 let partitions = topic.partitions.keys().copied();
-                self.doubtful
+                self.stale
                     .partitions
                     .entry(name.to_owned())
                     .or_default()

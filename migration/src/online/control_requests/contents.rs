@@ -1,10 +1,10 @@
-//! The parts that requests are made of: brokers, topics and partitions as a broker in ZooKeeper mode is told of them.
+//! Builds control requests and their broker, topic and partition entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kraft_bridge_metadata::image::{BrokerRegistration, Partition, Topic};
-use kraft_bridge_metadata::records::{ListenerRecord, MigrationState};
+use kraft_bridge_metadata::records::{ListenerRecord, ZkMigrationState};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, ControlRequestType, EPOCH_DURING_DELETE, LeaderAndIsrPartition, LeaderAndIsrRequest,
     LeaderAndIsrTopic, LeaderOrDeleted, LiveBroker, LiveBrokerEndpoint, LiveLeader, StopReplicaPartition,
@@ -16,10 +16,10 @@ use kraft_bridge_protocol::{BrokerEpoch, LeaderEpoch, NodeId, PartitionId, Uuid}
 
 use super::ClaimedImage;
 
-/// Partitions by the names of their topics.
+/// Partition ids by topic name.
 pub(super) type Partitions = BTreeMap<String, BTreeSet<PartitionId>>;
 
-/// Where a broker is reached by that listener.
+/// Returns the broker's endpoint for `listener`.
 pub(super) fn endpoint<'a>(broker: &'a BrokerRegistration, listener: &str) -> Option<&'a ListenerRecord> {
     broker
         .end_points
@@ -28,13 +28,13 @@ pub(super) fn endpoint<'a>(broker: &'a BrokerRegistration, listener: &str) -> Op
 }
 
 impl ClaimedImage {
-    /// Whether clients may be sent to the broker. One that is fenced is registered, but nobody reaches it.
+    /// Returns true if the broker is registered and unfenced.
     pub(super) fn is_live(&self, broker: NodeId) -> bool {
         let registration = self.image.brokers.get(&broker);
         registration.is_some_and(|registration| !registration.fenced)
     }
 
-    /// Tells of each partition of that very topic whether the broker has a replica of it.
+    /// Returns a predicate for whether the broker hosts a partition of this topic (matched by id).
     pub(super) fn hosts(&self, broker: NodeId, topic: &Topic) -> impl Fn(&PartitionId) -> bool + use<'_> {
         let known = self.image.topics.get(&topic.name);
         let known = known.filter(|known| known.id == topic.id);
@@ -44,24 +44,25 @@ impl ClaimedImage {
         }
     }
 
-    /// Whether the log does not know yet what there is in the cluster.
+    /// Returns true if the metadata has not been copied from ZooKeeper yet.
     pub(super) fn awaits_copy(&self) -> bool {
-        self.image.features.migration_state == Some(MigrationState::PreMigration)
+        self.image.features.migration_state == Some(ZkMigrationState::PreMigration)
     }
 
-    /// What controllers before may have told the broker; nothing is certain of one that has started since, or in whose cluster a
-    /// controller in ZooKeeper mode told it of replicas until now.
-    pub(super) fn heard_of_others(&self, (broker, epoch): (NodeId, BrokerEpoch)) -> Option<ClaimedImage> {
+    /// Returns the image that previous controllers may have sent to the broker. Returns `None` if the broker
+    /// has restarted since, or if a ZooKeeper-mode controller managed it until now.
+    pub(super) fn inherited_baseline(&self, (broker, epoch): (NodeId, BrokerEpoch)) -> Option<ClaimedImage> {
         let before = ClaimedImage {
             image: Arc::clone(&self.inherited),
             ..self.clone()
         };
         let registration = before.image.brokers.get(&broker);
-        let has_run_since = registration.is_some_and(|registration| registration.broker_epoch == epoch);
-        (has_run_since && !before.awaits_copy()).then_some(before)
+        let is_same_registration =
+            registration.is_some_and(|registration| registration.broker_epoch == epoch);
+        (is_same_registration && !before.awaits_copy()).then_some(before)
     }
 
-    /// Has a broker know who the controller is; what it knows of topics stays as it is.
+    /// Builds a request that announces the controller and leaves the broker's topics unchanged.
     pub(super) fn announcement(&self, broker_epoch: BrokerEpoch) -> AnyRequest {
         AnyRequest::UpdateMetadata(UpdateMetadataRequest {
             broker_epoch,
@@ -69,12 +70,12 @@ impl ClaimedImage {
         })
     }
 
-    /// Where a broker is reached by that listener.
+    /// Returns the broker's endpoint for `listener`.
     pub(super) fn endpoint(&self, broker: NodeId, listener: &str) -> Option<&ListenerRecord> {
         endpoint(self.image.brokers.get(&broker)?, listener)
     }
 
-    /// All that clients may be sent to, those in KRaft mode too.
+    /// Returns all unfenced brokers, including those in KRaft mode.
     pub(super) fn live_brokers(&self) -> Vec<LiveBroker> {
         let live = self.image.brokers.values().filter(|broker| !broker.fenced);
         let endpoint = |endpoint: &ListenerRecord| LiveBrokerEndpoint {
@@ -93,7 +94,7 @@ impl ClaimedImage {
         .collect()
     }
 
-    /// A request that lacks nothing but the epoch of the broker that it goes to.
+    /// Builds an UpdateMetadata request. The caller sets the broker epoch.
     pub(super) fn update_metadata(
         &self,
         request_type: ControlRequestType,
@@ -110,9 +111,9 @@ impl ClaimedImage {
         }
     }
 
-    /// Has a broker forget partitions that are no more, whether or not it knows them. A topic that is no more has no id:
-    /// of one that it does not know, a broker would keep the id.
-    pub(super) fn forget(&self, deleted: &Partitions) -> UpdateMetadataRequest {
+    /// Builds a request that removes deleted partitions from a broker's metadata cache. A deleted topic is
+    /// sent without an id, because a broker that does not know the topic would keep the id.
+    pub(super) fn deletion_request(&self, deleted: &Partitions) -> UpdateMetadataRequest {
         let partition = |id: &PartitionId| UpdateMetadataPartition {
             partition_index: *id,
             controller_epoch: self.claim.controller_epoch,
@@ -120,18 +121,18 @@ impl ClaimedImage {
             leader_epoch: EPOCH_DURING_DELETE,
             ..Default::default()
         };
-        let id_now = |name| self.image.topics.get(name).map_or(Uuid::ZERO, |topic| topic.id);
+        let current_id = |name| self.image.topics.get(name).map_or(Uuid::ZERO, |topic| topic.id);
         let topics = deleted.iter().map(|(name, partitions)| UpdateMetadataTopic {
             topic_name: name.clone(),
-            topic_id: id_now(name),
+            topic_id: current_id(name),
             partition_states: partitions.iter().map(partition).collect(),
             ..Default::default()
         });
         self.update_metadata(ControlRequestType::Incremental, topics.collect())
     }
 
-    /// These partitions of a topic, as clients are told of them.
-    pub(super) fn for_clients<'a>(
+    /// Builds the UpdateMetadata entry for the given partitions of a topic.
+    pub(super) fn metadata_topic<'a>(
         &self,
         name: &str,
         topic: &Topic,
@@ -161,7 +162,7 @@ impl ClaimedImage {
         }
     }
 
-    /// A request about partitions that a broker hosts, and where their leaders are reached by that listener.
+    /// Builds a LeaderAndIsr request, with each leader's endpoint for `listener`.
     pub(super) fn leader_and_isr(
         &self,
         broker_epoch: BrokerEpoch,
@@ -196,7 +197,7 @@ impl ClaimedImage {
         }
     }
 
-    /// Has a broker delete replicas; nothing if these topics have none.
+    /// Builds a StopReplica request, or returns `None` if the topics contain no partitions.
     pub(super) fn stop_replica(
         &self,
         broker_epoch: BrokerEpoch,
@@ -215,14 +216,14 @@ impl ClaimedImage {
         })
     }
 
-    /// A partition as one of its replicas is told of it.
-    pub(super) fn for_replica(
+    /// Builds the LeaderAndIsr entry for a partition.
+    pub(super) fn partition_state(
         &self,
         id: PartitionId,
         partition: &Partition,
         is_new: bool,
     ) -> LeaderAndIsrPartition {
-        let lists = partition.reassignment.as_deref();
+        let reassignment = partition.reassignment.as_deref();
         LeaderAndIsrPartition {
             partition_index: id,
             controller_epoch: self.end.epoch.0,
@@ -231,8 +232,9 @@ impl ClaimedImage {
             isr: partition.isr.to_vec(),
             partition_epoch: partition.partition_epoch,
             replicas: partition.replicas.to_vec(),
-            adding_replicas: lists.map_or_else(Vec::new, |lists| lists.adding.to_vec()),
-            removing_replicas: lists.map_or_else(Vec::new, |lists| lists.removing.to_vec()),
+            adding_replicas: reassignment.map_or_else(Vec::new, |reassignment| reassignment.adding.to_vec()),
+            removing_replicas: reassignment
+                .map_or_else(Vec::new, |reassignment| reassignment.removing.to_vec()),
             is_new,
             leader_recovery_state: partition.recovery.code(),
             ..Default::default()
@@ -240,7 +242,7 @@ impl ClaimedImage {
     }
 }
 
-/// Replicas whose logs go too: whatever was moved away or deleted is of no more use to anybody.
+/// Builds a StopReplica entry that also deletes the logs of the moved or deleted replicas.
 pub(super) fn stopped_topic(
     name: &str,
     partitions: impl Iterator<Item = (PartitionId, LeaderEpoch)>,

@@ -1,4 +1,4 @@
-//! Replicas that a broker may have, and shall have no more.
+//! Replicas that a broker no longer hosts but may still have on disk.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,23 @@ use kraft_bridge_protocol::{BrokerEpoch, LeaderEpoch, NodeId, PartitionId, Uuid}
 use super::ClaimedImage;
 use super::contents::stopped_topic;
 
-/// Replicas of one broker by name and number, with the id of their topic.
+/// One broker's former replicas: topic ids by topic name and partition.
 ///
-/// Hearing of all that it hosts, the broker moves others aside, and their messages would stay on its disks for ever.
+/// A full LeaderAndIsr request only moves them aside, so their logs would stay on disk forever.
 #[derive(Debug, Default)]
 pub(super) struct FormerReplicas(BTreeMap<String, BTreeMap<PartitionId, Uuid>>);
 
 impl FormerReplicas {
-    /// Takes note of those that the broker has if it knows this, and not if it knows what is so now.
-    pub(super) fn add(&mut self, broker: NodeId, known: &ClaimedImage, now: &ClaimedImage) {
-        for topic in now.image.topics.changed(&known.image.topics) {
+    /// Adds the replicas that the broker hosts in `known` but not in `current`.
+    pub(super) fn add(&mut self, broker: NodeId, known: &ClaimedImage, current: &ClaimedImage) {
+        for topic in current.image.topics.changed(&known.image.topics) {
             let (EitherOrBoth::Left(old) | EitherOrBoth::Both(old, _)) = topic else {
                 continue;
             };
             let hosted = old.partitions.iter();
             let hosted = hosted.filter(|(_, partition)| partition.replicas.contains(&broker));
-            let former = hosted.filter(|(id, _)| end(broker, &old.name, old.id, **id, now).is_some());
+            let former =
+                hosted.filter(|(id, _)| stop_epoch(broker, &old.name, old.id, **id, current).is_some());
             let former: Vec<_> = former.map(|(id, _)| (*id, old.id)).collect();
             if !former.is_empty() {
                 self.0.entry(old.name.clone()).or_default().extend(former);
@@ -32,25 +33,32 @@ impl FormerReplicas {
         }
     }
 
-    /// Has the broker delete them.
-    pub(super) fn stopped(
+    /// Builds the StopReplica request that deletes the replicas.
+    pub(super) fn stop_replica(
         &self,
         (broker, epoch): (NodeId, BrokerEpoch),
-        now: &ClaimedImage,
+        current: &ClaimedImage,
     ) -> Option<StopReplicaRequest> {
         let topics = self.0.iter().map(|(name, partitions)| {
-            let ended = partitions.iter();
-            let ended = ended.filter_map(|(id, topic)| Some((*id, end(broker, name, *topic, *id, now)?)));
-            stopped_topic(name, ended)
+            let stopped = partitions.iter();
+            let stopped = stopped
+                .filter_map(|(id, topic)| Some((*id, stop_epoch(broker, name, *topic, *id, current)?)));
+            stopped_topic(name, stopped)
         });
-        now.stop_replica(epoch, topics)
+        current.stop_replica(epoch, topics)
     }
 }
 
-/// Leader epoch by which a replica is to be stopped; `None` if the broker has it by right. A request to stop it names no id,
-/// so that one of a topic that was created anew is left alone: the broker may have the new one already.
-fn end(broker: NodeId, name: &str, topic: Uuid, id: PartitionId, now: &ClaimedImage) -> Option<LeaderEpoch> {
-    match now.image.topics.get(name) {
+/// Returns the leader epoch to stop a replica with, or `None` if it must be kept. StopReplica has no topic
+/// id, so replicas of a recreated topic are kept: the broker may have the new one already.
+fn stop_epoch(
+    broker: NodeId,
+    name: &str,
+    topic: Uuid,
+    id: PartitionId,
+    current: &ClaimedImage,
+) -> Option<LeaderEpoch> {
+    match current.image.topics.get(name) {
         None => Some(EPOCH_DURING_DELETE),
         Some(same) if same.id == topic => {
             let partition = same.partitions.get(&id)?;

@@ -1,4 +1,4 @@
-//! What has changed between two images, for a broker that knows the first.
+//! Incremental updates: the difference between two images, for a broker that has the first.
 
 use std::collections::BTreeSet;
 
@@ -13,20 +13,20 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId};
 use super::ClaimedImage;
 use super::contents::{Partitions, stopped_topic};
 
-/// What has changed, and what each broker is told alike of it.
-pub(super) struct Change<'a> {
+/// The difference between two images, with the requests that are the same for all brokers.
+pub(super) struct IncrementalUpdate<'a> {
     before: ClaimedImage,
-    now: &'a ClaimedImage,
-    /// Topics that are no more; one of the same name may have taken its place.
+    current: &'a ClaimedImage,
+    /// Deleted topics. A new topic may have the same name.
     deleted: Partitions,
-    /// Partitions that are new or different.
+    /// New or changed partitions.
     changed: Partitions,
     metadata: Vec<UpdateMetadataRequest>,
 }
 
-impl<'a> Change<'a> {
-    /// Looks at what is not shared by both images.
-    pub(super) fn between(before: ClaimedImage, now: &'a ClaimedImage) -> Change<'a> {
+impl<'a> IncrementalUpdate<'a> {
+    /// Computes the difference, skipping the parts that both images share.
+    pub(super) fn between(before: ClaimedImage, current: &'a ClaimedImage) -> IncrementalUpdate<'a> {
         let (mut deleted, mut changed) = (Partitions::new(), Partitions::new());
         let mut delete = |old: &Topic| {
             deleted.insert(old.name.clone(), old.partitions.keys().copied().collect());
@@ -39,25 +39,25 @@ impl<'a> Change<'a> {
                 changed.insert(topic.name.clone(), partitions);
             }
         };
-        for topic in now.image.topics.changed(&before.image.topics) {
+        for topic in current.image.topics.changed(&before.image.topics) {
             match topic {
                 EitherOrBoth::Both(old, new) => change(new, Some(old)),
                 EitherOrBoth::Left(old) => delete(old),
                 EitherOrBoth::Right(new) => change(new, None),
             }
         }
-        let mut change = Change {
+        let mut change = IncrementalUpdate {
             before,
-            now,
+            current,
             deleted,
             changed,
             metadata: Vec::new(),
         };
-        change.metadata = change.for_clients();
+        change.metadata = change.metadata_requests();
         change
     }
 
-    /// The requests to one broker; none if nothing that it is told has changed.
+    /// Returns the requests for one broker, or none if no change concerns it.
     pub(super) fn requests(&self, (broker, epoch): (NodeId, BrokerEpoch), listener: &str) -> Vec<AnyRequest> {
         let metadata = self.metadata.iter().map(|request| {
             AnyRequest::UpdateMetadata(UpdateMetadataRequest {
@@ -65,70 +65,71 @@ impl<'a> Change<'a> {
                 ..request.clone()
             })
         });
-        // Of a topic that was created anew, the old replica must go before the new one comes, since a request to stop it
-        // names it as the new one; and a broker follows only leaders that it has heard of.
-        let stopped = self.stopped(broker, epoch).map(AnyRequest::StopReplica);
+        // For a recreated topic, the old replica must be stopped before the new one is created, because
+        // StopReplica identifies both by the same name. A broker follows only leaders that it knows from
+        // UpdateMetadata.
+        let stopped = self.stop_replica(broker, epoch).map(AnyRequest::StopReplica);
         stopped
             .into_iter()
             .chain(metadata)
-            .chain(self.hosted(broker, epoch, listener))
+            .chain(self.leader_and_isr(broker, epoch, listener))
             .collect()
     }
 
-    /// Topics that are deleted go first, in a request of their own: of a name that is deleted and created in one, a broker
-    /// forgets the id.
-    fn for_clients(&self) -> Vec<UpdateMetadataRequest> {
+    /// Builds the UpdateMetadata requests. Deletions go first, in a separate request: a broker loses the id
+    /// of a topic that is deleted and created in the same request.
+    fn metadata_requests(&self) -> Vec<UpdateMetadataRequest> {
         let mut requests = Vec::new();
         if !self.deleted.is_empty() {
-            requests.push(self.now.forget(&self.deleted));
+            requests.push(self.current.deletion_request(&self.deleted));
         }
-        let told = self.changed_for_clients();
-        let has_new_brokers = self.before.live_brokers() != self.now.live_brokers();
-        if !told.is_empty() || (has_new_brokers && requests.is_empty()) {
-            let topics = told.iter().filter_map(|(name, ids)| {
-                let topic = self.now.image.topics.get(name)?;
+        let updated = self.metadata_changes();
+        let has_new_brokers = self.before.live_brokers() != self.current.live_brokers();
+        if !updated.is_empty() || (has_new_brokers && requests.is_empty()) {
+            let topics = updated.iter().filter_map(|(name, ids)| {
+                let topic = self.current.image.topics.get(name)?;
                 let partitions = topic.partitions.iter().filter(|(id, _)| ids.contains(id));
-                Some(self.now.for_clients(name, topic, partitions))
+                Some(self.current.metadata_topic(name, topic, partitions))
             });
             let request = self
-                .now
+                .current
                 .update_metadata(ControlRequestType::Incremental, topics.collect());
             requests.push(request);
         }
         requests
     }
 
-    /// Partitions that are new or different, and those of whose replicas one is offline now or no longer.
-    fn changed_for_clients(&self) -> Partitions {
-        let mut told = self.changed.clone();
+    /// Returns new and changed partitions, and those with a replica that went offline or online.
+    fn metadata_changes(&self) -> Partitions {
+        let mut updated = self.changed.clone();
         let brokers = self
             .before
             .image
             .brokers
             .keys()
-            .chain(self.now.image.brokers.keys());
-        let turned: BTreeSet<&NodeId> = brokers
-            .filter(|id| self.before.is_live(**id) != self.now.is_live(**id))
+            .chain(self.current.image.brokers.keys());
+        let toggled: BTreeSet<&NodeId> = brokers
+            .filter(|id| self.before.is_live(**id) != self.current.is_live(**id))
             .collect();
-        if turned.is_empty() {
-            return told;
+        if toggled.is_empty() {
+            return updated;
         }
-        for (name, topic) in self.now.image.topics.iter() {
-            let is_touched = |partition: &Partition| partition.replicas.iter().any(|id| turned.contains(id));
+        for (name, topic) in self.current.image.topics.iter() {
+            let is_touched = |partition: &Partition| partition.replicas.iter().any(|id| toggled.contains(id));
             let touched = topic
                 .partitions
                 .iter()
                 .filter(|(_, partition)| is_touched(partition));
             let mut touched = touched.map(|(id, _)| *id).peekable();
             if touched.peek().is_some() {
-                told.entry(name.to_owned()).or_default().extend(touched);
+                updated.entry(name.to_owned()).or_default().extend(touched);
             }
         }
-        told
+        updated
     }
 
-    /// Replicas that the broker hosts no more.
-    fn stopped(&self, broker: NodeId, epoch: BrokerEpoch) -> Option<StopReplicaRequest> {
+    /// Builds the StopReplica request for replicas that the broker no longer hosts.
+    fn stop_replica(&self, broker: NodeId, epoch: BrokerEpoch) -> Option<StopReplicaRequest> {
         let deleted = self.deleted.keys().filter_map(|name| {
             let partitions = self.before.image.topics.get(name)?.partitions.iter();
             let hosted = partitions.filter(|(_, partition)| partition.replicas.contains(&broker));
@@ -137,29 +138,29 @@ impl<'a> Change<'a> {
                 hosted.map(|(id, _)| (*id, EPOCH_DURING_DELETE)),
             ))
         });
-        let taken_away = self.changed.iter().filter_map(|(name, ids)| {
-            let topic = self.now.image.topics.get(name)?;
+        let reassigned = self.changed.iter().filter_map(|(name, ids)| {
+            let topic = self.current.image.topics.get(name)?;
             let was_hosted = self.before.hosts(broker, topic);
-            let gone = ids.iter().filter_map(|id| {
-                let now = topic.partitions.get(id)?;
-                let is_gone = was_hosted(id) && !now.replicas.contains(&broker);
-                is_gone.then_some((*id, now.leader_epoch))
+            let removed = ids.iter().filter_map(|id| {
+                let current = topic.partitions.get(id)?;
+                let is_removed = was_hosted(id) && !current.replicas.contains(&broker);
+                is_removed.then_some((*id, current.leader_epoch))
             });
-            Some(stopped_topic(name, gone))
+            Some(stopped_topic(name, removed))
         });
-        self.now.stop_replica(epoch, deleted.chain(taken_away))
+        self.current.stop_replica(epoch, deleted.chain(reassigned))
     }
 
-    /// Partitions that have changed and have a replica on the broker.
-    fn hosted(&self, broker: NodeId, epoch: BrokerEpoch, listener: &str) -> Option<AnyRequest> {
+    /// Builds the LeaderAndIsr request for changed partitions that the broker hosts.
+    fn leader_and_isr(&self, broker: NodeId, epoch: BrokerEpoch, listener: &str) -> Option<AnyRequest> {
         let topics = self.changed.iter().filter_map(|(name, ids)| {
-            let topic = self.now.image.topics.get(name)?;
+            let topic = self.current.image.topics.get(name)?;
             let was_hosted = self.before.hosts(broker, topic);
             let hosted = ids.iter().filter_map(|id| {
                 let partition = topic.partitions.get(id)?;
                 let is_new = !was_hosted(id);
                 let is_hosted = partition.replicas.contains(&broker);
-                is_hosted.then(|| self.now.for_replica(*id, partition, is_new))
+                is_hosted.then(|| self.current.partition_state(*id, partition, is_new))
             });
             let partition_states: Vec<_> = hosted.collect();
             (!partition_states.is_empty()).then(|| LeaderAndIsrTopic {
@@ -170,7 +171,7 @@ impl<'a> Change<'a> {
             })
         });
         let request = self
-            .now
+            .current
             .leader_and_isr(epoch, ControlRequestType::Incremental, topics, listener);
         (!request.topic_states.is_empty()).then_some(AnyRequest::LeaderAndIsr(request))
     }

@@ -1,24 +1,26 @@
-//! What brokers that are still in ZooKeeper mode are told, while a cluster is migrated online.
+//! Control requests for brokers that are still in ZooKeeper mode during an online migration.
 //!
 //! ```text
-//!  ClaimedImage ─ tell ─▶ LegacyBrokers ─ due ─▶ Errand: requests, in order ─▶ broker
-//!                               ▲                                                 │
-//!                               └──────────────── answered ◀──────────────────────┘
+//!  ClaimedImage ─ publish ─▶ LegacyBrokers ─ poll ─▶ ControlRequestBatch ─▶ broker
+//!                                  ▲                                          │
+//!                                  └────────────── handle_outcome ◀───────────┘
 //! ```
 //!
-//! Such a broker does not read the metadata log. Whoever is the controller tells it which replicas it hosts (LeaderAndIsr),
-//! which it does no more (StopReplica), and what to answer clients that ask for metadata (UpdateMetadata). A broker is told
-//! everything once, and then what has changed between what it knows and what is so now, however much lies between: there
-//! is no queue that could grow. Whenever it is not certain what a broker knows, it is told everything again.
+//! These brokers do not read the metadata log. The active controller sends them the replicas they host
+//! (LeaderAndIsr), the replicas to delete (StopReplica), and the metadata they serve to clients
+//! (UpdateMetadata). A broker first gets a full update. After that it gets the difference between its last
+//! acknowledged image and the current one, so there is no queue that could grow. Whenever a broker's state is
+//! uncertain, it gets another full update.
 //!
-//! | to be told | requests, in order |
+//! | update | requests, in order |
 //! |---|---|
-//! | who the controller is, before the log has the copy | UpdateMetadata without partitions |
-//! | everything | StopReplica for what it may have still, UpdateMetadata with all partitions, with all ids of topics, LeaderAndIsr with all |
-//! | a change | StopReplica, UpdateMetadata with what is deleted, with what is new or different, LeaderAndIsr |
+//! | controller id only, before the copy | UpdateMetadata without partitions |
+//! | full | StopReplica (former replicas), UpdateMetadata (all partitions, then all topic ids), full LeaderAndIsr |
+//! | incremental | StopReplica, UpdateMetadata (deletions, then new and changed partitions), LeaderAndIsr |
 //!
-//! A request that does not apply to a broker is left out of a change. The order is not Kafka's in all, which leaves
-//! behind topics without ids and partitions that are no more, and may delete a new replica in place of the old one.
+//! An incremental update omits requests that do not apply to the broker. The order differs in part from
+//! Kafka's, which leaves topics without ids and deleted partitions behind, and can delete a new replica
+//! instead of the old one.
 //!
 //! Source: KIP-866; Kafka 3.9's `MigrationPropagator`, `ZkMetadataCache` and `ReplicaManager`.
 
@@ -28,38 +30,39 @@ mod former;
 mod full;
 mod incremental;
 mod probe;
-pub mod refusal;
+pub mod response;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
 
-pub use brokers::{Errand, ErrandId, LegacyBrokers, Outcome};
+pub use brokers::{BatchOutcome, ControlRequestBatch, LegacyBrokers, RequestBatchId};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
-pub use probe::{Trial, Unheeded, objection, trials};
-pub use refusal::refusal;
+pub use probe::{BrokerProbe, ProbeError, broker_probes, probe_error_code};
+pub use response::first_error;
 
-/// The standing of a controller in ZooKeeper.
+/// A controller's claim of ZooKeeper controller leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// The node that leads the quorum.
+    /// Id of the active controller.
     pub controller_id: NodeId,
-    /// What it set `/controller_epoch` to. Brokers refuse who comes with a lower one.
+    /// The value written to `/controller_epoch`. Brokers reject requests with a lower epoch.
     pub controller_epoch: i32,
 }
 
-/// What is so, and who may say so. Before the log has taken the copy, only the latter counts: as long as brokers know of a
-/// controller in ZooKeeper mode, they change configs in ZooKeeper by themselves or have it change them (KAFKA-16539).
+/// A committed image and the leadership claim under which it is sent. Before the copy only the claim matters:
+/// while brokers know a ZooKeeper-mode controller, they change configs in ZooKeeper directly or through that
+/// controller (KAFKA-16539).
 #[derive(Clone, Debug)]
 pub struct ClaimedImage {
-    /// What is committed.
+    /// The committed metadata.
     pub image: Arc<MetadataImage>,
-    /// Where its records end.
+    /// End offset and epoch of the image.
     pub end: OffsetAndEpoch,
-    /// Under which it is told.
+    /// The claim under which requests are sent.
     pub claim: Claim,
-    /// What controllers before may have told brokers: what was committed when that node began to lead, but for topics that ZooKeeper
-    /// did not have yet.
+    /// Metadata that previous controllers may have sent to brokers: the committed image when this node became
+    /// leader, without the topics that were not in ZooKeeper yet.
     pub inherited: Arc<MetadataImage>,
 }

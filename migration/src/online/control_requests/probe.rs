@@ -1,4 +1,5 @@
-//! Whether brokers would heed a node, before it becomes their controller: a cluster whose brokers refuse it is without one.
+//! Probes whether brokers accept a node before it becomes their controller. A cluster whose brokers reject it
+//! would have no controller.
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ListenerRecord;
@@ -8,62 +9,67 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 
 use super::contents::endpoint;
-use super::refusal;
+use super::first_error;
 
-/// What one broker is asked.
+/// A probe request for one broker.
 #[derive(Clone, Debug)]
-pub struct Trial {
-    /// The broker.
+pub struct BrokerProbe {
+    /// The destination broker.
     pub broker: NodeId,
-    /// Where it is reached.
+    /// The broker's inter-broker endpoint.
     pub endpoint: ListenerRecord,
-    /// Changes nothing there.
+    /// A request that changes nothing on the broker.
     pub request: AnyRequest,
 }
 
-/// A broker that would not heed a controller.
+/// A broker would not accept requests from this controller.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "broker {broker} would not heed these controllers ({problem}): correct inter.broker.listener.name and the login in their \
-     files, and allow them ClusterAction on the cluster, or name them in super.users of all brokers"
+    "broker {broker} would not accept these controllers ({problem}); check inter.broker.listener.name and \
+     the credentials in controller.properties, and grant the controllers ClusterAction on the cluster or \
+     add them to super.users on all brokers"
 )]
-pub struct Unheeded {
-    /// The broker.
+pub struct ProbeError {
+    /// The broker that failed the probe.
     pub broker: NodeId,
-    /// What it answers, or why it cannot be reached.
+    /// The broker's error, or the reason it is unreachable.
     pub problem: String,
 }
 
-/// One for each broker in ZooKeeper mode that runs. A broker first looks at what the sender may do, and then at the epoch of the
-/// broker that is meant, which is nobody's.
+/// Builds a probe for each unfenced ZooKeeper-mode broker. A broker authorizes the sender first, and then
+/// rejects the probe's invalid broker epoch.
 ///
 /// # Errors
 ///
-/// [`Unheeded`] if a broker has no listener of that name.
-pub fn trials(image: &MetadataImage, listener: &str, own: NodeId) -> Result<Vec<Trial>, Unheeded> {
+/// [`ProbeError`] if a broker has no listener named `listener`.
+pub fn broker_probes(
+    image: &MetadataImage,
+    listener: &str,
+    node_id: NodeId,
+) -> Result<Vec<BrokerProbe>, ProbeError> {
     let brokers = image.brokers.values();
     let live = brokers.filter(|broker| broker.is_migrating_zk_broker && !broker.fenced);
-    let trial = live.map(|broker| {
+    let probes = live.map(|broker| {
         let request = UpdateMetadataRequest {
-            controller_id: own,
+            controller_id: node_id,
             is_kraft_controller: true,
             broker_epoch: BrokerEpoch(0),
             request_type: ControlRequestType::Incremental,
             ..Default::default()
         };
-        Ok(Trial {
+        Ok(BrokerProbe {
             broker: broker.broker_id,
-            endpoint: endpoint(broker, listener).cloned().ok_or_else(|| Unheeded {
+            endpoint: endpoint(broker, listener).cloned().ok_or_else(|| ProbeError {
                 broker: broker.broker_id,
-                problem: format!("it has no listener {listener}"),
+                problem: format!("it has no listener named {listener}"),
             })?,
             request: AnyRequest::UpdateMetadata(request),
         })
     });
-    trial.collect()
+    probes.collect()
 }
 
-/// Why a broker would not heed the sender, if it says so.
-pub fn objection(response: &AnyResponse) -> Option<ErrorCode> {
-    refusal(response).filter(|error| *error != ErrorCode::StaleBrokerEpoch)
+/// Returns the error in a probe response, other than the expected stale broker epoch.
+pub fn probe_error_code(response: &AnyResponse) -> Option<ErrorCode> {
+    first_error(response).filter(|error| *error != ErrorCode::StaleBrokerEpoch)
 }

@@ -1,46 +1,45 @@
-//! What has changed in ZooKeeper, read while something else goes on: after a lost connection that takes as long as reading
-//! everything.
+//! Reads ZooKeeper changes in the background. After a connection loss this takes as long as a full read.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 
-use crate::capture::{CaptureError, Follow};
+use crate::capture::{CaptureError, IncrementalCapture};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
-/// Who follows ZooKeeper: at rest, reading, or with what it has read.
-pub(super) struct Background<F> {
-    /// `None` while it reads.
+/// A ZooKeeper follower that is idle, reading, or holding the changes it has read.
+pub(super) struct BackgroundReader<F> {
+    /// `None` while a read is in progress.
     follower: Option<F>,
-    reading: Option<Reading<F>>,
+    reading: Option<ReadFuture<F>>,
     changes: Option<Result<Changes, CaptureError>>,
 }
 
-type Reading<F> = Pin<Box<dyn Future<Output = (F, Result<Changes, CaptureError>)>>>;
+type ReadFuture<F> = Pin<Box<dyn Future<Output = (F, Result<Changes, CaptureError>)>>>;
 
-impl<F: Follow> Background<F> {
-    pub(super) fn new(follower: F) -> Background<F> {
-        Background {
+impl<F: IncrementalCapture> BackgroundReader<F> {
+    pub(super) fn new(follower: F) -> BackgroundReader<F> {
+        BackgroundReader {
             follower: Some(follower),
             reading: None,
             changes: None,
         }
     }
 
-    /// Whether something was begun whose changes have not been taken.
+    /// Returns true if a read has started and its changes have not been taken yet.
     pub(super) fn is_busy(&self) -> bool {
         self.reading.is_some() || self.changes.is_some()
     }
 
-    /// Begins to read, unless it does. These znodes were written by this node, one for each write, and those in doubt are read
-    /// whether they changed or not.
-    pub(super) fn begin(&mut self, written: &[String], in_doubt: &BTreeSet<String>) {
+    /// Starts a read unless one is in progress. `written` has one path per write by this node. The paths in
+    /// `force_read` are read even if they did not change.
+    pub(super) fn begin(&mut self, written: &[String], force_read: &BTreeSet<String>) {
         let Some(mut follower) = self.follower.take() else {
             return;
         };
-        written.iter().for_each(|path| follower.wrote(path));
-        in_doubt.iter().for_each(|path| follower.doubt(path));
+        written.iter().for_each(|path| follower.record_write(path));
+        force_read.iter().for_each(|path| follower.invalidate(path));
         self.reading = Some(Box::pin(async move {
             let mut changes = Changes::default();
             let read = follower.catch_up(&mut changes).await;
@@ -48,22 +47,22 @@ impl<F: Follow> Background<F> {
         }));
     }
 
-    /// Who follows, unless it reads just now.
-    pub(super) fn at_rest(&mut self) -> Option<&mut F> {
+    /// Returns the follower unless a read is in progress.
+    pub(super) fn idle_follower(&mut self) -> Option<&mut F> {
         self.follower.as_mut()
     }
 
-    /// What was read, once it is.
+    /// Takes the result of the read if it has finished.
     pub(super) fn take(&mut self) -> Option<Result<Changes, CaptureError>> {
         self.changes.take()
     }
 
-    /// Waits until everything is read.
+    /// Waits for the read to finish.
     pub(super) async fn finish(&mut self) {
         poll_fn(|context| self.poll(context)).await;
     }
 
-    /// The same, unless something else comes first.
+    /// Waits for the read or for `other`, whichever finishes first.
     pub(super) async fn finish_before(&mut self, other: impl Future<Output = ()>) {
         let mut other = pin!(other);
         poll_fn(|context| match self.poll(context) {
@@ -73,8 +72,8 @@ impl<F: Follow> Background<F> {
         .await;
     }
 
-    /// Waits for something else, and reads on meanwhile.
-    pub(super) async fn beside<T>(&mut self, other: impl Future<Output = T>) -> T {
+    /// Awaits `other` while driving the read.
+    pub(super) async fn drive_during<T>(&mut self, other: impl Future<Output = T>) -> T {
         let mut other = pin!(other);
         poll_fn(|context| {
             let _ = self.poll(context);
@@ -95,60 +94,62 @@ impl<F: Follow> Background<F> {
     }
 
     pub(super) async fn close(self) {
-        // Whoever still reads goes with its session.
+        // A read in progress is dropped together with its session.
         if let Some(follower) = self.follower {
             follower.close().await;
         }
     }
 }
 
-/// What was read, in order.
+/// The changes that were read, in order.
 #[derive(Default)]
-pub(super) struct Changes(Vec<Change>);
+pub(super) struct Changes(Vec<ZnodeChange>);
 
-enum Change {
+enum ZnodeChange {
     Znode { path: String, data: Vec<u8>, stat: Stat },
-    Gone(String),
+    Deleted(String),
     Unreadable(String, String),
 }
 
-impl Change {
+impl ZnodeChange {
     fn path(&self) -> &str {
         match self {
-            Change::Znode { path, .. } | Change::Gone(path) | Change::Unreadable(path, _) => path,
+            ZnodeChange::Znode { path, .. }
+            | ZnodeChange::Deleted(path)
+            | ZnodeChange::Unreadable(path, _) => path,
         }
     }
 }
 
 impl Changes {
-    /// Hands all on, but what is said of the znodes in `but`: these are returned.
+    /// Passes the changes to `sink`, except those to paths in `excluded`. Returns the skipped paths.
     pub(super) fn deliver(
         self,
-        but: &BTreeSet<&str>,
+        excluded: &BTreeSet<&str>,
         sink: &mut dyn ZnodeSink,
     ) -> Result<BTreeSet<String>, SinkError> {
-        let mut left = BTreeSet::new();
+        let mut skipped = BTreeSet::new();
         for change in self.0 {
-            if but.contains(change.path()) {
-                left.insert(change.path().to_owned());
+            if excluded.contains(change.path()) {
+                skipped.insert(change.path().to_owned());
                 continue;
             }
             match change {
-                Change::Znode { path, data, stat } => {
+                ZnodeChange::Znode { path, data, stat } => {
                     let (path, data) = (&path, &data);
                     sink.znode(&Znode { path, data, stat })?;
                 }
-                Change::Gone(path) => sink.gone(&path)?,
-                Change::Unreadable(path, reason) => sink.unreadable(&path, &reason)?,
+                ZnodeChange::Deleted(path) => sink.deleted(&path)?,
+                ZnodeChange::Unreadable(path, reason) => sink.unreadable(&path, &reason)?,
             }
         }
-        Ok(left)
+        Ok(skipped)
     }
 }
 
 impl ZnodeSink for Changes {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        self.0.push(Change::Znode {
+        self.0.push(ZnodeChange::Znode {
             path: znode.path.to_owned(),
             data: znode.data.to_vec(),
             stat: znode.stat,
@@ -156,14 +157,14 @@ impl ZnodeSink for Changes {
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.0.push(Change::Gone(path.to_owned()));
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.0.push(ZnodeChange::Deleted(path.to_owned()));
         Ok(())
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
         self.0
-            .push(Change::Unreadable(path.to_owned(), reason.to_owned()));
+            .push(ZnodeChange::Unreadable(path.to_owned(), reason.to_owned()));
         Ok(())
     }
 }

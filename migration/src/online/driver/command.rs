@@ -1,36 +1,40 @@
-//! What a migration has the log take.
+//! Commands that the migration driver sends to the active controller.
 
 use kraft_bridge_controller::Controller;
-use kraft_bridge_metadata::image::Excerpt;
+use kraft_bridge_metadata::image::PartialImage;
 use kraft_bridge_protocol::batch::BatchBuilder;
 
-use super::error::NotMigrated;
+use super::error::MigrationStepError;
 
-/// A step of the migration that the active controller is asked for.
+/// A migration step for the active controller to commit.
 #[derive(Debug)]
-pub enum Order {
-    /// The log is to say what ZooKeeper holds in these parts, which does not count yet.
-    CopyAhead(Excerpt),
-    /// The same with the last parts, after which all of it counts.
-    Copy(Excerpt),
-    /// The log is to say that a cluster which goes back is ZooKeeper's alone.
-    LetGo,
-    /// Something is to be committed that says nothing: then nobody else was elected before it was asked for.
-    Prove,
+pub enum ControllerCommand {
+    /// Copies these parts from ZooKeeper into the log. ZooKeeper stays the source of truth.
+    CopyAhead(PartialImage),
+    /// Copies the last parts and makes KRaft the source of truth.
+    Copy(PartialImage),
+    /// Records that the rollback is complete and ZooKeeper is the only source of truth.
+    CompleteRollback,
+    /// Commits a no-op record, which proves that no other leader was elected before the command.
+    ConfirmLeadership,
 }
 
-impl Order {
-    /// Has a controller decide it; returns the records.
+impl ControllerCommand {
+    /// Applies the command to the controller and returns the records to append.
     ///
     /// # Errors
     ///
-    /// [`NotMigrated::Refused`].
-    pub fn give(&self, controller: &mut Controller) -> Result<Vec<BatchBuilder>, NotMigrated> {
+    /// [`MigrationStepError::Rejected`] if the controller rejects the command.
+    pub fn apply(&self, controller: &mut Controller) -> Result<Vec<BatchBuilder>, MigrationStepError> {
         match self {
-            Order::CopyAhead(excerpt) => controller.copy_ahead(excerpt).map_err(NotMigrated::refused),
-            Order::Copy(excerpt) => controller.copy(excerpt).map_err(NotMigrated::refused),
-            Order::LetGo => controller.let_go().map_err(NotMigrated::refused),
-            Order::Prove => Ok(controller.say_nothing()),
+            ControllerCommand::CopyAhead(chunk) => {
+                controller.copy_ahead(chunk).map_err(MigrationStepError::rejected)
+            }
+            ControllerCommand::Copy(chunk) => controller.copy(chunk).map_err(MigrationStepError::rejected),
+            ControllerCommand::CompleteRollback => controller
+                .complete_rollback()
+                .map_err(MigrationStepError::rejected),
+            ControllerCommand::ConfirmLeadership => Ok(controller.write_no_op()),
         }
     }
 }

@@ -1,94 +1,96 @@
-//! Why a step of a migration was not taken. It is tried again, for as long as this node leads.
+//! Errors of a migration step. A failed step is retried for as long as this node is the leader.
 
 use std::io;
 
 use crate::capture::CaptureError;
-use crate::online::control_requests::Unheeded;
-use crate::online::dual_write::TooManyDeletions;
+use crate::online::control_requests::ProbeError;
+use crate::online::dual_write::TooManyDeletionsError;
 use crate::zk::WriteError;
 
-/// What keeps a migration from going on.
+/// An error that stops the migration from advancing.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum MigratingError {
-    /// ZooKeeper cannot be read.
+pub(super) enum DriverError {
+    /// Reading from ZooKeeper failed.
     #[error(transparent)]
     Read(#[from] CaptureError),
-    /// ZooKeeper cannot be written.
+    /// Writing to ZooKeeper failed.
     #[error(transparent)]
     Write(#[from] WriteError),
-    /// The log did not take the copy.
+    /// The copy was not committed to the log.
     #[error(transparent)]
-    Log(#[from] NotMigrated),
-    /// The cluster would be without a controller.
+    Log(#[from] MigrationStepError),
+    /// A broker would reject this controller, which would leave the cluster without one.
     #[error(transparent)]
-    Unheeded(#[from] Unheeded),
-    /// ZooKeeper would lose more than it should without a person's consent.
-    #[error("{0} If so, start the controllers with --allow-deleting")]
-    Brake(#[from] TooManyDeletions),
-    /// A znode cannot be carried over as it is.
+    Probe(#[from] ProbeError),
+    /// The deletion guard blocked the write, and there is no operator override.
+    #[error("{0} If this is intended, start the controllers with --allow-mass-delete")]
+    DeletionGuard(#[from] TooManyDeletionsError),
+    /// A znode cannot be migrated as it is.
     #[error(
-        "{count} things stand in the way, the first of which is {first}; `kraft-bridge preflight` lists them all"
+        "{count} blockers prevent the migration (first: {first}); run `kraft-bridge preflight` to list them \
+         all"
     )]
     Blocked {
-        /// How many.
+        /// Number of blockers.
         count: usize,
-        /// One of them.
+        /// The first blocker.
         first: String,
     },
-    /// Brokers know the messages of a topic by its id, and would set them aside under another one.
+    /// Topic znodes lost their id. Brokers would treat the logs as strays if the topics got new ids.
     #[error(
-        "topics that have lost their id: {count}, the first of which is {first}. Tools from before Kafka 2.8 that write to ZooKeeper leave \
-         it out. Write it back into the topic's znode, as \"topic_id\", before another broker becomes controller: partition.metadata in the \
-         directories of the topic's replicas tells it"
+        "{count} topics have lost their topic id (first: {first}); tools older than Kafka 2.8 drop it when \
+         they write to ZooKeeper. Before another broker becomes controller, restore \"topic_id\" in the \
+         topic znode from partition.metadata in a replica's log directory"
     )]
     LostIds {
-        /// How many.
+        /// Number of topics.
         count: usize,
-        /// The znode of one of them.
+        /// Znode path of the first topic.
         first: String,
     },
-    /// Brokers leave it to the active controller what clients may change.
+    /// ACLs exist, but the controllers, which authorize forwarded requests, have no authorizer.
     #[error(
-        "ZooKeeper holds ACLs, and the controllers would let everybody do everything: give them an authorizer.class.name and \
-         super.users as the brokers have them, or an empty authorizer.class.name if the brokers have none"
+        "ZooKeeper contains ACLs, but the controllers have no authorizer and would allow every request; set \
+         authorizer.class.name and super.users as on the brokers, or set an empty authorizer.class.name if \
+         the brokers have no authorizer"
     )]
-    Unguarded,
-    /// The level of the log is none that a running cluster can be migrated at.
-    #[error("metadata.version {0} is none of a release that knows ZooKeeper mode")]
-    Level(i16),
-    /// The system gives no random bytes.
-    #[error("the system gives no random bytes: {0}")]
+    MissingAuthorizer,
+    /// The log's metadata version does not support online migration.
+    #[error("metadata.version {0} does not belong to a release that supports ZooKeeper mode")]
+    MetadataVersion(i16),
+    /// The operating system's random number generator failed.
+    #[error("cannot get random bytes from the operating system: {0}")]
     Random(#[from] io::Error),
 }
 
-/// Why the log did not take a step of the migration.
+/// Failure to commit a migration step to the log.
 #[derive(Clone, Debug, thiserror::Error)]
-pub enum NotMigrated {
-    /// Another node leads, or none does: whether it was committed is for the next leader to see.
-    #[error("this node is not the active controller any more")]
+pub enum MigrationStepError {
+    /// This node lost leadership. The next leader determines whether the step was committed.
+    #[error("this node is no longer the active controller")]
     NotController,
-    /// The state of the cluster forbids it.
+    /// The step is not allowed in the cluster's current state.
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
 }
 
-impl NotMigrated {
-    /// For this reason.
-    pub fn refused(why: impl ToString) -> NotMigrated {
-        NotMigrated::Refused(why.to_string())
+impl MigrationStepError {
+    /// Creates a rejection with the given reason.
+    pub fn rejected(reason: impl ToString) -> MigrationStepError {
+        MigrationStepError::Rejected(reason.to_string())
     }
 }
 
-impl MigratingError {
-    /// Whether it will be the same until somebody changes something.
-    pub(super) fn needs_a_person(&self) -> bool {
+impl DriverError {
+    /// Returns true if the error persists until an operator acts.
+    pub(super) fn needs_operator(&self) -> bool {
         matches!(
             self,
-            MigratingError::Blocked { .. }
-                | MigratingError::LostIds { .. }
-                | MigratingError::Unguarded
-                | MigratingError::Level(_)
-                | MigratingError::Log(NotMigrated::Refused(_))
+            DriverError::Blocked { .. }
+                | DriverError::LostIds { .. }
+                | DriverError::MissingAuthorizer
+                | DriverError::MetadataVersion(_)
+                | DriverError::Log(MigrationStepError::Rejected(_))
         )
     }
 }

@@ -1,22 +1,22 @@
-//! The milestones of a migration, as the field `event` of what is logged names them.
+//! Values of the `event` log field, which marks the milestones of a migration.
 //!
-//! Operators' programs go by these names, so they never change; `docs/online-migration.md` lists them.
+//! Monitoring depends on these names, so they are stable. `docs/online-migration.md` lists them.
 
-/// The copy waits for somebody.
+/// The copy is waiting for controllers, brokers or an operator.
 pub const WAITING: &str = "waiting";
-/// Nothing may be written until a person has acted.
-pub const REFUSED: &str = "refused";
-/// A step has failed, and is tried again.
+/// All writes are blocked until an operator acts.
+pub const BLOCKED: &str = "refused";
+/// A step failed and will be retried.
 pub const RETRYING: &str = "retrying";
-/// This node has become ZooKeeper's controller.
-pub const ROLE_TAKEN: &str = "role_taken";
-/// ZooKeeper holds what the log does, for the first time since the role was taken.
+/// This node claimed ZooKeeper controller leadership.
+pub const ZK_LEADERSHIP_CLAIMED: &str = "role_taken";
+/// ZooKeeper caught up with the log for the first time since leadership was claimed.
 pub const DUAL_WRITE: &str = "dual_write";
-/// Both stores were compared as a whole, and are equal.
+/// A full parity check found ZooKeeper and KRaft equal.
 pub const PARITY_EQUAL: &str = "parity_equal";
-/// They are not, or could not be compared.
-pub const PARITY_UNEQUAL: &str = "parity_unequal";
-/// The log says that the cluster is ZooKeeper's again.
-pub const GONE_BACK: &str = "gone_back";
-/// The log says that the migration is ended.
+/// A parity check found differences or was inconclusive.
+pub const PARITY_MISMATCH: &str = "parity_unequal";
+/// The rollback is committed: ZooKeeper is the source of truth again.
+pub const ROLLED_BACK: &str = "gone_back";
+/// The migration is finalized in the log.
 pub const FINALIZED: &str = "finalized";

@@ -1,4 +1,4 @@
-//! What a migration finds around it.
+//! The interface between the migration driver and the node that runs it.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -7,119 +7,125 @@ use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
-use super::command::Order;
-use super::error::NotMigrated;
-use crate::capture::{CaptureError, Follow};
+use super::command::ControllerCommand;
+use super::error::MigrationStepError;
+use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::Scope;
 use crate::legacy::password_encoder::PasswordEncoder;
-use crate::online::control_requests::{ClaimedImage, Unheeded};
+use crate::online::control_requests::{ClaimedImage, ProbeError};
 use crate::zk::Ensemble;
 
-/// What stays as it is while a node runs.
+/// Driver settings, fixed for the lifetime of the process.
 #[derive(Clone, Debug)]
-pub struct Terms {
-    /// The node.
-    pub own: NodeId,
-    /// Of the quorum's log.
+pub struct DriverConfig {
+    /// This node's id.
+    pub node_id: NodeId,
+    /// The cluster id of the metadata log.
     pub cluster_id: String,
-    /// Opens and closes the passwords of broker configs.
+    /// Decrypts and encrypts passwords in broker configs.
     pub password_encoder: Option<PasswordEncoder>,
-    /// Whether ACLs would count for nothing once this node leads, and nobody has said that they may.
-    pub forgets_acls: bool,
+    /// True if this node would not enforce ACLs and the operator has not confirmed that.
+    pub lacks_authorizer: bool,
     /// Listener that every live broker must advertise before the copy; `None` skips that check.
     pub inter_broker_listener: Option<InterBrokerListener>,
-    /// What only a person can say.
-    pub consent: Consent,
+    /// Safety checks that the operator has overridden.
+    pub overrides: Overrides,
 }
 
-/// What a person has agreed to.
+/// Operator overrides of safety checks.
 #[derive(Clone, Debug, Default)]
-pub struct Consent {
-    /// Brokers that are gone for good although partitions have replicas there: they are not waited for.
+pub struct Overrides {
+    /// Permanently removed brokers that still have replicas. The migration does not wait for them.
     pub decommissioned: BTreeSet<NodeId>,
-    /// Whether the first writes after taking over may delete much from ZooKeeper.
-    pub deleting: bool,
+    /// Disables the deletion guard for the first writes after claiming leadership.
+    pub allow_mass_delete: bool,
 }
 
-/// A node that may lead a quorum, as its migration knows it.
-pub trait Host {
-    /// Reads ZooKeeper.
-    type Follower: Follow;
-    /// Writes to ZooKeeper.
+/// The services that the migration driver needs from its node.
+pub trait MigrationHost {
+    /// A session that reads from ZooKeeper.
+    type Follower: IncrementalCapture;
+    /// A session that writes to ZooKeeper.
     type Ensemble: Ensemble;
 
-    /// What stays as it is.
-    fn terms(&self) -> &Terms;
+    /// Returns the driver settings.
+    fn config(&self) -> &DriverConfig;
 
-    /// Opens a session that reads.
+    /// Opens a session for reading.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when no server can be reached, or none lets us in.
+    /// [`CaptureError`] if no server is reachable or authentication fails.
     fn follow(&self) -> impl Future<Output = Result<Self::Follower, CaptureError>>;
 
-    /// Opens a session that writes.
+    /// Opens a session for writing.
     ///
     /// # Errors
     ///
-    /// As [`Host::follow`].
+    /// See [`MigrationHost::follow`].
     fn connect(&self) -> impl Future<Output = Result<Self::Ensemble, CaptureError>>;
 
-    /// Looks at the image of what is committed, and where that ends; nothing before anything is.
-    fn look<T>(&self, at: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T>;
+    /// Calls `f` with the committed image and its end offset. Returns `None` if nothing is committed yet.
+    fn with_image<T>(&self, f: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T>;
 
-    /// What the log said where it ended there, replayed once more; nothing if too little of it is kept, if it never ended there, or if
-    /// what is so `now`, and where that ends, does not follow from it.
-    fn recall(
+    /// Rebuilds the image as of `end` by replaying the log. Returns `None` if the log is no longer retained,
+    /// never ended at `end`, or does not lead from there to `current`.
+    fn image_at(
         &self,
-        then: OffsetAndEpoch,
-        now: (&MetadataImage, OffsetAndEpoch),
+        end: OffsetAndEpoch,
+        current: (&MetadataImage, OffsetAndEpoch),
     ) -> impl Future<Output = Option<MetadataImage>>;
 
-    /// As [`Host::look`], to keep; adds to `touched` what records have touched since this was last asked.
+    /// Returns a copy of the committed image, and adds the scopes changed since the last call to `touched`.
     fn committed(&self, touched: &mut BTreeSet<Scope>) -> Option<(MetadataImage, OffsetAndEpoch)>;
 
-    /// Waits until more is committed than up to there, or another node leads.
-    fn news(&self, known: Option<OffsetAndEpoch>) -> impl Future<Output = ()>;
+    /// Waits until records after `known` are committed or the leader changes.
+    fn wait_for_commit(&self, known: Option<OffsetAndEpoch>) -> impl Future<Output = ()>;
 
-    /// Lets nobody note any more what is touched.
-    fn forget_touched(&self);
+    /// Stops tracking changed scopes.
+    fn stop_tracking(&self);
 
-    /// Has the controller of that epoch carry an order out, and waits until that is committed and in the image. One of a later epoch
-    /// does not, though it is this node's: others may have led in between, and whoever orders has seen nothing of it.
+    /// Executes a command on the controller of `epoch` and waits until it is committed and in the image.
+    /// Fails in a later epoch even if this node leads it, because the caller has not seen what other leaders
+    /// did in between.
     ///
     /// # Errors
     ///
-    /// [`NotMigrated`].
-    fn order(&self, epoch: Epoch, order: Order) -> impl Future<Output = Result<(), NotMigrated>>;
+    /// [`MigrationStepError`] if leadership was lost or the controller rejects the command.
+    fn execute(
+        &self,
+        epoch: Epoch,
+        command: ControllerCommand,
+    ) -> impl Future<Output = Result<(), MigrationStepError>>;
 
-    /// Who the quorum's voters are; nobody if the node has stopped.
+    /// Returns the quorum's voters, or none if the node has stopped.
     fn voters(&self) -> impl Future<Output = Vec<NodeId>>;
 
-    /// The time.
+    /// Returns the current time.
     fn now(&self) -> Now;
 
-    /// Random bytes.
+    /// Returns random bytes.
     ///
     /// # Errors
     ///
-    /// Those of the system.
+    /// Fails if the operating system's random number generator fails.
     fn entropy(&self) -> io::Result<[u8; 32]>;
 
-    /// Whether all brokers in ZooKeeper mode would heed this node as their controller. Changes nothing there.
+    /// Checks that all ZooKeeper-mode brokers would accept this node as controller, without changing them.
     ///
     /// # Errors
     ///
-    /// [`Unheeded`] names one that would not.
-    fn try_brokers(&self) -> impl Future<Output = Result<(), Unheeded>>;
+    /// [`ProbeError`] names a broker that would not.
+    fn probe_brokers(&self) -> impl Future<Output = Result<(), ProbeError>>;
 
-    /// Has brokers in ZooKeeper mode told that this is so.
-    fn tell(&self, now: ClaimedImage);
+    /// Starts sending this image to the ZooKeeper-mode brokers.
+    fn propagate(&self, image: ClaimedImage);
 
-    /// Waits, for a while, until brokers have acknowledged all that they were told up to there. What one of them misses a
-    /// controller in ZooKeeper mode does not tell it again: topics that were deleted, replicas that a reassignment adds.
-    fn hear_out(&self, end: OffsetAndEpoch) -> impl Future<Output = ()>;
+    /// Waits, up to a timeout, until brokers have acknowledged all updates up to `end`. A ZooKeeper-mode
+    /// controller does not resend what a broker missed, such as topic deletions or replicas added by a
+    /// reassignment.
+    fn wait_for_acks(&self, end: OffsetAndEpoch) -> impl Future<Output = ()>;
 
-    /// Leaves brokers alone: another controller tells them by now, or none need be told.
-    fn rest(&self);
+    /// Stops sending control requests, because another controller took over or none are needed.
+    fn stop_propagating(&self);
 }

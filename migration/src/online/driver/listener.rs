@@ -12,20 +12,21 @@ pub(super) fn mismatch(listener: &InterBrokerListener, id: NodeId, broker: &Brok
     let Some(endpoint) = broker.endpoints.get(name) else {
         let names: Vec<&str> = broker.endpoints.keys().map(String::as_str).collect();
         return Some(format!(
-            "the active controller uses the inter-broker listener {name}, but broker {id} advertises only [{}]; set \
-                 inter.broker.listener.name (and control.plane.listener.name, if used) in the controllers' configuration \
-                 files to the brokers' value, and restart the controllers",
+            "the active controller uses the inter-broker listener {name}, but broker {id} advertises only \
+             [{}]; set inter.broker.listener.name (and control.plane.listener.name, if used) in the \
+             controllers' configuration files to the brokers' value, and restart the controllers",
             names.join(", ")
         ));
     };
     (endpoint.security_protocol != listener.protocol).then(|| {
-            format!(
-                "the active controller maps the inter-broker listener {name} to {}, but broker {id} maps it to {}; correct \
-                 listener.security.protocol.map in the controllers' configuration files, and restart the controllers",
-                config_value(listener.protocol),
-                config_value(endpoint.security_protocol)
-            )
-        })
+        format!(
+            "the active controller maps the inter-broker listener {name} to {}, but broker {id} maps it \
+                 to {}; correct listener.security.protocol.map in the controllers' configuration files, and \
+                 restart the controllers",
+            config_value(listener.protocol),
+            config_value(endpoint.security_protocol)
+        )
+    })
 }
 
 /// Returns the protocol's spelling in configuration files.

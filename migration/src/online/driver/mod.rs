@@ -1,19 +1,18 @@
-//! An online migration, as the controller that leads carries it out step by step.
+//! The online migration driver, which the active controller runs one step at a time.
 //!
 //! ```text
 //!  not the active controller ──────────▶ Follow
-//!  PRE_MIGRATION in the log   Read ─▶ Wait ⇄ Shadow ─▶ CopyAhead ─▶ Claim ─▶ Copy: from here on the copy counts
-//!  MIGRATION in the log       Read ─────────▶ Claim ─▶ Reconcile ─▶ Write ⇄ InStep
-//!   and the cluster goes back                                             └──▶ Release ─▶ none in the log
-//!  none, since it went back ────────────▶ Guard: the brokers keep the role
-//!  POST_MIGRATION, or none ────────────▶ Done: nothing speaks to ZooKeeper
+//!  PRE_MIGRATION in the log   Read ─▶ Wait ⇄ Shadow ─▶ CopyAhead ─▶ Claim ─▶ Copy: KRaft is the source of truth
+//!  MIGRATION in the log       Read ─────────▶ Claim ─▶ Reconcile ─▶ Write ⇄ InSync
+//!   and rolling back                                                      └──▶ Release ─▶ NONE in the log
+//!  NONE after a rollback ──────────────▶ Guard: a broker stays the controller
+//!  POST_MIGRATION or NONE ─────────────▶ Done: no ZooKeeper connection
 //! ```
 //!
-//! There is no state of its own that a crash could lose: whoever leads next looks at the same log and the same
-//! `/migration`, and goes on where they stand. All that is held is held for one epoch in which this node leads, in a
-//! `tenure`.
+//! The driver has no state that a crash could lose: the next leader resumes from the log and `/migration`.
+//! All in-memory state belongs to one leader epoch and is kept in a `LeadershipState`.
 //!
-//! Nothing here knows a socket, a thread or a clock: what there is around it comes through [`Host`].
+//! The driver uses no sockets, threads or clocks directly. All I/O goes through [`MigrationHost`].
 
 mod background;
 mod command;
@@ -31,91 +30,93 @@ mod zk_cache;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-pub use command::Order;
-pub use error::NotMigrated;
-pub use host::{Consent, Host, Terms};
+pub use command::ControllerCommand;
+pub use error::MigrationStepError;
+pub use host::{DriverConfig, MigrationHost, Overrides};
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
-use leadership::Tenure;
-use next_step::Outlook;
-pub use state::{Awaited, Refusal, Step, View};
+use leadership::LeadershipState;
+use next_step::NextStep;
+pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
 
-/// How often ZooKeeper is looked at while others are waited for, or both sides hold the same.
-const LOOKING: Duration = Duration::from_secs(1);
-/// After a failure.
-const RETRY: Duration = Duration::from_secs(1);
+/// How often ZooKeeper is polled while the driver is waiting or in sync.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Delay before a failed step is retried.
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
-/// Migrates a cluster while its host leads.
-pub struct Driver<H: Host> {
+/// Runs the migration while this node is the active controller.
+pub struct MigrationDriver<H: MigrationHost> {
     host: H,
-    tenure: Option<Tenure<H>>,
-    last: Option<Outlook>,
+    leadership: Option<LeadershipState<H>>,
+    last_step: Option<NextStep>,
 }
 
-/// How far a migration is after a step.
+/// The state of the migration after a step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
-    /// Up to where ZooKeeper holds the log.
+pub struct MigrationProgress {
+    /// End of the log prefix that has been written to ZooKeeper.
     pub written: Option<OffsetAndEpoch>,
-    /// Whether that is all, and nothing in ZooKeeper differs.
-    pub is_in_step: bool,
-    /// Whether the log follows ZooKeeper, and nothing but brokers is waited for.
-    pub shadows: bool,
-    /// What has to be done before it goes on.
-    pub obstacles: Vec<String>,
-    /// The one of them for which nothing at all may be written.
-    pub refusal: Option<Refusal>,
-    /// Brokers that have replicas by what ZooKeeper holds; none when the log tells. `None` until ZooKeeper has been read, or if it holds
-    /// another cluster.
+    /// True if the whole log has been written and ZooKeeper has no differences.
+    pub is_in_sync: bool,
+    /// True if the log shadows ZooKeeper and the migration is waiting only for brokers.
+    pub is_shadowing: bool,
+    /// Problems that must be resolved before the migration continues.
+    pub blockers: Vec<String>,
+    /// The blocker that forbids all writes, if any.
+    pub unsafe_state: Option<UnsafeStateError>,
+    /// Brokers that have replicas according to ZooKeeper; empty once the log is authoritative. `None` until
+    /// ZooKeeper has been read, or if it contains another cluster.
     pub assigned_brokers: Option<BTreeSet<NodeId>>,
-    /// Brokers under `/brokers/ids`, until KRaft is the source of truth. Empty if ZooKeeper contains another cluster.
+    /// Brokers under `/brokers/ids`, until KRaft is the source of truth. Empty if ZooKeeper contains another
+    /// cluster.
     pub live_brokers: Vec<NodeId>,
-    /// How long nothing need be done, unless something is committed or another node leads.
-    pub patience: Duration,
+    /// Time to wait before the next step, unless a record is committed or the leader changes.
+    pub poll_interval: Duration,
 }
 
-impl<H: Host> Driver<H> {
-    /// One that has done nothing yet.
-    pub fn new(host: H) -> Driver<H> {
-        Driver {
+impl<H: MigrationHost> MigrationDriver<H> {
+    /// Creates an idle driver.
+    pub fn new(host: H) -> MigrationDriver<H> {
+        MigrationDriver {
             host,
-            tenure: None,
-            last: None,
+            leadership: None,
+            last_step: None,
         }
     }
 
-    /// What is around it.
+    /// Returns the host.
     pub fn host(&self) -> &H {
         &self.host
     }
 
-    /// Does what is next. `leads` is the epoch in which this node is the active controller and has replayed everything before.
-    pub async fn advance(&mut self, leads: Option<Epoch>) -> Progress {
-        let stays = mutant!(KeepsOldTenures) && self.tenure.is_some() && leads.is_some();
-        if self.tenure.as_ref().map(|tenure| tenure.epoch) != leads && !stays {
-            if let Some(tenure) = &mut self.tenure {
-                tenure.rest(&self.host).await;
+    /// Executes the next step. `leader_epoch` is set if this node is the active controller and has replayed
+    /// all earlier epochs.
+    pub async fn advance(&mut self, leader_epoch: Option<Epoch>) -> MigrationProgress {
+        let keeps_state = mutant!(KeepsOldTenures) && self.leadership.is_some() && leader_epoch.is_some();
+        if self.leadership.as_ref().map(|leadership| leadership.epoch) != leader_epoch && !keeps_state {
+            if let Some(leadership) = &mut self.leadership {
+                leadership.close(&self.host).await;
             }
-            self.tenure = leads.map(|epoch| Tenure::new(epoch, &self.host));
+            self.leadership = leader_epoch.map(|epoch| LeadershipState::new(epoch, &self.host));
         }
-        let outlook = Outlook::of(&self.host, self.tenure.as_ref());
-        if self.last.as_ref() != Some(&outlook) {
-            outlook.tell(leads);
+        let next = NextStep::new(&self.host, self.leadership.as_ref());
+        if self.last_step.as_ref() != Some(&next) {
+            next.log(leader_epoch);
         }
-        let (patience, problem) = match &mut self.tenure {
-            Some(tenure) => tenure.take(outlook.step, &self.host).await,
-            None => (LOOKING, None),
+        let (poll_interval, problem) = match &mut self.leadership {
+            Some(leadership) => leadership.execute(next.step, &self.host).await,
+            None => (POLL_INTERVAL, None),
         };
-        let progress = Progress {
-            written: self.tenure.as_ref().and_then(|tenure| tenure.written),
-            is_in_step: outlook.step == Step::InStep && problem.is_none(),
-            shadows: outlook.step == Step::Shadow && problem.is_none(),
-            obstacles: outlook.obstacles().chain(problem).collect(),
-            refusal: outlook.refusal(),
-            assigned_brokers: outlook.assigned_brokers.clone(),
-            live_brokers: outlook.live_brokers.clone(),
-            patience,
+        let progress = MigrationProgress {
+            written: self.leadership.as_ref().and_then(|leadership| leadership.written),
+            is_in_sync: next.step == DriverStep::InSync && problem.is_none(),
+            is_shadowing: next.step == DriverStep::Shadow && problem.is_none(),
+            blockers: next.blockers().chain(problem).collect(),
+            unsafe_state: next.unsafe_state(),
+            assigned_brokers: next.assigned_brokers.clone(),
+            live_brokers: next.live_brokers.clone(),
+            poll_interval,
         };
-        self.last = Some(outlook);
+        self.last_step = Some(next);
         progress
     }
 }

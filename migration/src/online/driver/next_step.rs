@@ -1,30 +1,30 @@
-//! What is next, and what is waited for, in a person's words.
+//! Determines the next step and describes what it is waiting for.
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::event;
-use super::host::Host;
-use super::leadership::Tenure;
-use super::state::{Refusal, Step, View};
+use super::host::MigrationHost;
+use super::leadership::LeadershipState;
+use super::state::{DriverState, DriverStep, UnsafeStateError};
 
-/// What is next, and what is waited for.
+/// The next step and its unmet preconditions.
 #[derive(PartialEq)]
-pub(super) struct Outlook {
-    pub(super) step: Step,
+pub(super) struct NextStep {
+    pub(super) step: DriverStep,
     waiting: Vec<String>,
-    /// As in `Progress`.
+    /// See `Progress`.
     pub(super) assigned_brokers: Option<BTreeSet<NodeId>>,
-    /// As in `Progress`.
+    /// See `Progress`.
     pub(super) live_brokers: Vec<NodeId>,
 }
 
-impl Default for Outlook {
-    fn default() -> Outlook {
-        Outlook {
-            step: Step::Follow,
+impl Default for NextStep {
+    fn default() -> NextStep {
+        NextStep {
+            step: DriverStep::Follow,
             waiting: Vec::new(),
             assigned_brokers: None,
             live_brokers: Vec::new(),
@@ -32,88 +32,92 @@ impl Default for Outlook {
     }
 }
 
-impl Outlook {
-    /// By all that is known.
-    pub(super) fn of<H: Host>(host: &H, tenure: Option<&Tenure<H>>) -> Outlook {
-        let Some(tenure) = tenure else {
-            return Outlook::default();
+impl NextStep {
+    /// Determines the next step from the committed image and the leadership state.
+    pub(super) fn new<H: MigrationHost>(host: &H, leadership: Option<&LeadershipState<H>>) -> NextStep {
+        let Some(leadership) = leadership else {
+            return NextStep::default();
         };
-        let outlook = host.look(|image, committed| {
+        let next = host.with_image(|image, committed| {
             let state = image.features.migration_state;
-            let goes_back = image.features.goes_back();
-            let is_copied = state != Some(MigrationState::PreMigration);
+            let is_rolling_back = image.features.is_rolling_back();
+            let is_copied = state != Some(ZkMigrationState::PreMigration);
             let assigned = match is_copied {
                 true => Some(BTreeSet::new()),
-                false => tenure.assigned_brokers(),
+                false => leadership.assigned_brokers(),
             };
-            let (awaits, waiting) = match &assigned {
-                // Once the role is taken nothing is waited for.
-                Some(assigned) if !is_copied && !goes_back && !tenure.has_claimed() => {
-                    tenure.waiting(image, assigned, host.terms())
+            let (waiting_for, waiting) = match &assigned {
+                // There are no preconditions once leadership is claimed.
+                Some(assigned) if !is_copied && !is_rolling_back && !leadership.has_claimed() => {
+                    leadership.unmet_preconditions(image, assigned, host.config())
                 }
                 _ => Default::default(),
             };
-            let (found, own) = (tenure.cluster_id(), &*host.terms().cluster_id);
-            let view = View {
-                leads: Some(tenure.epoch),
+            let (found, expected) = (leadership.cluster_id(), &*host.config().cluster_id);
+            let driver_state = DriverState {
+                leader_epoch: Some(leadership.epoch),
                 state,
-                goes_back,
+                is_rolling_back,
                 committed,
-                znodes: tenure.znode(),
-                is_another: found.is_some_and(|found| found != own),
-                awaits,
-                is_ahead: tenure.is_ahead(),
-                has_claimed: tenure.has_claimed(),
-                led_by: tenure.led_by().filter(|_| !host.terms().consent.deleting),
-                written: tenure.written,
-                is_touched: tenure.is_touched(),
+                migration_znode: leadership.migration_znode(),
+                is_other_cluster: found.is_some_and(|found| found != expected),
+                waiting_for,
+                is_copied_ahead: leadership.is_copied_ahead(),
+                has_claimed: leadership.has_claimed(),
+                controller_broker: leadership
+                    .controller_broker()
+                    .filter(|_| !host.config().overrides.allow_mass_delete),
+                written: leadership.written,
+                has_pending: leadership.has_pending(),
             };
-            let step = view.next();
-            Outlook {
+            let step = driver_state.next();
+            NextStep {
                 step,
                 waiting,
-                // Brokers of another cluster, or of none, are not those that ask this one.
-                assigned_brokers: assigned.filter(|_| found == Some(own)),
-                live_brokers: match !is_copied && found == Some(own) {
-                    true => tenure.live_brokers(),
+                // The brokers of another cluster, or of an unknown one, do not register with this quorum.
+                assigned_brokers: assigned.filter(|_| found == Some(expected)),
+                live_brokers: match !is_copied && found == Some(expected) {
+                    true => leadership.live_brokers(),
                     false => Vec::new(),
                 },
             }
         });
-        outlook.unwrap_or_default()
+        next.unwrap_or_default()
     }
 
-    /// What has to be done by others before the step changes.
-    pub(super) fn obstacles(&self) -> impl Iterator<Item = String> {
-        let refusal = self.refusal().map(|refusal| refusal.to_string());
-        refusal.into_iter().chain(self.waiting.iter().cloned())
+    /// Returns the problems that must be resolved before the step changes.
+    pub(super) fn blockers(&self) -> impl Iterator<Item = String> {
+        let reason = self.unsafe_state().map(|reason| reason.to_string());
+        reason.into_iter().chain(self.waiting.iter().cloned())
     }
 
-    /// Why nothing may be written.
-    pub(super) fn refusal(&self) -> Option<Refusal> {
+    /// Returns the reason that all writes are blocked, if they are.
+    pub(super) fn unsafe_state(&self) -> Option<UnsafeStateError> {
         match self.step {
-            Step::Refuse(refusal) => Some(refusal),
+            DriverStep::Halt(reason) => Some(reason),
             _ => None,
         }
     }
 
-    /// Tells whoever reads the log, whenever it is another one.
-    pub(super) fn tell(&self, epoch: Option<Epoch>) {
+    /// Logs the step. Called whenever it changes.
+    pub(super) fn log(&self, epoch: Option<Epoch>) {
         match self.step {
-            Step::Refuse(refusal) => {
-                tracing::error!(event = event::REFUSED, ?epoch, %refusal, "the migration cannot go on")
+            DriverStep::Halt(reason) => {
+                tracing::error!(event = event::BLOCKED, ?epoch, %reason, "Migration is blocked")
             }
-            Step::Wait | Step::Shadow => {
-                let waiting: Vec<String> = self.obstacles().collect();
+            DriverStep::Wait | DriverStep::Shadow => {
+                let waiting: Vec<String> = self.blockers().collect();
                 tracing::info!(
                     event = event::WAITING,
                     ?epoch,
                     waiting = waiting.join("; "),
-                    "the migration waits"
+                    "Migration is waiting"
                 );
             }
-            Step::Write | Step::InStep => tracing::debug!(?epoch, step = ?self.step, "in dual write"),
-            step => tracing::info!(?epoch, ?step, "the migration goes on"),
+            DriverStep::Write | DriverStep::InSync => {
+                tracing::debug!(?epoch, step = ?self.step, "Dual write is active")
+            }
+            step => tracing::info!(?epoch, ?step, "Migration advanced to the next step"),
         }
     }
 }

@@ -1,222 +1,226 @@
-//! What is next, by what the log and ZooKeeper say.
+//! The pure decision of the next step, from the state of the log and of ZooKeeper.
 //!
-//! Source: KIP-866 for the states in the log and in ZooKeeper; what is refused here, Kafka 3.9 does without a word
-//! (KAFKA-17146).
+//! Source: KIP-866 for the states in the log and in ZooKeeper. Kafka 3.9 silently proceeds in the unsafe
+//! states rejected here (KAFKA-17146).
 
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 
 use crate::legacy::MigrationZnode;
 
-/// All that decides what is to be done.
+/// All inputs that determine the next step.
 #[derive(Clone, Copy, Debug)]
-pub struct View {
-    /// The epoch that this node leads as the active controller.
-    pub leads: Option<Epoch>,
-    /// How far the migration is, as the log says.
-    pub state: Option<MigrationState>,
-    /// Whether the log says that the cluster goes back to ZooKeeper.
-    pub goes_back: bool,
-    /// Up to where the log is committed and replayed.
+pub struct DriverState {
+    /// The epoch in which this node is the active controller, if it is.
+    pub leader_epoch: Option<Epoch>,
+    /// The migration state in the log.
+    pub state: Option<ZkMigrationState>,
+    /// True if the log records a rollback to ZooKeeper.
+    pub is_rolling_back: bool,
+    /// End of the committed and replayed log.
     pub committed: OffsetAndEpoch,
-    /// `/migration`, once ZooKeeper has been read in this epoch.
-    pub znodes: Option<Option<MigrationZnode>>,
-    /// Whether ZooKeeper holds another cluster.
-    pub is_another: bool,
-    /// What has to be there before the role is taken, and is not.
-    pub awaits: Awaited,
-    /// Whether the log holds what ZooKeeper did a moment ago.
-    pub is_ahead: bool,
-    /// Whether this node is ZooKeeper's controller, in this epoch.
+    /// The contents of `/migration`. The outer `None` means ZooKeeper has not been read in this epoch.
+    pub migration_znode: Option<Option<MigrationZnode>>,
+    /// True if ZooKeeper contains a different cluster.
+    pub is_other_cluster: bool,
+    /// The unmet preconditions for claiming leadership.
+    pub waiting_for: WaitingFor,
+    /// True if the log contains a recent copy of ZooKeeper.
+    pub is_copied_ahead: bool,
+    /// True if this node has claimed ZooKeeper controller leadership in this epoch.
     pub has_claimed: bool,
-    /// The broker that is, though it should be this quorum and nobody has agreed to take the role from it.
-    pub led_by: Option<NodeId>,
-    /// Up to where ZooKeeper has everything, as this node knows since its claim.
+    /// The broker that is the ZooKeeper controller instead of this quorum, unless overridden.
+    pub controller_broker: Option<NodeId>,
+    /// End of the log prefix written to ZooKeeper since this node's claim.
     pub written: Option<OffsetAndEpoch>,
-    /// Whether ZooKeeper has changed since it was compared, by whomever.
-    pub is_touched: bool,
+    /// True if ZooKeeper has changed since it was last compared.
+    pub has_pending: bool,
 }
 
-/// What a migration waits for before it begins.
+/// The kind of precondition that delays the start of the migration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Awaited {
-    /// It can begin.
+pub enum WaitingFor {
+    /// The migration can start.
     #[default]
     Nothing,
-    /// Brokers alone, which are to be restarted in migration mode.
+    /// Only brokers are missing: they must be restarted with migration enabled.
     Brokers,
-    /// Controllers are missing, or ZooKeeper holds what the log cannot take.
-    Mending,
+    /// Controllers are missing, or ZooKeeper contains data that cannot be migrated.
+    Blockers,
 }
 
-/// What is to be done.
+/// The driver's next action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// Another node leads, or none does.
+pub enum DriverStep {
+    /// This node is not the active controller.
     Follow,
-    /// The cluster has no more to do with ZooKeeper.
+    /// The cluster no longer uses ZooKeeper.
     Done,
-    /// ZooKeeper has the cluster again: see to it that the brokers keep the controller role, though a leader before who has
-    /// heard of nothing may take it once more.
+    /// After a rollback, keep controller leadership with the brokers: a deposed leader that missed the
+    /// rollback may claim it again.
     Guard,
-    /// Read what ZooKeeper holds.
+    /// Read the whole ZooKeeper tree.
     Read,
-    /// Something has to be mended; ZooKeeper is read on.
+    /// Wait for blockers to be fixed, and keep reading ZooKeeper.
     Wait,
-    /// Brokers are missing, for weeks maybe: keep the log in step with ZooKeeper, where it does not count yet.
+    /// Keep the log in sync with ZooKeeper, the source of truth, while waiting (maybe weeks) for brokers.
     Shadow,
-    /// Write what ZooKeeper holds into the log, where it does not count yet.
+    /// Copy ZooKeeper into the log while ZooKeeper is still the source of truth.
     CopyAhead,
-    /// Become ZooKeeper's controller.
+    /// Claim ZooKeeper controller leadership.
     Claim,
-    /// Write what has changed since, and have it count.
+    /// Copy the remaining changes and make KRaft the source of truth.
     Copy,
-    /// Write into ZooKeeper whatever differs from the log.
+    /// Write all differences from the log to ZooKeeper.
     Reconcile,
-    /// Write into ZooKeeper what was committed since, and put right what others have changed.
+    /// Write new commits to ZooKeeper, and revert changes by other clients.
     Write,
-    /// Both hold the same.
-    InStep,
-    /// Give the controller role back to the brokers, with everything that tells of this migration, and have the log say so.
+    /// ZooKeeper and the log are equal.
+    InSync,
+    /// Release leadership to the brokers, remove the migration's znodes, and commit the rollback.
     Release,
-    /// Have the log say that the cluster is ZooKeeper's, which is left as it is.
+    /// Commit the rollback without modifying ZooKeeper.
     Leave,
-    /// Nothing may be written.
-    Refuse(Refusal),
+    /// The state is unsafe, so nothing may be written.
+    Halt(UnsafeStateError),
 }
 
-/// Why an operator must look first.
+/// A state in which the driver writes nothing until an operator has intervened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    /// Another cluster's brokers would lose their controller, and these would be told of another's topics.
+pub enum UnsafeStateError {
+    /// Another cluster's brokers would lose their controller, and this cluster's would get its topics.
     #[error(
-        "ZooKeeper holds another cluster than these controllers were formatted for: correct zookeeper.connect in this controller's file, \
-         above all the path at its end"
+        "ZooKeeper contains a different cluster than these controllers were formatted for; correct \
+         zookeeper.connect in controller.properties, especially the chroot"
     )]
     OtherCluster,
-    /// The log was never copied into, but ZooKeeper tells of a finished copy.
+    /// ZooKeeper records a completed copy, but this log does not contain one.
     #[error(
-        "/migration says that controller {} has copied the cluster up to offset {offset}, and this quorum's log holds \
-         nothing of it: another quorum did, or this one's directories were wiped. Writing back would delete every topic \
-         from ZooKeeper. If the brokers have a controller among themselves, or that quorum is gone for good, ZooKeeper is right: \
-         delete /migration and then /controller with zookeeper-shell.sh. Otherwise bring that quorum's directories back",
+        "/migration records that controller {} migrated the cluster up to offset {offset}, but this \
+         quorum's log contains no copy: another quorum migrated it, or this quorum's directories were \
+         wiped. Dual write would delete every topic from ZooKeeper. If a broker is the controller, or that \
+         quorum is permanently lost, ZooKeeper is the source of truth: delete /migration and then \
+         /controller with zookeeper-shell.sh. Otherwise, restore that quorum's directories",
         controller_name(*.controller)
     )]
     OtherQuorum {
-        /// Who wrote it last.
+        /// The controller that last wrote `/migration`.
         controller: Option<NodeId>,
-        /// Up to where.
+        /// The last offset written to ZooKeeper.
         offset: i64,
     },
-    /// ZooKeeper was told of records that this log lacks.
+    /// ZooKeeper contains records that are missing from this log.
     #[error(
-        "/migration says that ZooKeeper has everything up to offset {offset} of epoch {epoch}, and this quorum's log \
-         ends before: it has lost records, or is another one. Bring the directories back that hold them"
+        "/migration records that ZooKeeper is in sync up to offset {offset} in epoch {epoch}, but this \
+         quorum's log ends earlier: it has lost records or belongs to another quorum; restore the \
+         directories that contain these records"
     )]
     LogBehind {
-        /// Up to where.
+        /// The last offset written to ZooKeeper.
         offset: i64,
-        /// Epoch of that record.
+        /// The epoch of that record.
         epoch: i32,
     },
-    /// Somebody has taken the role away from this quorum by hand, and a broker has it.
+    /// This quorum's claim was removed manually, and a broker is now the controller.
     #[error(
-        "broker {0} is ZooKeeper's controller, though this quorum has not given that role back: somebody has deleted /controller, and \
-         the cluster may have been changed there since. If it has gone back to ZooKeeper so, stop the controllers once no broker knows \
-         them any more, delete /migration with zookeeper-shell.sh, and format their directories before another attempt. If this \
-         quorum's log is to count, start the controllers with --allow-deleting: what was changed in ZooKeeper since is undone"
+        "broker {0} is the ZooKeeper controller, but this quorum has not released leadership: /controller \
+         was deleted, and ZooKeeper may have been modified since. If this was a manual rollback, stop the \
+         controllers once no broker uses them, delete /migration with zookeeper-shell.sh, and reformat \
+         their directories before migrating again. To keep this quorum's log as the source of truth, start \
+         the controllers with --allow-mass-delete, which reverts the changes in ZooKeeper"
     )]
-    LedByBroker(NodeId),
-    /// ZooKeeper knows nothing of the copy that the log holds.
+    BrokerIsController(NodeId),
+    /// The log contains a copy, but ZooKeeper has no record of it.
     #[error(
-        "/migration is gone, and this quorum's log holds the cluster. If ZooKeeper has lost its data (an older backup, a new \
-         ensemble), the log alone is right: format no controller; restart all brokers in KRaft mode, take \
-         zookeeper.metadata.migration.enable out of the controllers' files, restart them, and end the migration with \
-         `kraft-bridge finalize`. If somebody has gone back to ZooKeeper by hand, the log is out of date: stop the controllers \
-         once no broker knows them any more, and format their directories before another attempt"
+        "/migration is missing, but this quorum's log contains the migrated cluster. If ZooKeeper lost its \
+         data (an older backup or a new ensemble), the log is the only source of truth: do not format any \
+         controller; restart all brokers in KRaft mode, remove zookeeper.metadata.migration.enable from \
+         controller.properties, restart the controllers, and run `kraft-bridge finalize`. If the cluster \
+         was rolled back manually, the log is out of date: stop the controllers once no broker uses them, \
+         and reformat their directories before migrating again"
     )]
-    GivenBack,
-    /// The same while the cluster goes back, and this quorum has not given it back yet.
+    MarkerMissing,
+    /// `/migration` is missing during a rollback, before this quorum released leadership.
     #[error(
-        "/migration is gone, and ZooKeeper has not got everything from this quorum's log: the cluster cannot go back to it as it is. \
-         If ZooKeeper has lost its data (an older backup), have the controllers write there what it lacks: \
-         zookeeper-shell.sh create /migration '{}'. If somebody has gone back to ZooKeeper by hand, the log is out of date: stop the \
-         controllers once no broker knows them any more",
+        "cannot roll back: /migration is missing, and ZooKeeper does not contain all of this quorum's log. \
+         If ZooKeeper lost its data (an older backup), make the controllers write the missing data: \
+         zookeeper-shell.sh create /migration '{}'. If the cluster was rolled back manually, the log is out \
+         of date: stop the controllers once no broker uses them",
         String::from_utf8_lossy(&MigrationZnode::INITIAL.encode())
     )]
-    LostOnTheWayBack,
+    MarkerMissingInRollback,
 }
 
 fn controller_name(controller: Option<NodeId>) -> String {
     controller.map_or_else(|| "?".to_owned(), |id| id.to_string())
 }
 
-impl View {
-    /// What is to be done next.
-    pub fn next(&self) -> Step {
-        if self.leads.is_none() {
-            return Step::Follow;
+impl DriverState {
+    /// Returns the next step.
+    pub fn next(&self) -> DriverStep {
+        if self.leader_epoch.is_none() {
+            return DriverStep::Follow;
         }
         let copied = match self.state {
-            Some(MigrationState::PreMigration) => false,
-            Some(MigrationState::Migration) => true,
-            Some(MigrationState::None) if self.goes_back => return Step::Guard,
-            Some(MigrationState::None | MigrationState::PostMigration) | None => return Step::Done,
+            Some(ZkMigrationState::PreMigration) => false,
+            Some(ZkMigrationState::Migration) => true,
+            Some(ZkMigrationState::None) if self.is_rolling_back => return DriverStep::Guard,
+            Some(ZkMigrationState::None | ZkMigrationState::PostMigration) | None => return DriverStep::Done,
         };
-        let Some(migration) = self.znodes else {
-            return Step::Read;
+        let Some(migration) = self.migration_znode else {
+            return DriverStep::Read;
         };
-        if self.is_another {
-            return Step::Refuse(Refusal::OtherCluster);
+        if self.is_other_cluster {
+            return DriverStep::Halt(UnsafeStateError::OtherCluster);
         }
         let is_marked = migration.is_some_and(|znode| znode.log_end().is_some());
         let copied = copied || (mutant!(TrustsLeftovers) && is_marked);
-        // The log does not say so yet.
-        let is_given_back = migration.is_some_and(|znode| znode.is_given_back());
-        match self.refusal(copied, migration) {
+        // Leadership was released, but the log does not record that yet.
+        let is_released = migration.is_some_and(|znode| znode.is_rolled_back());
+        match self.unsafe_state(copied, migration) {
             _ if mutant!(TrustsLeftovers) => {}
-            // Only what this quorum has left there is its own to remove.
-            Some(Refusal::OtherQuorum { .. }) if self.goes_back => return Step::Leave,
-            Some(refusal) => return Step::Refuse(refusal),
-            None if self.goes_back && (!copied || is_given_back) => return Step::Release,
+            // Do not remove znodes that another quorum wrote.
+            Some(UnsafeStateError::OtherQuorum { .. }) if self.is_rolling_back => return DriverStep::Leave,
+            Some(error) => return DriverStep::Halt(error),
+            None if self.is_rolling_back && (!copied || is_released) => return DriverStep::Release,
             None => {}
         }
         if mutant!(AwaitsMarkedCopies) && copied && !is_marked && !self.has_claimed {
-            return Step::Wait;
+            return DriverStep::Wait;
         }
         match (copied, self.has_claimed) {
-            (false, false) if self.awaits == Awaited::Mending => Step::Wait,
-            (false, false) if self.awaits == Awaited::Brokers => Step::Shadow,
-            (false, false) if !self.is_ahead => Step::CopyAhead,
-            (_, false) => Step::Claim,
-            (false, true) => Step::Copy,
+            (false, false) if self.waiting_for == WaitingFor::Blockers => DriverStep::Wait,
+            (false, false) if self.waiting_for == WaitingFor::Brokers => DriverStep::Shadow,
+            (false, false) if !self.is_copied_ahead => DriverStep::CopyAhead,
+            (_, false) => DriverStep::Claim,
+            (false, true) => DriverStep::Copy,
             (true, true) => match self.written {
-                None => Step::Reconcile,
-                Some(written) if written < self.committed || self.is_touched => Step::Write,
-                Some(_) if self.goes_back => Step::Release,
-                Some(_) => Step::InStep,
+                None => DriverStep::Reconcile,
+                Some(written) if written < self.committed || self.has_pending => DriverStep::Write,
+                Some(_) if self.is_rolling_back => DriverStep::Release,
+                Some(_) => DriverStep::InSync,
             },
         }
     }
 
-    fn refusal(&self, copied: bool, migration: Option<MigrationZnode>) -> Option<Refusal> {
+    fn unsafe_state(&self, copied: bool, migration: Option<MigrationZnode>) -> Option<UnsafeStateError> {
         if copied && migration.is_none() && !self.has_claimed {
-            return Some(match self.goes_back {
-                true => Refusal::LostOnTheWayBack,
-                false => Refusal::GivenBack,
+            return Some(match self.is_rolling_back {
+                true => UnsafeStateError::MarkerMissingInRollback,
+                false => UnsafeStateError::MarkerMissing,
             });
         }
-        let told = migration.filter(|znode| znode.kraft_metadata_offset >= 0)?;
-        let (offset, epoch) = (told.kraft_metadata_offset, told.kraft_metadata_epoch);
+        let marker = migration.filter(|znode| znode.kraft_metadata_offset >= 0)?;
+        let (offset, epoch) = (marker.kraft_metadata_offset, marker.kraft_metadata_epoch);
         if !copied {
-            let controller = told.kraft_controller;
-            return Some(Refusal::OtherQuorum { controller, offset });
+            let controller = marker.kraft_controller;
+            return Some(UnsafeStateError::OtherQuorum { controller, offset });
         }
-        // The znode names a record, the log its end behind one.
+        // The znode stores the last offset (inclusive); the log's end offset is exclusive.
         let is_behind = (epoch, offset) > (self.committed.epoch.0, self.committed.offset.0 - 1);
         match is_behind {
-            true => Some(Refusal::LogBehind { offset, epoch }),
-            false => self.led_by.map(Refusal::LedByBroker),
+            true => Some(UnsafeStateError::LogBehind { offset, epoch }),
+            false => self.controller_broker.map(UnsafeStateError::BrokerIsController),
         }
     }
 }
@@ -234,35 +238,35 @@ mod tests {
         }
     }
 
-    /// The active controller of a cluster that waits to be migrated, and has read ZooKeeper.
-    fn ready() -> View {
-        View {
-            leads: Some(Epoch(3)),
-            state: Some(MigrationState::PreMigration),
-            goes_back: false,
+    /// An active controller that has read ZooKeeper and is ready to migrate.
+    fn ready() -> DriverState {
+        DriverState {
+            leader_epoch: Some(Epoch(3)),
+            state: Some(ZkMigrationState::PreMigration),
+            is_rolling_back: false,
             committed: at(3, 20),
-            znodes: Some(None),
-            is_another: false,
-            awaits: Awaited::Nothing,
-            is_ahead: true,
+            migration_znode: Some(None),
+            is_other_cluster: false,
+            waiting_for: WaitingFor::Nothing,
+            is_copied_ahead: true,
             has_claimed: false,
-            led_by: None,
+            controller_broker: None,
             written: None,
-            is_touched: false,
+            has_pending: false,
         }
     }
 
-    /// The same when everything has been copied.
-    fn copied() -> View {
-        View {
-            state: Some(MigrationState::Migration),
-            znodes: Some(Some(told(17, 3))),
+    /// An active controller after the copy.
+    fn copied() -> DriverState {
+        DriverState {
+            state: Some(ZkMigrationState::Migration),
+            migration_znode: Some(Some(marker(17, 3))),
             has_claimed: true,
             ..ready()
         }
     }
 
-    fn told(offset: i64, epoch: i32) -> MigrationZnode {
+    fn marker(offset: i64, epoch: i32) -> MigrationZnode {
         MigrationZnode {
             kraft_controller: Some(NodeId(3000)),
             kraft_controller_epoch: epoch,
@@ -272,212 +276,226 @@ mod tests {
     }
 
     #[test]
-    fn only_the_active_controller_does_anything() {
-        let view = View {
-            leads: None,
+    fn inactive_controller_only_follows() {
+        let view = DriverState {
+            leader_epoch: None,
             ..copied()
         };
-        assert_eq!(view.next(), Step::Follow);
+        assert_eq!(view.next(), DriverStep::Follow);
     }
 
     #[test]
-    fn a_cluster_that_is_done_with_zookeeper_is_left_alone() {
+    fn cluster_without_migration_is_done() {
         for state in [
             None,
-            Some(MigrationState::None),
-            Some(MigrationState::PostMigration),
+            Some(ZkMigrationState::None),
+            Some(ZkMigrationState::PostMigration),
         ] {
-            assert_eq!(View { state, ..copied() }.next(), Step::Done);
+            assert_eq!(DriverState { state, ..copied() }.next(), DriverStep::Done);
         }
     }
 
     #[test]
-    fn zookeeper_is_read_then_copied_ahead_then_claimed_and_then_the_copy_counts() {
-        let view = View {
-            znodes: None,
+    fn steps_are_read_copy_ahead_claim_copy() {
+        let view = DriverState {
+            migration_znode: None,
             ..ready()
         };
-        assert_eq!(view.next(), Step::Read);
-        let view = View {
-            awaits: Awaited::Mending,
+        assert_eq!(view.next(), DriverStep::Read);
+        let view = DriverState {
+            waiting_for: WaitingFor::Blockers,
             ..ready()
         };
-        assert_eq!(view.next(), Step::Wait);
-        let view = View {
-            is_ahead: false,
+        assert_eq!(view.next(), DriverStep::Wait);
+        let view = DriverState {
+            is_copied_ahead: false,
             ..ready()
         };
-        assert_eq!(view.next(), Step::CopyAhead);
-        assert_eq!(ready().next(), Step::Claim);
-        let view = View {
+        assert_eq!(view.next(), DriverStep::CopyAhead);
+        assert_eq!(ready().next(), DriverStep::Claim);
+        let view = DriverState {
             has_claimed: true,
             ..ready()
         };
-        assert_eq!(view.next(), Step::Copy);
+        assert_eq!(view.next(), DriverStep::Copy);
     }
 
     #[test]
-    fn a_new_leader_claims_and_reconciles_without_waiting_for_anybody() {
-        let view = View {
+    fn new_leader_claims_and_reconciles_without_waiting() {
+        let view = DriverState {
             has_claimed: false,
-            awaits: Awaited::Mending,
-            is_ahead: false,
+            waiting_for: WaitingFor::Blockers,
+            is_copied_ahead: false,
             ..copied()
         };
-        assert_eq!(view.next(), Step::Claim);
-        assert_eq!(copied().next(), Step::Reconcile);
+        assert_eq!(view.next(), DriverStep::Claim);
+        assert_eq!(copied().next(), DriverStep::Reconcile);
     }
 
     #[test]
-    fn what_is_committed_since_is_written_until_both_are_in_step() {
-        let view = View {
+    fn new_commits_are_written_until_in_sync() {
+        let view = DriverState {
             written: Some(at(3, 19)),
             ..copied()
         };
-        assert_eq!(view.next(), Step::Write);
-        let view = View {
+        assert_eq!(view.next(), DriverStep::Write);
+        let view = DriverState {
             written: Some(at(3, 20)),
             ..copied()
         };
-        assert_eq!(view.next(), Step::InStep);
+        assert_eq!(view.next(), DriverStep::InSync);
         assert_eq!(
-            View {
-                is_touched: true,
+            DriverState {
+                has_pending: true,
                 ..view
             }
             .next(),
-            Step::Write
+            DriverStep::Write
         );
     }
 
     #[test]
-    fn t48_a_crash_between_the_copy_and_its_mark_in_zookeeper_is_gone_on_from() {
-        let view = View {
-            znodes: Some(Some(told(-1, -1))),
+    fn migration_resumes_after_crash_between_copy_and_marker() {
+        let view = DriverState {
+            migration_znode: Some(Some(marker(-1, -1))),
             ..copied()
         };
-        assert_eq!(view.next(), Step::Reconcile);
+        assert_eq!(view.next(), DriverStep::Reconcile);
     }
 
     #[test]
-    fn t57_leftovers_of_another_quorum_are_refused_before_anything_is_written() {
-        let view = View {
-            znodes: Some(Some(told(48213, 17))),
+    fn marker_of_another_quorum_blocks_all_writes() {
+        let view = DriverState {
+            migration_znode: Some(Some(marker(48213, 17))),
             ..ready()
         };
-        let Step::Refuse(refusal) = view.next() else {
+        let DriverStep::Halt(error) = view.next() else {
             panic!("{:?}", view.next());
         };
-        assert!(refusal.to_string().contains("controller 3000"), "{refusal}");
-        assert!(refusal.to_string().contains("delete /migration"), "{refusal}");
+        assert!(error.to_string().contains("controller 3000"), "{error}");
+        assert!(error.to_string().contains("delete /migration"), "{error}");
     }
 
     #[test]
-    fn a_cluster_that_goes_back_is_released_once_zookeeper_has_everything() {
-        let going_back = View {
-            goes_back: true,
+    fn rollback_releases_once_zookeeper_is_in_sync() {
+        let rolling_back = DriverState {
+            is_rolling_back: true,
             ..copied()
         };
-        let next = |has_claimed, written, is_touched| {
-            View {
+        let next = |has_claimed, written, has_pending| {
+            DriverState {
                 has_claimed,
                 written,
-                is_touched,
-                ..going_back
+                has_pending,
+                ..rolling_back
             }
             .next()
         };
         assert_eq!(
             next(false, None, false),
-            Step::Claim,
-            "whoever leads next goes on from there"
+            DriverStep::Claim,
+            "the next leader resumes the rollback"
         );
-        assert_eq!(next(true, None, false), Step::Reconcile);
-        assert_eq!(next(true, Some(at(3, 19)), false), Step::Write);
-        assert_eq!(next(true, Some(at(3, 20)), true), Step::Write);
-        assert_eq!(next(true, Some(at(3, 20)), false), Step::Release);
+        assert_eq!(next(true, None, false), DriverStep::Reconcile);
+        assert_eq!(next(true, Some(at(3, 19)), false), DriverStep::Write);
+        assert_eq!(next(true, Some(at(3, 20)), true), DriverStep::Write);
+        assert_eq!(next(true, Some(at(3, 20)), false), DriverStep::Release);
     }
 
     #[test]
-    fn a_role_that_was_given_back_is_never_taken_again() {
-        let view = View {
-            znodes: Some(None),
+    fn released_leadership_is_never_claimed_again() {
+        let view = DriverState {
+            migration_znode: Some(None),
             has_claimed: false,
             ..copied()
         };
-        assert_eq!(view.next(), Step::Refuse(Refusal::GivenBack), "by hand");
-        let crashed = View {
-            goes_back: true,
-            znodes: Some(Some(MigrationZnode::given_back(Epoch(3)))),
+        assert_eq!(
+            view.next(),
+            DriverStep::Halt(UnsafeStateError::MarkerMissing),
+            "manual rollback"
+        );
+        let crashed = DriverState {
+            is_rolling_back: true,
+            migration_znode: Some(Some(MigrationZnode::rolled_back(Epoch(3)))),
             ..view
         };
-        assert_eq!(crashed.next(), Step::Release, "and the log does not say so yet");
-        let done = View {
-            state: Some(MigrationState::None),
+        assert_eq!(
+            crashed.next(),
+            DriverStep::Release,
+            "the log does not record the release yet"
+        );
+        let done = DriverState {
+            state: Some(ZkMigrationState::None),
             ..crashed
         };
-        assert_eq!(done.next(), Step::Guard);
+        assert_eq!(done.next(), DriverStep::Guard);
     }
 
-    /// As Kafka's documentation has it done, which does not mention `/migration`.
+    /// Kafka's documented rollback procedure does not mention `/migration`.
     #[test]
-    fn a_cluster_that_somebody_has_given_back_to_a_broker_by_hand_is_left_there() {
-        for goes_back in [false, true] {
-            let view = View {
+    fn manual_rollback_to_broker_blocks_all_writes() {
+        for is_rolling_back in [false, true] {
+            let view = DriverState {
                 has_claimed: false,
-                led_by: Some(NodeId(2)),
-                goes_back,
+                controller_broker: Some(NodeId(2)),
+                is_rolling_back,
                 ..copied()
             };
-            assert_eq!(view.next(), Step::Refuse(Refusal::LedByBroker(NodeId(2))));
+            assert_eq!(
+                view.next(),
+                DriverStep::Halt(UnsafeStateError::BrokerIsController(NodeId(2)))
+            );
         }
     }
 
-    /// It was restored from a backup from before the copy, say, and lacks all that was changed since.
+    /// For example, ZooKeeper was restored from a backup taken before the copy.
     #[test]
-    fn a_zookeeper_that_was_not_given_the_cluster_back_does_not_get_it_by_losing_its_data() {
-        let lost = View {
-            goes_back: true,
-            znodes: Some(None),
+    fn rollback_is_blocked_if_zookeeper_lost_its_data() {
+        let lost = DriverState {
+            is_rolling_back: true,
+            migration_znode: Some(None),
             has_claimed: false,
             ..copied()
         };
-        assert_eq!(lost.next(), Step::Refuse(Refusal::LostOnTheWayBack));
-        let told_to_go_on = View {
-            znodes: Some(Some(MigrationZnode::INITIAL)),
+        assert_eq!(
+            lost.next(),
+            DriverStep::Halt(UnsafeStateError::MarkerMissingInRollback)
+        );
+        let marker_recreated = DriverState {
+            migration_znode: Some(Some(MigrationZnode::INITIAL)),
             ..lost
         };
-        assert_eq!(told_to_go_on.next(), Step::Claim);
+        assert_eq!(marker_recreated.next(), DriverStep::Claim);
     }
 
     #[test]
-    fn before_the_copy_there_is_nothing_to_write_before_going_back() {
-        let going_back = View {
-            goes_back: true,
-            awaits: Awaited::Mending,
+    fn rollback_before_copy_writes_nothing() {
+        let rolling_back = DriverState {
+            is_rolling_back: true,
+            waiting_for: WaitingFor::Blockers,
             ..ready()
         };
-        assert_eq!(going_back.next(), Step::Release);
-        let of_another_quorum = View {
-            znodes: Some(Some(told(48213, 17))),
-            ..going_back
+        assert_eq!(rolling_back.next(), DriverStep::Release);
+        let other_quorum = DriverState {
+            migration_znode: Some(Some(marker(48213, 17))),
+            ..rolling_back
         };
-        assert_eq!(of_another_quorum.next(), Step::Leave);
+        assert_eq!(other_quorum.next(), DriverStep::Leave);
     }
 
     #[test]
-    fn a_log_that_lacks_what_zookeeper_was_told_is_refused() {
+    fn log_behind_zookeeper_blocks_all_writes() {
         let ends_at = |offset| {
-            View {
+            DriverState {
                 committed: at(3, offset),
                 ..copied()
             }
             .next()
         };
-        assert_eq!(ends_at(18), Step::Reconcile);
+        assert_eq!(ends_at(18), DriverStep::Reconcile);
         assert_eq!(
             ends_at(17),
-            Step::Refuse(Refusal::LogBehind { offset: 17, epoch: 3 })
+            DriverStep::Halt(UnsafeStateError::LogBehind { offset: 17, epoch: 3 })
         );
     }
 }

@@ -1,80 +1,81 @@
-//! ZooKeeper as it was last seen: read once, followed, and changed along with what this node writes.
+//! An in-memory copy of ZooKeeper: read once, then updated from watches and this node's own writes.
 
 use std::collections::BTreeSet;
 
 use kraft_bridge_protocol::OffsetAndEpoch;
 
-use super::background::Background;
-use crate::capture::{CaptureError, Follow};
-use crate::diff::{Scope, Touched};
+use super::background::BackgroundReader;
+use crate::capture::{CaptureError, IncrementalCapture};
+use crate::diff::{Scope, ScopeTracker};
 use crate::finding::{Finding, Severity};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{Decoder, LegacyCluster};
-use crate::online::dual_write::Seen;
+use crate::online::dual_write::SeenZnodes;
 use crate::zk::{ControllerSession, Ensemble, WriteError};
-use crate::znode::{Operation, SinkError, Unit, Znode, ZnodeSink};
+use crate::znode::{SinkError, ZkTransaction, Znode, ZnodeOp, ZnodeSink};
 
-/// To be told of so many writes takes longer than the requests by which they are overlooked.
-const BULK: usize = 4_000;
+/// Number of writes above which receiving their watch events costs more than suspending the watch.
+const BULK_WRITES_MIN: usize = 4_000;
 
-/// What ZooKeeper holds.
-pub(super) struct Mirror<F> {
-    background: Background<F>,
-    known: Known,
+/// The cached contents of ZooKeeper.
+pub(super) struct ZkCache<F> {
+    background: BackgroundReader<F>,
+    state: CachedState,
     findings: Vec<Finding>,
-    /// Znodes that this node has written, and of which something was read that may be newer.
-    in_doubt: BTreeSet<String>,
+    /// Znodes written by this node for which a possibly newer read was discarded. They are read again.
+    reread: BTreeSet<String>,
 }
 
-/// What changes with each write.
-struct Known {
+/// The part of the cache that each write updates.
+struct CachedState {
     decoder: Decoder,
-    /// What the model does not tell of the tree.
-    seen: Seen,
-    /// Znodes that this node has written since reading was last begun, one for each write: what is read of them may be older.
+    /// Facts about the znode tree that the model does not contain.
+    seen: SeenZnodes,
+    /// Paths written since the last read started, one per write. That read may have stale data for them.
     written: Vec<String>,
 }
 
-impl Known {
-    /// Takes in what this node has written.
-    fn wrote(&mut self, units: &[Unit]) {
-        for operation in units.iter().flatten() {
-            self.seen.wrote(operation);
-            // The path of a notification is not known: ZooKeeper numbers it.
-            if !matches!(operation, Operation::Notify { .. }) {
+impl CachedState {
+    /// Applies this node's writes to the cache.
+    fn apply(&mut self, txns: &[ZkTransaction]) {
+        for operation in txns.iter().flatten() {
+            self.seen.apply(operation);
+            // The path of a notification is unknown, because ZooKeeper assigns its sequence number.
+            if !matches!(operation, ZnodeOp::Notify { .. }) {
                 self.written.push(operation.path().to_owned());
             }
-            self.decoder.wrote(operation);
+            self.decoder.apply_write(operation);
         }
     }
 }
 
-/// What ZooKeeper has refused to write, because it holds something else than was assumed.
+/// Paths of writes that ZooKeeper rejected because its contents differ from the cache.
 #[derive(Debug, Default)]
-pub(super) struct InDoubt {
-    /// Znodes that are there, or are not.
+pub(super) struct ConflictingPaths {
+    /// Znodes whose existence is uncertain.
     paths: BTreeSet<String>,
-    /// Znodes that were to be deleted, whatever is below them.
+    /// Znodes that were to be deleted and may have unknown descendants.
     deleted: BTreeSet<String>,
 }
 
-impl InDoubt {
-    /// Adds everything that the units which name this path take for granted. Returns whether any of it is new.
+impl ConflictingPaths {
+    /// Adds all paths that the transactions on `path` depend on. Returns true if any of them is new.
     ///
-    /// What was refused before stays: units share a request, and of several that are wrong only one is named each time.
-    pub(super) fn add(&mut self, units: &[Unit], path: &str) -> bool {
+    /// Earlier conflicts are kept: transactions share a request, and ZooKeeper reports only one failure per
+    /// request.
+    pub(super) fn add(&mut self, txns: &[ZkTransaction], path: &str) -> bool {
         let before = self.len();
         if mutant!(ForgetsRefusals) {
-            *self = InDoubt::default();
+            *self = ConflictingPaths::default();
         }
-        let concerned = units
+        let affected = txns
             .iter()
-            .filter(|unit| unit.iter().any(|operation| operation.path() == path));
-        for unit in concerned {
+            .filter(|txn| txn.iter().any(|operation| operation.path() == path));
+        for txn in affected {
             self.paths
-                .extend(Seen::in_doubt(unit).into_iter().map(str::to_owned));
-            let deleted = unit.iter().filter_map(|operation| match operation {
-                Operation::Delete { path } => Some(path.clone()),
+                .extend(SeenZnodes::paths_to_check(txn).into_iter().map(str::to_owned));
+            let deleted = txn.iter().filter_map(|operation| match operation {
+                ZnodeOp::Delete { path } => Some(path.clone()),
                 _ => None,
             });
             self.deleted.extend(deleted);
@@ -86,126 +87,125 @@ impl InDoubt {
         self.paths.len() + self.deleted.len()
     }
 
-    fn concerns(&self, path: &str) -> bool {
-        let mut above = path.match_indices('/').skip(1).map(|(at, _)| &path[..at]);
-        self.paths.contains(path) || above.any(|above| self.deleted.contains(above))
+    fn contains(&self, path: &str) -> bool {
+        let mut ancestors = path.match_indices('/').skip(1).map(|(at, _)| &path[..at]);
+        self.paths.contains(path) || ancestors.any(|ancestors| self.deleted.contains(ancestors))
     }
 }
 
-impl<F: Follow> Mirror<F> {
-    /// Reads everything, and finds out about what is in doubt.
+impl<F: IncrementalCapture> ZkCache<F> {
+    /// Reads the whole tree and records which of the conflicting paths exist.
     pub(super) async fn read(
         mut follower: F,
         password_encoder: Option<PasswordEncoder>,
-        in_doubt: &InDoubt,
-    ) -> Result<Mirror<F>, CaptureError> {
-        let mut decoder = Decoder::new().opening_passwords(password_encoder);
-        let mut seen = Seen::default();
-        in_doubt.paths.iter().for_each(|path| seen.missing(path));
-        let mut noting = Noting {
+        conflicts: &ConflictingPaths,
+    ) -> Result<ZkCache<F>, CaptureError> {
+        let mut decoder = Decoder::new().with_password_encoder(password_encoder);
+        let mut seen = SeenZnodes::default();
+        conflicts.paths.iter().for_each(|path| seen.mark_missing(path));
+        let mut recorder = RecordingSink {
             sink: &mut decoder,
-            in_doubt,
+            conflicts,
             seen: &mut seen,
         };
-        follower.read(&mut noting).await?;
-        Ok(Mirror {
+        follower.read(&mut recorder).await?;
+        Ok(ZkCache {
             findings: decoder.findings(),
-            background: Background::new(follower),
-            known: Known {
+            background: BackgroundReader::new(follower),
+            state: CachedState {
                 decoder,
                 seen,
                 written: Vec::new(),
             },
-            in_doubt: BTreeSet::new(),
+            reread: BTreeSet::new(),
         })
     }
 
-    /// Reads what has changed; adds to `scopes` what others have touched.
+    /// Reads all changes, and adds the scopes that other clients changed to `scopes`.
     pub(super) async fn catch_up(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<(), CaptureError> {
         if self.background.is_busy() {
-            // What it has read already may have changed since.
+            // The znodes that the running read has already returned may have changed since.
             self.background.finish().await;
-            self.take_in(scopes)?;
+            self.apply_changes(scopes)?;
         }
         self.begin();
         self.background.finish().await;
-        self.take_in(scopes).map(drop)
+        self.apply_changes(scopes).map(drop)
     }
 
-    /// Begins to read what has changed, unless that is under way.
+    /// Starts reading changes unless a read is in progress.
     pub(super) fn begin(&mut self) {
         if !self.background.is_busy() {
-            let mut written = std::mem::take(&mut self.known.written);
+            let mut written = std::mem::take(&mut self.state.written);
             if mutant!(ForgetsOwnWrites) {
                 written.clear();
             }
-            self.background
-                .begin(&written, &std::mem::take(&mut self.in_doubt));
+            self.background.begin(&written, &std::mem::take(&mut self.reread));
         }
     }
 
-    /// Whether it reads, or has read what was not taken in yet.
+    /// Returns true if a read is in progress or its result has not been applied yet.
     pub(super) fn is_busy(&self) -> bool {
         self.background.is_busy()
     }
 
-    /// Reads on until all is read, or something else comes.
+    /// Drives the read until it finishes or `other` completes.
     pub(super) async fn read_until(&mut self, other: impl Future<Output = ()>) {
         self.background.finish_before(other).await;
     }
 
-    /// Has `session` write these units, after which ZooKeeper holds the log up to `end`. While ZooKeeper is at work
-    /// on some, those before them are taken in, and reading goes on.
+    /// Writes the transactions, after which ZooKeeper contains the log up to `end`. While requests are in
+    /// flight, completed ones are applied to the cache and any background read continues.
     pub(super) async fn write<E: Ensemble>(
         &mut self,
         session: &mut ControllerSession<E>,
-        units: &[Unit],
+        txns: &[ZkTransaction],
         end: Option<OffsetAndEpoch>,
     ) -> Result<(), WriteError> {
-        let take_in = &mut |units: &[Unit]| self.known.wrote(units);
-        let mut left = units;
-        while let Some(bulk) = Bulk::of(left) {
-            if let Some(follower) = self.background.at_rest() {
-                let write = async |units: &[Unit]| session.apply_noting(units, None, take_in).await;
-                follower.overlook(&left[..bulk.most], write).await?;
-                left = &left[bulk.most..];
+        let on_written = &mut |txns: &[ZkTransaction]| self.state.apply(txns);
+        let mut remaining = txns;
+        while let Some(bulk) = BulkPrefix::find(remaining) {
+            if let Some(follower) = self.background.idle_follower() {
+                let write = async |txns: &[ZkTransaction]| session.apply_with(txns, None, on_written).await;
+                follower.write_unwatched(&remaining[..bulk.max], write).await?;
+                remaining = &remaining[bulk.max..];
             } else {
-                // Reading that is under way needs the watch, and no write waits for it.
+                // A read in progress needs the watch, and writes must not wait for the read.
                 self.background
-                    .beside(session.apply_noting(&left[..bulk.fewest], None, take_in))
+                    .drive_during(session.apply_with(&remaining[..bulk.min], None, on_written))
                     .await?;
-                left = &left[bulk.fewest..];
+                remaining = &remaining[bulk.min..];
             }
         }
         self.background
-            .beside(session.apply_noting(left, end, take_in))
+            .drive_during(session.apply_with(remaining, end, on_written))
             .await
     }
 
-    /// Takes in what has been read, if all has; adds to `scopes` as [`Mirror::catch_up`] does.
-    pub(super) fn take_in(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<bool, CaptureError> {
+    /// Applies the result of a finished read, if any. Updates `scopes` like [`ZkCache::catch_up`].
+    pub(super) fn apply_changes(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<bool, CaptureError> {
         let Some(changes) = self.background.take() else {
             return Ok(false);
         };
-        let written = self.known.written.iter().map(String::as_str).collect();
-        let mut sink = Touched::new(&mut self.known.decoder, scopes);
-        self.in_doubt.append(&mut changes?.deliver(&written, &mut sink)?);
-        if let Some(findings) = self.known.decoder.changed_findings() {
+        let written = self.state.written.iter().map(String::as_str).collect();
+        let mut sink = ScopeTracker::new(&mut self.state.decoder, scopes);
+        self.reread.append(&mut changes?.deliver(&written, &mut sink)?);
+        if let Some(findings) = self.state.decoder.changed_findings() {
             self.findings = findings;
         }
         Ok(true)
     }
 
     pub(super) fn cluster(&self) -> &LegacyCluster {
-        self.known.decoder.cluster()
+        self.state.decoder.cluster()
     }
 
-    /// What its model does not tell.
-    pub(super) fn seen(&self) -> &Seen {
-        &self.known.seen
+    /// Returns the facts about the znode tree that the model does not contain.
+    pub(super) fn seen(&self) -> &SeenZnodes {
+        &self.state.seen
     }
 
-    /// What cannot be carried over as it is.
+    /// Returns the findings that block the migration.
     pub(super) fn blockers(&self) -> impl Iterator<Item = &Finding> {
         let findings = self.findings.iter();
         findings.filter(|finding| finding.severity == Severity::Blocker)
@@ -216,49 +216,46 @@ impl<F: Follow> Mirror<F> {
     }
 }
 
-/// How many units, from the first on, are worth being overlooked.
-struct Bulk {
-    fewest: usize,
-    /// Up to the first notification: what ZooKeeper calls that has to be told.
-    most: usize,
+/// The range of prefix lengths, in transactions, for which suspending the watch pays off.
+struct BulkPrefix {
+    min: usize,
+    /// Ends before the first notification, whose path is known only from its watch event.
+    max: usize,
 }
 
-impl Bulk {
-    fn of(units: &[Unit]) -> Option<Bulk> {
-        let notifies = |operation: &Operation| matches!(operation, Operation::Notify { .. });
-        let most = units.iter().take_while(|unit| !unit.iter().any(notifies)).count();
+impl BulkPrefix {
+    fn find(txns: &[ZkTransaction]) -> Option<BulkPrefix> {
+        let notifies = |operation: &ZnodeOp| matches!(operation, ZnodeOp::Notify { .. });
+        let max = txns.iter().take_while(|txn| !txn.iter().any(notifies)).count();
         let mut writes = 0;
-        let last = units[..most].iter().position(|unit| {
-            writes += unit.len();
-            writes >= BULK
+        let last = txns[..max].iter().position(|txn| {
+            writes += txn.len();
+            writes >= BULK_WRITES_MIN
         })?;
-        Some(Bulk {
-            fewest: last + 1,
-            most,
-        })
+        Some(BulkPrefix { min: last + 1, max })
     }
 }
 
-/// Notes which znodes are there of those in doubt, and of those that the model forgets, on their way to a sink.
-struct Noting<'a> {
+/// A sink adapter that records the existence of conflicting znodes and of those the model omits.
+struct RecordingSink<'a> {
     sink: &'a mut dyn ZnodeSink,
-    in_doubt: &'a InDoubt,
-    seen: &'a mut Seen,
+    conflicts: &'a ConflictingPaths,
+    seen: &'a mut SeenZnodes,
 }
 
-impl ZnodeSink for Noting<'_> {
+impl ZnodeSink for RecordingSink<'_> {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        if self.in_doubt.concerns(znode.path) || Seen::is_forgotten(znode.path, znode.data) {
-            self.seen.there(znode.path);
+        if self.conflicts.contains(znode.path) || SeenZnodes::is_omitted(znode.path, znode.data) {
+            self.seen.mark_present(znode.path);
         }
         self.sink.znode(znode)
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        if self.in_doubt.concerns(path) {
-            self.seen.missing(path);
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        if self.conflicts.contains(path) {
+            self.seen.mark_missing(path);
         }
-        self.sink.gone(path)
+        self.sink.deleted(path)
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
@@ -273,50 +270,50 @@ mod tests {
     use std::rc::Rc;
 
     use super::*;
-    use crate::online::rehearsal::{Reader, Shared};
-    use crate::testing::{Znodes, ZooKeeper, at_once};
+    use crate::online::rehearsal::{MemoryReader, SharedZooKeeper};
+    use crate::testing::{Znodes, ZooKeeper, poll_once};
 
     #[test]
-    fn what_was_refused_stays_in_doubt_when_another_unit_of_the_request_is_refused() {
-        let create = |path: &str| Operation::Create {
+    fn later_conflict_keeps_earlier_conflicts() {
+        let create = |path: &str| ZnodeOp::Create {
             path: path.to_owned(),
             data: Vec::new(),
         };
-        let units = [vec![create("/config/clients/a")], vec![create("/config/users/b")]];
-        let mut in_doubt = InDoubt::default();
-        in_doubt.add(&units, "/config/clients/a");
-        in_doubt.add(&units, "/config/users/b");
-        assert!(in_doubt.concerns("/config/clients/a"));
-        assert!(in_doubt.concerns("/config/users/b"));
+        let txns = [vec![create("/config/clients/a")], vec![create("/config/users/b")]];
+        let mut conflicts = ConflictingPaths::default();
+        conflicts.add(&txns, "/config/clients/a");
+        conflicts.add(&txns, "/config/users/b");
+        assert!(conflicts.contains("/config/clients/a"));
+        assert!(conflicts.contains("/config/users/b"));
     }
 
     #[test]
-    fn what_this_node_writes_counts_though_something_older_was_read_meanwhile() {
+    fn own_write_wins_over_stale_read() {
         const PATH: &str = "/config/topics/orders";
         let configs =
             |retention: u32| format!(r#"{{"version":1,"config":{{"retention.ms":"{retention}"}}}}"#);
         let znodes = Znodes::parse(&format!("{PATH} {}", configs(0)));
-        let zookeeper: Shared = Rc::new(RefCell::new(ZooKeeper::from(&znodes)));
+        let zookeeper: SharedZooKeeper = Rc::new(RefCell::new(ZooKeeper::from(&znodes)));
         let put = |retention| zookeeper.borrow_mut().put(PATH, configs(retention).as_bytes(), 0);
-        let reader = Reader::new(Rc::clone(&zookeeper));
-        let mut mirror = at_once(Mirror::read(reader, None, &InDoubt::default())).unwrap();
-        let holds = |mirror: &Mirror<Reader>, retention: u32| {
-            let configs = &mirror.cluster().topic_configs["orders"];
+        let reader = MemoryReader::new(Rc::clone(&zookeeper));
+        let mut cache = poll_once(ZkCache::read(reader, None, &ConflictingPaths::default())).unwrap();
+        let assert_retention = |cache: &ZkCache<MemoryReader>, retention: u32| {
+            let configs = &cache.cluster().topic_configs["orders"];
             assert_eq!(configs["retention.ms"], retention.to_string());
         };
 
         put(1);
-        mirror.begin();
-        at_once(mirror.read_until(ready(())));
+        cache.begin();
+        poll_once(cache.read_until(ready(())));
         put(2);
         let data = configs(2).into_bytes();
         let path = PATH.to_owned();
-        mirror.known.wrote(&[vec![Operation::Set { path, data }]]);
-        assert!(mirror.take_in(&mut BTreeSet::new()).unwrap());
-        holds(&mirror, 2);
+        cache.state.apply(&[vec![ZnodeOp::Set { path, data }]]);
+        assert!(cache.apply_changes(&mut BTreeSet::new()).unwrap());
+        assert_retention(&cache, 2);
 
         put(3);
-        at_once(mirror.catch_up(&mut BTreeSet::new())).unwrap();
-        holds(&mirror, 3);
+        poll_once(cache.catch_up(&mut BTreeSet::new())).unwrap();
+        assert_retention(&cache, 3);
     }
 }

@@ -1,19 +1,20 @@
-//! What removes a cluster from an ensemble for good, once it runs without ZooKeeper.
+//! Plans the permanent removal of a migrated cluster's znodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::image::MetadataImage;
 
-use super::seen::above;
+use super::seen::ancestors;
 use super::unmigrated::unmigrated;
 use crate::capture::chroot;
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::znode::layout::TOP_LEVEL;
-use crate::znode::{Operation, SinkError, Stat, Unit, Znode, ZnodeSink};
+use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeOp, ZnodeSink};
 
-/// Znodes that go last and in one request: as long as there are any, nobody else takes the controller role, and whoever looks
-/// knows whose the rest is. Without `/cluster/id` no broker starts that has ever been of the cluster.
-const LAST: [&str; 5] = [
+/// Znodes that are deleted last, in one request. While they exist, no broker can become controller and the
+/// remaining znodes can be attributed to a cluster. Without `/cluster/id`, no former broker of the cluster
+/// starts.
+const DELETED_LAST: [&str; 5] = [
     "/migration",
     "/controller_epoch",
     "/controller",
@@ -21,94 +22,98 @@ const LAST: [&str; 5] = [
     "/cluster",
 ];
 
-/// Which znodes below a chroot are Kafka's, and which somebody else's.
+/// The znodes under a chroot, split into Kafka's and all others.
 #[derive(Debug, Default)]
-pub struct Inventory {
+pub struct ZnodeInventory {
     decoder: Decoder,
-    kafkas: BTreeMap<String, Stat>,
+    kafka_znodes: BTreeMap<String, Stat>,
     others: BTreeSet<String>,
 }
 
-impl ZnodeSink for Inventory {
+impl ZnodeSink for ZnodeInventory {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
         self.decoder.znode(znode)?;
         let path = znode.path;
-        let is_zookeepers = path == "/" || path == "/zookeeper" || path.starts_with("/zookeeper/");
-        // Kafka stores no data in its parent znodes, and an ephemeral znode belongs to a client that is still connected.
+        let is_zk_internal = path == "/" || path == "/zookeeper" || path.starts_with("/zookeeper/");
+        // Kafka stores no data in its parent znodes, and an ephemeral znode belongs to a client that is still
+        // connected.
         let is_in_use =
             znode.stat.ephemeral_owner != 0 || (TOP_LEVEL.contains(&path) && !znode.data.is_empty());
         if self.decoder.is_foreign(path) || is_in_use {
-            self.kafkas.remove(path);
+            self.kafka_znodes.remove(path);
             self.others.insert(path.to_owned());
-        } else if !is_zookeepers {
-            self.kafkas.insert(path.to_owned(), znode.stat);
+        } else if !is_zk_internal {
+            self.kafka_znodes.insert(path.to_owned(), znode.stat);
         }
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        self.decoder.gone(path)?;
-        let is_left = |other: &String| chroot::below(path, other).is_none();
-        self.kafkas.retain(|path, _| is_left(path));
-        self.others.retain(is_left);
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.decoder.deleted(path)?;
+        let is_outside = |other: &String| chroot::strip(path, other).is_none();
+        self.kafka_znodes.retain(|path, _| is_outside(path));
+        self.others.retain(is_outside);
         Ok(())
     }
 
-    /// Its children are not known, so that it cannot be removed.
+    /// An unreadable znode cannot be deleted, because its children are unknown.
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
         self.decoder.unreadable(path, reason)?;
-        self.kafkas.remove(path);
+        self.kafka_znodes.remove(path);
         self.others.insert(path.to_owned());
         Ok(())
     }
 }
 
-impl Inventory {
-    /// The cluster that the znodes tell of.
+impl ZnodeInventory {
+    /// Returns the cluster decoded from the znodes.
     pub fn cluster(&self) -> &LegacyCluster {
         self.decoder.cluster()
     }
 
-    /// Znodes that stay: those that Kafka never made, those in use, and those that could not be read.
+    /// Returns the znodes to keep: those not created by Kafka, in use, or unreadable.
     pub fn others(&self) -> impl Iterator<Item = &str> {
         self.others.iter().map(String::as_str)
     }
 
-    /// Adds the znodes whose content was never migrated into `image` to [`Inventory::others`], and returns their paths.
+    /// Adds the znodes whose content was never migrated into `image` to [`ZnodeInventory::others`], and
+    /// returns their paths.
     pub fn keep_unmigrated(&mut self, image: &MetadataImage) -> Vec<String> {
-        let roots = unmigrated(&self.decoder, &self.kafkas, image);
-        let is_kept =
-            |path: &&String| roots.contains(*path) || above(path).any(|above| roots.contains(above));
-        let kept: Vec<String> = self.kafkas.keys().filter(is_kept).cloned().collect();
+        let roots = unmigrated(&self.decoder, &self.kafka_znodes, image);
+        let is_kept = |path: &&String| {
+            roots.contains(*path) || ancestors(path).any(|ancestor| roots.contains(ancestor))
+        };
+        let kept: Vec<String> = self.kafka_znodes.keys().filter(is_kept).cloned().collect();
         for path in &kept {
-            self.kafkas.remove(path);
+            self.kafka_znodes.remove(path);
             self.others.insert(path.clone());
         }
         kept
     }
 
-    /// What removes Kafka's znodes, children first. A znode above one that stays does so too.
-    pub fn removal(&self) -> Vec<Unit> {
-        let is_above_others = |path: &str| {
+    /// Returns the transactions that delete Kafka's znodes, children first. Ancestors of kept znodes stay.
+    pub fn removal(&self) -> Vec<ZkTransaction> {
+        let has_kept_descendant = |path: &str| {
             let from = self.others.range(format!("{path}/")..);
-            from.take(1).any(|other| chroot::below(path, other).is_some())
+            from.take(1).any(|other| chroot::strip(path, other).is_some())
         };
-        // A parent's path is the shorter one, and so comes before its children's.
-        let children_first = self.kafkas.keys().rev().map(String::as_str);
-        let removed = children_first.filter(|path| !LAST.contains(path) && !is_above_others(path));
-        let mut units: Vec<Unit> = removed.map(|path| vec![delete(path)]).collect();
-        let last = LAST
+        // A parent's path is a prefix of its children's, so it sorts first.
+        let children_first = self.kafka_znodes.keys().rev().map(String::as_str);
+        let removed =
+            children_first.filter(|path| !DELETED_LAST.contains(path) && !has_kept_descendant(path));
+        let mut txns: Vec<ZkTransaction> = removed.map(|path| vec![delete(path)]).collect();
+        let last = DELETED_LAST
             .into_iter()
-            .filter(|path| self.kafkas.contains_key(*path) && !is_above_others(path));
-        let last: Unit = last.map(delete).collect();
-        units.extend((!last.is_empty()).then_some(last));
-        units
+            .filter(|path| self.kafka_znodes.contains_key(*path) && !has_kept_descendant(path));
+        let last: ZkTransaction = last.map(delete).collect();
+        txns.extend((!last.is_empty()).then_some(last));
+        txns
     }
 }
 
-fn delete(path: &str) -> Operation {
+fn delete(path: &str) -> ZnodeOp {
     let path = path.to_owned();
-    Operation::Delete { path }
+    ZnodeOp::Delete { path }
 }
 
 #[cfg(test)]
@@ -123,18 +128,18 @@ mod tests {
         zookeeper
     }
 
-    /// What is left when all units have been applied, one after the other.
-    fn left(mut zookeeper: ZooKeeper) -> Vec<String> {
-        let mut inventory = Inventory::default();
+    /// Applies all deletions in order and returns the remaining paths.
+    fn remaining(mut zookeeper: ZooKeeper) -> Vec<String> {
+        let mut inventory = ZnodeInventory::default();
         zookeeper.deliver(&mut inventory).unwrap();
-        for unit in inventory.removal() {
-            zookeeper.multi(&[], &unit).unwrap();
+        for txn in inventory.removal() {
+            zookeeper.multi(&[], &txn).unwrap();
         }
         zookeeper.iter().map(|(path, _)| path.to_owned()).collect()
     }
 
     #[test]
-    fn of_a_cluster_nothing_is_left_but_what_is_not_its_own() {
+    fn removal_keeps_only_foreign_znodes() {
         let zookeeper = ensemble(&[
             "/brokers/topics/orders/partitions/0/state",
             "/brokers/topics/orders-2/partitions/0/state",
@@ -156,12 +161,12 @@ mod tests {
             "/zookeeper",
             "/zookeeper/quota",
         ];
-        assert_eq!(left(zookeeper), expected);
+        assert_eq!(remaining(zookeeper), expected);
     }
 
     #[test]
-    fn who_controls_the_cluster_and_which_it_is_goes_last_and_at_once() {
-        let mut inventory = Inventory::default();
+    fn controller_and_cluster_id_are_deleted_last_atomically() {
+        let mut inventory = ZnodeInventory::default();
         let zookeeper = ensemble(&[
             "/cluster/id",
             "/controller",
@@ -170,10 +175,10 @@ mod tests {
             "/isr_change_notification",
         ]);
         zookeeper.deliver(&mut inventory).unwrap();
-        let units = inventory.removal();
-        let paths: Vec<Vec<&str>> = units
+        let txns = inventory.removal();
+        let paths: Vec<Vec<&str>> = txns
             .iter()
-            .map(|unit| unit.iter().map(Operation::path).collect())
+            .map(|txn| txn.iter().map(ZnodeOp::path).collect())
             .collect();
         assert_eq!(
             paths,
@@ -186,8 +191,8 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_read_stays_and_so_does_all_above_it() {
-        let mut inventory = Inventory::default();
+    fn unreadable_znode_and_its_ancestors_are_kept() {
+        let mut inventory = ZnodeInventory::default();
         ensemble(&["/config/users/alice", "/feature"])
             .deliver(&mut inventory)
             .unwrap();
@@ -225,7 +230,7 @@ mod tests {
             ("/kafka-acl/Topic/revoked-in-kraft", ACL, 5, false),
             ("/kafka-acl/Vendor/x", ACL, 5, true),
         ];
-        let mut inventory = Inventory::default();
+        let mut inventory = ZnodeInventory::default();
         for (path, data, zxid, _) in znodes {
             let (data, mzxid, pzxid) = (data.as_bytes(), Zxid(zxid), Zxid(zxid));
             let stat = Stat {
@@ -242,8 +247,8 @@ mod tests {
             .collect();
 
         assert_eq!(inventory.keep_unmigrated(&MetadataImage::default()), expected);
-        let units = inventory.removal();
-        let deleted: Vec<&str> = units.iter().flatten().map(Operation::path).collect();
+        let txns = inventory.removal();
+        let deleted: Vec<&str> = txns.iter().flatten().map(ZnodeOp::path).collect();
         assert_eq!(
             deleted,
             [
@@ -257,7 +262,7 @@ mod tests {
 
     #[test]
     fn znodes_in_use_by_other_programs_are_kept() {
-        let mut inventory = Inventory::default();
+        let mut inventory = ZnodeInventory::default();
         for (path, data, ephemeral_owner) in [("/config", "mine", 0), ("/consumers/g/ids/c", "", 7)] {
             let stat = Stat {
                 ephemeral_owner,
@@ -271,7 +276,7 @@ mod tests {
                 })
                 .unwrap();
         }
-        assert_eq!(inventory.removal(), Vec::<Unit>::new());
+        assert_eq!(inventory.removal(), Vec::<ZkTransaction>::new());
         assert_eq!(
             inventory.others().collect::<Vec<_>>(),
             ["/config", "/consumers/g/ids/c"]

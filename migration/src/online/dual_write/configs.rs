@@ -1,4 +1,4 @@
-//! Configs of topics and brokers, and how brokers learn of them.
+//! Plans writes of topic and broker configs, with their change notifications.
 
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::NodeId;
@@ -8,12 +8,12 @@ use super::Planner;
 use crate::legacy::password_encoder::{is_encoded, is_password};
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 use crate::legacy::{ConfigMap, configs};
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
 impl Planner<'_> {
-    /// A topic has this znode as long as it lives, without overrides as well. Nobody has to learn that the configs of
-    /// no topic are gone.
-    pub(super) fn topic_configs(&mut self, topic: &str) -> Unit {
+    /// Plans a topic's config znode, which exists as long as the topic does, even without overrides. Deleting
+    /// the configs of a deleted topic needs no notification.
+    pub(super) fn topic_configs(&mut self, topic: &str) -> ZkTransaction {
         let path = topic_config_path(topic);
         let known = self.observed.topic_configs.contains_key(topic);
         match self.wanted.topic_configs(topic) {
@@ -24,8 +24,8 @@ impl Planner<'_> {
         }
     }
 
-    /// The dynamic configs of a broker, `None` for the default of all.
-    pub(super) fn broker_configs(&mut self, broker: Option<NodeId>) -> Unit {
+    /// Plans the dynamic configs of a broker, or the cluster-wide defaults if `broker` is `None`.
+    pub(super) fn broker_configs(&mut self, broker: Option<NodeId>) -> ZkTransaction {
         let name = broker.map_or_else(String::new, |id| id.to_string());
         let wanted = self.wanted.image.configs.get(ConfigResource::Broker, &name);
         let path = broker_config_path(broker);
@@ -34,7 +34,7 @@ impl Planner<'_> {
             .options
             .password_encoder
             .as_ref()
-            .filter(|_| self.opens(broker));
+            .filter(|_| self.secret_matches(broker));
         let written = |(key, value): (&String, &String)| {
             let value = match encoder {
                 _ if !is_password(key) => value.clone(),
@@ -45,43 +45,46 @@ impl Planner<'_> {
         };
         let configs: ConfigMap = wanted.into_iter().flatten().filter_map(written).collect();
         if configs == stored {
-            return Unit::new();
+            return ZkTransaction::new();
         }
         let known = self.observed.broker_configs.contains_key(&broker);
         self.configs(path, &configs, known)
     }
 
-    /// Whether the secret is the broker's, as far as its passwords tell: it could not open what another one encodes.
-    fn opens(&self, broker: Option<NodeId>) -> bool {
-        let mut unopened = self.observed.unopened_passwords.keys();
-        let opened = self.observed.broker_configs.get(&broker);
-        unopened.all(|(of, _)| *of != broker)
-            || opened.is_some_and(|configs| configs.keys().any(|key| is_password(key)))
+    /// Returns true unless the stored passwords show that the broker uses a different secret, in which case
+    /// it could not decrypt new ones.
+    fn secret_matches(&self, broker: Option<NodeId>) -> bool {
+        let mut encrypted = self.observed.undecrypted_passwords.keys();
+        let decrypted = self.observed.broker_configs.get(&broker);
+        encrypted.all(|(owner, _)| *owner != broker)
+            || decrypted.is_some_and(|configs| configs.keys().any(|key| is_password(key)))
     }
 
-    /// What ZooKeeper has of a broker, passwords that could not be opened as they are.
+    /// Returns a broker's configs in ZooKeeper, with undecryptable passwords in their stored form.
     fn stored_broker_configs(&self, broker: Option<NodeId>) -> ConfigMap {
-        let opened = self.observed.broker_configs.get(&broker).into_iter().flatten();
-        let opened = opened.map(|(key, value)| (key.clone(), value.clone()));
-        let unopened = self.observed.unopened_passwords.iter();
-        let unopened = unopened.filter(|((of, _), _)| *of == broker);
-        let unopened = unopened.map(|((_, key), value)| (key.clone(), value.0.clone()));
-        opened.chain(unopened).collect()
+        let decrypted = self.observed.broker_configs.get(&broker).into_iter().flatten();
+        let decrypted = decrypted.map(|(key, value)| (key.clone(), value.clone()));
+        let encrypted = self.observed.undecrypted_passwords.iter();
+        let encrypted = encrypted.filter(|((owner, _), _)| *owner == broker);
+        let encrypted = encrypted.map(|((_, key), value)| (key.clone(), value.0.clone()));
+        decrypted.chain(encrypted).collect()
     }
 
-    /// Another one for each password, as long as the plan's entropy is random.
+    /// Derives a distinct seed for each password from the plan's entropy.
     fn seed(&self, parts: [&str; 3]) -> [u8; 32] {
         let mut seed = Sha256::new_with_prefix(self.options.entropy);
         parts.iter().for_each(|part| seed.update(Sha256::digest(part)));
         seed.finalize().into()
     }
 
-    /// Writes an entity's configs, be there none, and tells brokers of it.
-    pub(super) fn configs(&mut self, path: String, configs: &ConfigMap, known: bool) -> Unit {
-        let entity = path.strip_prefix("/config/").expect("configs are below /config");
+    /// Writes an entity's configs, even if empty, and notifies the brokers.
+    pub(super) fn configs(&mut self, path: String, configs: &ConfigMap, known: bool) -> ZkTransaction {
+        let entity = path
+            .strip_prefix("/config/")
+            .expect("config paths start with /config/");
         let change = configs::encode_change(entity);
-        let mut unit = self.write(path, configs::encode(configs), known);
-        unit.extend(self.notify("/config/changes/config_change_", change));
-        unit
+        let mut txn = self.write(path, configs::encode(configs), known);
+        txn.extend(self.notify("/config/changes/config_change_", change));
+        txn
     }
 }

@@ -1,39 +1,37 @@
-//! The brake: a plan that would delete much is looked at by a person first.
+//! The deletion guard: a plan with many deletions requires an operator override.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::legacy::paths::{quota_path, user_path};
 use crate::legacy::{ConfigMap, LegacyCluster, QuotaName, configs};
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
-/// What a plan takes away from ZooKeeper, by the znodes that hold it.
+/// The entities that a plan deletes from ZooKeeper, by znode path.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deletions {
-    /// Topics, those included that are made anew under another id.
+    /// Deleted topics, including those recreated with a different id.
     pub topics: BTreeSet<String>,
     /// Resources that lose all their ACLs.
     pub acls: BTreeSet<String>,
-    /// Brokers, users, clients, addresses and living topics that lose all their configs, quotas and credentials.
+    /// Brokers, users, clients, IPs and remaining topics that lose all configs, quotas and credentials.
     pub configs: BTreeSet<String>,
 }
 
 impl Deletions {
-    /// The deletions in a plan.
-    pub fn of(plan: &[Unit]) -> Deletions {
+    /// Collects the deletions in a plan.
+    pub fn from_plan(plan: &[ZkTransaction]) -> Deletions {
         let mut deletions = Deletions::default();
         let no_configs = configs::encode(&ConfigMap::new());
         for operation in plan.iter().flatten() {
             let path = operation.path();
             let names: Vec<&str> = path.split('/').skip(1).collect();
             let set = match (operation, &names[..]) {
-                (Operation::Delete { .. }, ["brokers", "topics", _]) => &mut deletions.topics,
-                (Operation::Delete { .. }, ["kafka-acl", _, _] | ["kafka-acl-extended", _, _, _]) => {
+                (ZnodeOp::Delete { .. }, ["brokers", "topics", _]) => &mut deletions.topics,
+                (ZnodeOp::Delete { .. }, ["kafka-acl", _, _] | ["kafka-acl-extended", _, _, _]) => {
                     &mut deletions.acls
                 }
-                (Operation::Set { data, .. }, ["config", ..]) if *data == no_configs => {
-                    &mut deletions.configs
-                }
+                (ZnodeOp::Set { data, .. }, ["config", ..]) if *data == no_configs => &mut deletions.configs,
                 _ => continue,
             };
             set.insert(path.to_owned());
@@ -41,55 +39,59 @@ impl Deletions {
         deletions
     }
 
-    /// Those that are among the others as well.
+    /// Returns the deletions that are also in `other`.
     #[must_use]
-    pub fn and(&self, others: &Deletions) -> Deletions {
+    pub fn intersection(&self, other: &Deletions) -> Deletions {
         Deletions {
-            topics: &self.topics & &others.topics,
-            acls: &self.acls & &others.acls,
-            configs: &self.configs & &others.configs,
+            topics: &self.topics & &other.topics,
+            acls: &self.acls & &other.acls,
+            configs: &self.configs & &other.configs,
         }
     }
 }
 
-/// How much a plan may delete without a person's consent.
+/// Limits on how much a plan may delete without an operator override.
 ///
-/// A quorum that was wiped, or the log of another cluster, would otherwise delete from ZooKeeper whatever it does not
-/// know (KAFKA-17146).
+/// Without them, a wiped quorum or the log of another cluster would delete everything it does not know from
+/// ZooKeeper (KAFKA-17146).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Brake {
-    /// Largest share of the topics, of the resources with ACLs, or of the entities with configs, in percent.
+pub struct DeletionGuard {
+    /// Maximum percentage of topics, of resources with ACLs, or of entities with configs.
     pub percent_max: usize,
-    /// So many of each may always go, however few there are.
-    pub always: usize,
+    /// Number of deletions of each kind that is allowed regardless of the percentage.
+    pub always_allowed: usize,
 }
 
-/// A plan would delete more than its brake allows. Nothing of it must be written before a person has agreed.
+/// A plan exceeds the deletion guard. None of it may be written without an operator override.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("would delete {} from ZooKeeper; is this the quorum that took the cluster over?", List(.0))]
-pub struct TooManyDeletions(
-    /// Each kind of which too much would go.
-    pub Vec<Excess>,
+#[error("would delete {} from ZooKeeper; check that this is the quorum that migrated the cluster.", ExcessList(.0))]
+pub struct TooManyDeletionsError(
+    /// The kinds of entity that exceed the limit.
+    pub Vec<ExcessDeletions>,
 );
 
-/// One kind of entity of which too much would go.
+/// A kind of entity whose deletions exceed the limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Excess {
-    /// What they are, in words.
+pub struct ExcessDeletions {
+    /// The kind's name, for messages.
     pub kind: &'static str,
-    /// The znodes that would lose what they hold.
+    /// The znodes that would be deleted or emptied.
     pub paths: BTreeSet<String>,
-    /// How many entities of the kind ZooKeeper has.
-    pub of: usize,
+    /// Number of entities of this kind in ZooKeeper.
+    pub total: usize,
 }
 
-impl Brake {
-    /// Lets a plan pass with these deletions, if they are few. Only topics that would have lived on count.
+impl DeletionGuard {
+    /// Checks that the deletions are within the limits. Topics already pending deletion do not count.
     ///
     /// # Errors
     ///
-    /// [`TooManyDeletions`] names what would be deleted.
-    pub fn check(&self, deletions: &Deletions, observed: &LegacyCluster) -> Result<(), TooManyDeletions> {
+    /// [`TooManyDeletionsError`] lists what would be deleted.
+    pub fn check(
+        &self,
+        deletions: &Deletions,
+        observed: &LegacyCluster,
+    ) -> Result<(), TooManyDeletionsError> {
         let mut deletions = deletions.clone();
         let is_live = |path: &String| {
             let name = path.strip_prefix("/brokers/topics/");
@@ -107,18 +109,18 @@ impl Brake {
         ];
         let excess = kinds
             .into_iter()
-            .map(|(kind, paths, of)| Excess { kind, paths, of });
-        let excess: Vec<Excess> = excess.filter(|excess| self.is_exceeded_by(excess)).collect();
+            .map(|(kind, paths, total)| ExcessDeletions { kind, paths, total });
+        let excess: Vec<ExcessDeletions> = excess.filter(|excess| self.is_exceeded_by(excess)).collect();
         if excess.is_empty() {
             Ok(())
         } else {
-            Err(TooManyDeletions(excess))
+            Err(TooManyDeletionsError(excess))
         }
     }
 
-    fn is_exceeded_by(&self, excess: &Excess) -> bool {
+    fn is_exceeded_by(&self, excess: &ExcessDeletions) -> bool {
         let deleted = excess.paths.len();
-        deleted > self.always && deleted * 100 > excess.of * self.percent_max
+        deleted > self.always_allowed && deleted * 100 > excess.total * self.percent_max
     }
 }
 
@@ -137,18 +139,18 @@ fn entities_with_configs(observed: &LegacyCluster) -> usize {
     topics.count() + brokers.count() + clients.len()
 }
 
-/// `40 of 50 topics (/brokers/topics/a, /brokers/topics/b, /brokers/topics/c, …)`.
-struct List<'a>(&'a [Excess]);
+/// Formats as `40 of 50 topics (/brokers/topics/a, /brokers/topics/b, /brokers/topics/c, …)`.
+struct ExcessList<'a>(&'a [ExcessDeletions]);
 
-impl fmt::Display for List<'_> {
+impl fmt::Display for ExcessList<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, Excess { kind, paths, of }) in self.0.iter().enumerate() {
+        for (index, ExcessDeletions { kind, paths, total }) in self.0.iter().enumerate() {
             let examples: Vec<&str> = paths.iter().take(3).map(String::as_str).collect();
             let more = if paths.len() > examples.len() { ", …" } else { "" };
             let comma = if index > 0 { ", " } else { "" };
             write!(
                 f,
-                "{comma}{} of {of} {kind} ({}{more})",
+                "{comma}{} of {total} {kind} ({}{more})",
                 paths.len(),
                 examples.join(", ")
             )?;

@@ -1,17 +1,16 @@
-//! What must be written for ZooKeeper to hold what KRaft says.
+//! Plans the writes that bring ZooKeeper in sync with KRaft.
 //!
 //! ```text
-//! LegacyCluster (observed) ─┐        ┌─ Stale: what differs ─┐
-//!                           ├─ diff ─┤                       ├─ plan ─▶ Units, in order ─▶ guarded multis
-//! Projection    (wanted)   ─┘        └─ Seen: what is there ─┘
+//! LegacyCluster (observed) ─┐        ┌─ Stale: the differences ────┐
+//!                           ├─ diff ─┤                             ├─ plan ─▶ transactions ─▶ guarded multis
+//! Projection    (wanted)   ─┘        └─ SeenZnodes: what exists ───┘
 //! ```
 //!
-//! A plan comes from what is there, never from what should be there, so that it can be made anew at any time: after a
-//! crash, after a write whose outcome is unknown, after somebody else has written. What is the same on both sides is
-//! not written.
-//! Same noun, same file as in [`crate::legacy`].
+//! A plan is computed from ZooKeeper's observed state, never from its expected state, so it can be recomputed
+//! at any time: after a crash, a write with an unknown outcome, or a write by another client. Equal entities
+//! are not written. Files are named after the same entities as in [`crate::legacy`].
 //!
-//! Source: KIP-866 for what corresponds to what.
+//! Source: KIP-866 for the mapping between records and znodes.
 
 mod acls;
 mod configs;
@@ -33,60 +32,61 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-pub use cleanup::Inventory;
-pub use deletion_guard::{Brake, Deletions, Excess, TooManyDeletions};
+pub use cleanup::ZnodeInventory;
+pub use deletion_guard::{DeletionGuard, Deletions, ExcessDeletions, TooManyDeletionsError};
 use kraft_bridge_protocol::Timestamp;
-pub use seen::Seen;
+pub use seen::SeenZnodes;
 use stale::Stale;
 
 use crate::diff::Scope;
 use crate::legacy::LegacyCluster;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::translate::project::Projection;
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
-/// A unit has no more operations than these, so that one request holds it, guards included.
-pub const UNIT_OPERATIONS_MAX: usize = 1_000;
+/// Maximum number of operations per transaction, so that it fits in one request with its guards.
+pub const TXN_OPERATIONS_MAX: usize = 1_000;
 
-/// What a plan needs to know besides the two sides.
+/// The inputs of a plan other than the ZooKeeper and KRaft metadata.
 #[derive(Clone, Debug, Default)]
 pub struct PlanOptions {
-    /// The controller epoch of ZooKeeper's own count, as `/controller_epoch` has it since our claim.
+    /// The ZooKeeper controller epoch: the value of `/controller_epoch` since the claim.
     ///
-    /// Partition states name it. With a raft epoch there, which may be higher, a ZooKeeper-mode controller would refuse
-    /// to elect leaders after going back.
+    /// Partition states contain it. A raft epoch may be higher, and would make a ZooKeeper-mode controller
+    /// fail leader elections after a rollback.
     pub controller_epoch: i32,
-    /// Encodes passwords as brokers expect them. Without it ZooKeeper keeps those that it has and gets no others:
-    /// brokers in ZooKeeper mode ignore a password in clear, and everybody could read it.
+    /// Encrypts passwords as brokers expect. If `None`, existing passwords are kept and no new ones are
+    /// written: ZooKeeper-mode brokers ignore cleartext passwords, and anyone could read them.
     pub password_encoder: Option<PasswordEncoder>,
-    /// Random bytes of this plan, for what passwords are encoded with.
+    /// Random bytes for encrypting this plan's passwords.
     pub entropy: [u8; 32],
-    /// How often one plan may write the state of a partition only for its znode's version to catch up with the
-    /// partition's epoch.
+    /// Maximum number of times one plan writes a partition state to raise its znode version to the partition
+    /// epoch.
     ///
-    /// A version counts writes, an epoch changes, of which one write may hold several. Brokers that know a higher epoch
-    /// than ZooKeeper's version ignore a ZooKeeper-mode controller until they restart. A few writes suffice while
-    /// changes come one by one; before going back there must be no limit.
+    /// The version counts writes and the epoch counts changes, and one write may contain several changes.
+    /// Brokers that know an epoch above the znode version ignore a ZooKeeper-mode controller until they
+    /// restart. A few writes are enough while changes arrive one at a time; before a rollback there must be
+    /// no limit.
     pub epoch_writes_max: u32,
-    /// Whether brokers may have been told of topics that ZooKeeper lacks. They have made their logs without the configs then, and
-    /// have to learn of these.
-    pub has_told_ahead: bool,
-    /// The present, by which notifications expire.
+    /// True if brokers may have received topics that are not in ZooKeeper yet. They then created the logs
+    /// without the topic configs, and need a config change notification.
+    pub brokers_may_be_ahead: bool,
+    /// The current time, used to expire notifications.
     pub now: Timestamp,
-    /// What was read back of the tree after ZooKeeper refused a unit of the last plan.
-    pub seen: Seen,
+    /// The znodes read back after ZooKeeper rejected a transaction of the previous plan.
+    pub seen: SeenZnodes,
 }
 
-/// The writes after which ZooKeeper holds, within these scopes, what KRaft says; nothing for what is equal already.
+/// Returns the writes that make ZooKeeper equal to KRaft within `scopes`.
 ///
-/// `observed` has its passwords opened. The units are to be applied in order, each as a whole; when one is refused, the
-/// rest is void and [`Seen`] says how to go on.
+/// Passwords in `observed` must be decrypted. Apply the transactions in order, each atomically. If one is
+/// rejected, discard the rest and continue as described at [`SeenZnodes`].
 pub fn plan(
     observed: &LegacyCluster,
     wanted: &Projection<'_>,
     scopes: &BTreeSet<Scope>,
     options: &PlanOptions,
-) -> Vec<Unit> {
+) -> Vec<ZkTransaction> {
     let stale = Stale::find(observed, wanted, scopes, options.epoch_writes_max > 0);
     let mut planner = Planner {
         observed,
@@ -94,30 +94,30 @@ pub fn plan(
         options,
         seen: options.seen.clone(),
     };
-    planner.suppose_parents();
-    let mut units = Vec::new();
+    planner.assume_parents();
+    let mut txns = Vec::new();
     for (name, topic) in &stale.topics {
-        units.extend(planner.topic(name, topic));
+        txns.extend(planner.topic(name, topic));
     }
     let brokers = stale.brokers.iter();
-    units.extend(brokers.map(|broker| planner.broker_configs(*broker)));
-    units.extend(planner.clients(&stale.clients));
+    txns.extend(brokers.map(|broker| planner.broker_configs(*broker)));
+    txns.extend(planner.clients(&stale.clients));
     if stale.producer_ids {
-        units.push(planner.producer_ids());
+        txns.push(planner.producer_ids());
     }
-    units.extend(stale.acls.iter().map(|pattern| planner.acls(pattern)));
-    units.extend(stale.tokens.iter().map(|id| planner.token(id)));
+    txns.extend(stale.acls.iter().map(|pattern| planner.acls(pattern)));
+    txns.extend(stale.tokens.iter().map(|id| planner.token(id)));
     if stale.reassignments {
-        // What came of it is in the log. After going back it would be carried out again, and undo what was moved since.
+        // Its result is in the log. After a rollback it would run again and undo later reassignments.
         let path = "/admin/reassign_partitions".to_owned();
-        units.push(vec![Operation::Delete { path }]);
+        txns.push(vec![ZnodeOp::Delete { path }]);
     }
-    units.extend(planner.expired_notifications());
-    units.retain(|unit| !unit.is_empty());
-    units
+    txns.extend(planner.expired_notifications());
+    txns.retain(|txn| !txn.is_empty());
+    txns
 }
 
-/// Where [`plan`] would write anything within these scopes.
+/// Returns the scopes within `scopes` in which [`plan`] would write anything.
 pub fn differing(
     observed: &LegacyCluster,
     wanted: &Projection<'_>,
@@ -126,11 +126,11 @@ pub fn differing(
     Stale::find(observed, wanted, scopes, true).scopes()
 }
 
-/// A plan while it is made.
+/// The state of a plan under construction.
 struct Planner<'a> {
     observed: &'a LegacyCluster,
     wanted: &'a Projection<'a>,
     options: &'a PlanOptions,
-    /// The tree as it will be after the units so far, where that is not clear from the model.
-    seen: Seen,
+    /// Which znodes exist after the transactions planned so far, where the model does not show it.
+    seen: SeenZnodes,
 }

@@ -1,24 +1,24 @@
-//! Producer ids.
+//! Plans the write of the producer id block.
 
 use kraft_bridge_protocol::{NodeId, ProducerId};
 
 use super::Planner;
 use crate::legacy::{ProducerIdBlock, producer_ids};
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
-/// How many ids a broker is given at a time.
+/// Number of producer ids in a block.
 const BLOCK_LENGTH: i64 = 1_000;
 
 impl Planner<'_> {
-    /// The block that was handed out last, so that the next one begins where KRaft would go on.
+    /// Writes the last allocated block, so that ZooKeeper's next block starts where KRaft's would.
     ///
-    /// ZooKeeper never goes back: whoever had such an id already would share it with another producer.
-    pub(super) fn producer_ids(&mut self) -> Unit {
+    /// The value never decreases, because two producers would then get the same id.
+    pub(super) fn producer_ids(&mut self) -> ZkTransaction {
         let wanted = &self.wanted.image.producer_ids;
         let next = wanted.as_ref().map_or(0, |record| record.next_producer_id.0);
         let observed = self.observed.producer_ids.map_or(0, |block| block.last.0 + 1);
         if next <= observed {
-            return Unit::new();
+            return ZkTransaction::new();
         }
         let block = ProducerIdBlock {
             broker: NodeId(-1),

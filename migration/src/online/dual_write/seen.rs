@@ -1,99 +1,102 @@
-//! Which znodes are there, as far as the legacy model does not tell.
+//! Tracks the existence of znodes that the legacy model does not represent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::legacy::configs;
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
-/// What was read of the tree itself after ZooKeeper had refused a unit. Empty until then.
+/// The znodes known to exist or to be missing, read back after ZooKeeper rejected a transaction. Initially
+/// empty.
 ///
-/// The model knows nothing of znodes that say nothing: that of a client without quotas, of a partition without a
-/// state, the parents of ACLs before there was one. A plan takes what is likelier for true. Where it was wrong,
-/// ZooKeeper refuses the whole unit: NODEEXISTS, NONODE or NOTEMPTY. Whoever writes then
+/// The model omits znodes without content: a client without quotas, a partition without a state, the ACL
+/// parents before the first ACL. A plan assumes the more likely case. If that is wrong, ZooKeeper rejects the
+/// whole transaction with NODEEXISTS, NONODE or NOTEMPTY. The writer then
 ///
-/// 1. leaves the rest of the plan,
-/// 2. looks for each znode that is [`Seen::in_doubt`], and at all that is below those that the unit deletes,
-/// 3. plans again with what was found, in a new `Seen`, and with the model brought up to date.
+/// 1. discards the rest of the plan,
+/// 2. reads each znode in [`SeenZnodes::paths_to_check`], and everything under those that the transaction
+///    deletes,
+/// 3. plans again with the results in a new `SeenZnodes` and an updated model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
-    /// Whether a path is there. Below one that is not, there is none that is.
+pub struct SeenZnodes {
+    /// Whether each path exists. A missing path has no existing descendants.
     paths: BTreeMap<String, bool>,
 }
 
-impl Seen {
-    /// Whether the model forgets that such a znode is there: that of a user, client or address without anything.
+impl SeenZnodes {
+    /// Returns true if the model omits this znode: a user, client or IP with empty configs.
     ///
-    /// Whoever follows ZooKeeper notes these with [`Seen::there`], and spares itself a refusal whenever one is filled again.
-    pub fn is_forgotten(path: &str, data: &[u8]) -> bool {
+    /// Recording these with [`SeenZnodes::mark_present`] while reading avoids a conflict when one is written
+    /// again.
+    pub fn is_omitted(path: &str, data: &[u8]) -> bool {
         let mut kinds = ["/config/users/", "/config/clients/", "/config/ips/"].iter();
-        kinds.any(|kind| path.starts_with(kind)) && configs::is_nothing(data)
+        kinds.any(|kind| path.starts_with(kind)) && configs::is_empty(data)
     }
 
-    /// Notes that a znode is there.
-    pub fn there(&mut self, path: &str) {
-        for above in above(path) {
-            if self.paths.get(above) == Some(&false) {
-                self.paths.remove(above);
+    /// Records that a znode exists.
+    pub fn mark_present(&mut self, path: &str) {
+        for ancestor in ancestors(path) {
+            if self.paths.get(ancestor) == Some(&false) {
+                self.paths.remove(ancestor);
             }
         }
         self.paths.insert(path.to_owned(), true);
     }
 
-    /// Notes that a znode is not there, nor any below it.
-    pub fn missing(&mut self, path: &str) {
-        let below: Vec<String> = self.below(path).map(|(path, _)| path.to_owned()).collect();
-        for path in below {
+    /// Records that a znode and its descendants do not exist.
+    pub fn mark_missing(&mut self, path: &str) {
+        let descendants: Vec<String> = self.descendants(path).map(|(path, _)| path.to_owned()).collect();
+        for path in descendants {
             self.paths.remove(&path);
         }
         self.paths.insert(path.to_owned(), false);
     }
 
-    /// Keeps what was noted true after a write that has succeeded, and notes what the model forgets of it.
-    pub fn wrote(&mut self, operation: &Operation) {
-        let noted = self.paths.get(operation.path()).copied();
+    /// Updates the recorded paths after a successful write, and adds the znode if the model omits it.
+    pub fn apply(&mut self, operation: &ZnodeOp) {
+        let recorded = self.paths.get(operation.path()).copied();
         match operation {
-            Operation::Create { path, data } | Operation::Set { path, data }
-                if noted == Some(false) || Seen::is_forgotten(path, data) =>
+            ZnodeOp::Create { path, data } | ZnodeOp::Set { path, data }
+                if recorded == Some(false) || SeenZnodes::is_omitted(path, data) =>
             {
-                self.there(path);
+                self.mark_present(path);
             }
-            Operation::Delete { path } if noted == Some(true) => self.missing(path),
+            ZnodeOp::Delete { path } if recorded == Some(true) => self.mark_missing(path),
             _ => {}
         }
     }
 
-    /// What to look for when ZooKeeper has refused this unit: the znodes that it names, and all above them.
-    pub fn in_doubt(unit: &Unit) -> BTreeSet<&str> {
-        let named = unit.iter().flat_map(|operation| {
-            let path = Some(operation.path()).filter(|_| !matches!(operation, Operation::Notify { .. }));
-            above(operation.path()).chain(path)
+    /// Returns the paths to check after this transaction was rejected: its znodes and their ancestors.
+    pub fn paths_to_check(txn: &ZkTransaction) -> BTreeSet<&str> {
+        let named = txn.iter().flat_map(|operation| {
+            let path = Some(operation.path()).filter(|_| !matches!(operation, ZnodeOp::Notify { .. }));
+            ancestors(operation.path()).chain(path)
         });
         named.collect()
     }
 
-    /// Whether a znode is there, if anything tells.
+    /// Returns whether a znode exists, or `None` if that is unknown.
     pub(super) fn get(&self, path: &str) -> Option<bool> {
-        let exactly = self.paths.get(path).copied();
-        let by_those_above = || {
-            above(path)
-                .any(|above| self.paths.get(above) == Some(&false))
+        let exact = self.paths.get(path).copied();
+        let from_ancestors = || {
+            ancestors(path)
+                .any(|ancestor| self.paths.get(ancestor) == Some(&false))
                 .then_some(false)
         };
-        let by_those_below = || self.below(path).any(|(_, there)| there).then_some(true);
-        exactly.or_else(by_those_above).or_else(by_those_below)
+        let from_descendants = || self.descendants(path).any(|(_, exists)| exists).then_some(true);
+        exact.or_else(from_ancestors).or_else(from_descendants)
     }
 
-    /// What is known of the znodes below one.
-    pub(super) fn below(&self, path: &str) -> impl Iterator<Item = (&str, bool)> {
+    /// Returns the recorded descendants of a znode, and whether each exists.
+    pub(super) fn descendants(&self, path: &str) -> impl Iterator<Item = (&str, bool)> {
         let prefix = format!("{path}/");
         let from = self.paths.range(prefix.clone()..);
         from.take_while(move |(path, _)| path.starts_with(&prefix))
-            .map(|(path, there)| (path.as_str(), *there))
+            .map(|(path, exists)| (path.as_str(), *exists))
     }
 }
 
-/// The znodes above one, from the top down, without the root.
-pub(super) fn above(path: &str) -> impl Iterator<Item = &str> {
+/// Returns a znode's ancestors from the top down, excluding the root.
+pub(super) fn ancestors(path: &str) -> impl Iterator<Item = &str> {
     path.match_indices('/').skip(1).map(|(at, _)| &path[..at])
 }
 
@@ -102,56 +105,56 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_there_has_all_above_it_and_what_is_missing_has_nothing_below() {
-        let mut seen = Seen::default();
+    fn presence_implies_ancestors_and_absence_descendants() {
+        let mut seen = SeenZnodes::default();
         assert_eq!(seen.get("/a/b"), None);
-        seen.there("/a/b/c");
+        seen.mark_present("/a/b/c");
         assert_eq!(seen.get("/a/b"), Some(true));
         assert_eq!(seen.get("/a/bc"), None);
-        seen.missing("/a/b");
+        seen.mark_missing("/a/b");
         assert_eq!(seen.get("/a/b/c"), Some(false));
         assert_eq!(seen.get("/a"), None);
-        seen.there("/a/b/d");
+        seen.mark_present("/a/b/d");
         assert_eq!(seen.get("/a/b"), Some(true));
         assert_eq!(seen.get("/a/b/c"), None);
     }
 
     #[test]
-    fn the_model_forgets_entities_that_have_lost_everything() {
-        let nothing = br#"{"version":1,"config":{}}"#;
-        assert!(Seen::is_forgotten("/config/users/alice", nothing));
-        assert!(Seen::is_forgotten("/config/users/alice/clients", b""));
-        assert!(!Seen::is_forgotten("/config/topics/orders", nothing));
+    fn model_omits_entities_with_empty_configs() {
+        let empty = br#"{"version":1,"config":{}}"#;
+        assert!(SeenZnodes::is_omitted("/config/users/alice", empty));
+        assert!(SeenZnodes::is_omitted("/config/users/alice/clients", b""));
+        assert!(!SeenZnodes::is_omitted("/config/topics/orders", empty));
         let quota = br#"{"version":1,"config":{"producer_byte_rate":"1"}}"#;
-        assert!(!Seen::is_forgotten("/config/clients/app", quota));
+        assert!(!SeenZnodes::is_omitted("/config/clients/app", quota));
     }
 
     #[test]
-    fn what_was_noted_stays_true_when_it_is_written() {
-        let mut seen = Seen::default();
+    fn writes_update_recorded_paths() {
+        let mut seen = SeenZnodes::default();
         let path = || "/config/clients/app".to_owned();
         let data = Vec::new();
-        seen.missing(&path());
-        seen.wrote(&Operation::Create { path: path(), data });
+        seen.mark_missing(&path());
+        seen.apply(&ZnodeOp::Create { path: path(), data });
         assert_eq!(seen.get(&path()), Some(true));
-        seen.wrote(&Operation::Delete { path: path() });
+        seen.apply(&ZnodeOp::Delete { path: path() });
         assert_eq!(seen.get(&path()), Some(false));
     }
 
     #[test]
-    fn of_a_refused_unit_the_znodes_that_it_names_and_all_above_them_are_in_doubt() {
-        let unit = vec![
-            Operation::Delete {
+    fn paths_to_check_include_ancestors() {
+        let txn = vec![
+            ZnodeOp::Delete {
                 path: "/brokers/topics/a".to_owned(),
             },
-            Operation::Notify {
+            ZnodeOp::Notify {
                 prefix: "/config/changes/config_change_".to_owned(),
                 data: Vec::new(),
             },
         ];
-        let in_doubt: Vec<&str> = Seen::in_doubt(&unit).into_iter().collect();
+        let paths: Vec<&str> = SeenZnodes::paths_to_check(&txn).into_iter().collect();
         assert_eq!(
-            in_doubt,
+            paths,
             [
                 "/brokers",
                 "/brokers/topics",

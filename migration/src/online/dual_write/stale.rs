@@ -1,15 +1,15 @@
-//! What ZooKeeper does not hold as KRaft says it, znode by znode.
+//! Finds the entities whose znodes differ from KRaft.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_protocol::{NodeId, PartitionId, Timestamp};
 
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{ASSIGNMENT_FIELDS, Diff, Entity, Item, Kind, Relation, Rule, Scope, Sink};
+use crate::diff::{ASSIGNMENT_FIELDS, Diff, DiffItem, DiffSink, Entity, Kind, Relation, Rule, Scope};
 use crate::legacy::{LegacyCluster, QuotaEntity, QuotaName, ResourcePattern};
 use crate::translate::project::Projection;
 
-/// What ZooKeeper mode keeps in znodes that its controller writes.
+/// The kinds of metadata that a ZooKeeper-mode controller stores in znodes.
 const KINDS: [Kind; 9] = [
     Kind::Topics,
     Kind::Partitions,
@@ -26,43 +26,43 @@ const KINDS: [Kind; 9] = [
 #[derive(Debug, Default)]
 pub(super) struct Stale {
     pub(super) topics: BTreeMap<String, StaleTopic>,
-    /// Whose configs differ, `None` for the default of all brokers.
+    /// Brokers whose configs differ; `None` is the cluster-wide default.
     pub(super) brokers: BTreeSet<Option<NodeId>>,
-    /// Whose quotas or SCRAM credentials differ.
+    /// Entities whose quotas or SCRAM credentials differ.
     pub(super) clients: BTreeSet<QuotaEntity>,
     pub(super) acls: BTreeSet<ResourcePattern>,
     pub(super) tokens: BTreeSet<String>,
     pub(super) producer_ids: bool,
-    /// Whether there is a request to reassign partitions, which a ZooKeeper-mode controller would heed.
+    /// True if a reassignment request exists, which a ZooKeeper-mode controller would execute.
     pub(super) reassignments: bool,
-    /// Whether a partition's epoch counts as a difference.
-    heeds_epochs: bool,
+    /// True if partition epochs are compared.
+    compare_epochs: bool,
 }
 
-/// What differs of a topic that may be there on both sides.
+/// The differences in one topic.
 #[derive(Debug, Default)]
 pub(super) struct StaleTopic {
-    /// Its own znode: its id, and the replicas of its partitions.
+    /// True if the topic znode differs in its id or replica assignment.
     pub(super) assignment: bool,
-    /// Partitions that have another state, or none.
+    /// Partitions whose state differs or is missing.
     pub(super) states: BTreeSet<PartitionId>,
-    /// Partitions that have been written less often than they have changed, or more often.
+    /// Partitions whose znode version differs from their partition epoch.
     pub(super) epochs: BTreeSet<PartitionId>,
     pub(super) configs: bool,
 }
 
 impl Stale {
-    /// Asks the diff, and adds what no difference tells of.
+    /// Runs the diff, and adds the required writes that it does not report.
     pub(super) fn find(
         observed: &LegacyCluster,
         wanted: &Projection<'_>,
         scopes: &BTreeSet<Scope>,
-        heeds_epochs: bool,
+        compare_epochs: bool,
     ) -> Stale {
-        let are_all = |scope: &Scope| matches!(scope, Scope::All | Scope::Kind(Kind::Partitions));
+        let covers_all = |scope: &Scope| matches!(scope, Scope::All | Scope::Kind(Kind::Partitions));
         let mut stale = Stale {
-            reassignments: !observed.pending_reassignments.is_empty() && scopes.iter().any(are_all),
-            heeds_epochs,
+            reassignments: !observed.pending_reassignments.is_empty() && scopes.iter().any(covers_all),
+            compare_epochs,
             ..Stale::default()
         };
         let diff = Diff {
@@ -70,7 +70,7 @@ impl Stale {
             wanted,
             kraft_cluster_id: None,
             relation: Relation::DualWrite,
-            // KRaft removes tokens that have expired. Until then they are as good as others.
+            // KRaft removes expired tokens. Until it does, they are written like any other.
             now: Timestamp(0),
             decisions: &DecisionOptions::default(),
             min_insync_replicas: None,
@@ -78,7 +78,7 @@ impl Stale {
         };
         let kinds = BTreeSet::from(KINDS);
         for scope in scopes {
-            diff.within(scope, &kinds, &mut stale);
+            diff.for_scope(scope, &kinds, &mut stale);
         }
         if mutant!(OverlooksTopicConfigs) && scopes.contains(&Scope::All) {
             stale.topics.values_mut().for_each(|topic| topic.configs = false);
@@ -87,18 +87,20 @@ impl Stale {
             stale.acls.retain(|pattern| observed.acls.contains_key(pattern));
         }
         if mutant!(OverlooksNewQuotas) && scopes.contains(&Scope::All) {
-            stale.clients.retain(|of| observed.quotas.contains_key(of));
+            stale
+                .clients
+                .retain(|entity| observed.quotas.contains_key(entity));
         }
         for topic in topics_in(observed, scopes) {
-            stale.add_untold(topic, observed, wanted);
+            stale.add_implied(topic, observed, wanted);
         }
         if scopes.contains(&Scope::All) || scopes.contains(&Scope::Kind(Kind::BrokerConfigs)) {
-            stale.add_unopened(observed, wanted);
+            stale.add_undecryptable(observed, wanted);
         }
         stale
     }
 
-    /// Where these entities are.
+    /// Returns the scopes that contain the stale entities.
     pub(super) fn scopes(self) -> BTreeSet<Scope> {
         let kinds = [
             (!self.brokers.is_empty(), Kind::BrokerConfigs),
@@ -114,9 +116,9 @@ impl Stale {
         topics.chain(kinds.map(|(_, kind)| Scope::Kind(kind))).collect()
     }
 
-    /// Adds what both sides take for granted, but a ZooKeeper-mode controller and Kafka's tools do not: each topic has
-    /// a znode for its configs, each partition one for its state. And requests to delete a topic are done.
-    fn add_untold(&mut self, name: &str, observed: &LegacyCluster, wanted: &Projection<'_>) {
+    /// Adds znodes that the diff treats as implied but a ZooKeeper-mode controller and Kafka's tools require:
+    /// each topic's config znode and each partition's state. Also adds completed topic deletion requests.
+    fn add_implied(&mut self, name: &str, observed: &LegacyCluster, wanted: &Projection<'_>) {
         if observed.pending_deletions.contains(name) {
             self.topic(name.to_owned());
         }
@@ -134,45 +136,45 @@ impl Stale {
         }
     }
 
-    /// Adds brokers of which ZooKeeper has a password that is gone in KRaft. What could not be opened is compared with nothing.
-    fn add_unopened(&mut self, observed: &LegacyCluster, wanted: &Projection<'_>) {
+    /// Adds brokers with an undecryptable password that was deleted in KRaft. The diff skips these.
+    fn add_undecryptable(&mut self, observed: &LegacyCluster, wanted: &Projection<'_>) {
         let wanted = wanted.broker_configs();
-        let is_gone = |broker, key| {
+        let is_deleted = |broker, key| {
             wanted
                 .get(broker)
                 .is_none_or(|configs| !configs.contains_key(key))
         };
-        let unopened = observed.unopened_passwords.keys();
-        let gone = unopened.filter(|(broker, key)| is_gone(broker, key));
-        self.brokers.extend(gone.map(|(broker, _)| *broker));
+        let encrypted = observed.undecrypted_passwords.keys();
+        let deleted = encrypted.filter(|(broker, key)| is_deleted(broker, key));
+        self.brokers.extend(deleted.map(|(broker, _)| *broker));
     }
 
     fn topic(&mut self, name: String) -> &mut StaleTopic {
         self.topics.entry(name).or_default()
     }
 
-    /// Whether something is written although, by this rule, both sides may differ in it.
-    fn heeds(&self, rule: Rule) -> bool {
+    /// Returns true if a difference is written even though `rule` explains it.
+    fn must_write(&self, rule: Rule) -> bool {
         match rule {
-            Rule::PartitionEpochCounted => self.heeds_epochs,
-            // ZooKeeper has no place for it, or holds the same in its own way.
+            Rule::PartitionEpochCounted => self.compare_epochs,
+            // ZooKeeper cannot store it, or stores it in another form.
             Rule::IsrAsElr | Rule::NotRepresentable | Rule::KraftOnly => false,
-            // The next id in ZooKeeper is higher: a lower one would be given out again after going back.
+            // ZooKeeper's next id is higher; lowering it would reuse ids after a rollback.
             Rule::ProducerIdsAhead => false,
-            // They are not of these kinds.
+            // These rules do not apply to the planned kinds.
             Rule::BrokerRegistration | Rule::AuthorizerOfMode => false,
-            // After going back brokers must find the id that KRaft has given their directories.
+            // After a rollback, ZooKeeper must have the topic id that is in the brokers' log directories.
             Rule::DerivedTopicId => true,
-            // Whoever adds the partition, or makes the topic, in ZooKeeper mode would fail at what is there.
+            // The leftover znode would make creating the partition or topic fail in ZooKeeper mode.
             Rule::NoAssignment => true,
-            // Gone in KRaft, and nobody else will remove it.
+            // Deleted in KRaft, and nothing else would remove it.
             Rule::PendingDeletion | Rule::ConfigWithoutTopic | Rule::TokenExpired => true,
-            // Where there are brokers in ZooKeeper mode, no release has dropped or moved it: somebody has changed it.
+            // No release with ZooKeeper mode drops or moves these configs, so a user changed them.
             Rule::ConfigDropped | Rule::MinInsyncReplicas => true,
-            // These are of a KRaft side that has gone on alone.
+            // These explain differences only when KRaft runs without dual write.
             Rule::NoState
             | Rule::LeaderFenced
-            | Rule::IsrMended
+            | Rule::IsrRepaired
             | Rule::LeadershipMovedOn
             | Rule::ReassignmentCompleted
             | Rule::TokenRenewed
@@ -181,9 +183,9 @@ impl Stale {
     }
 }
 
-impl Sink for Stale {
-    fn item(&mut self, item: Item) {
-        if !item.rule.is_none_or(|rule| self.heeds(rule)) {
+impl DiffSink for Stale {
+    fn item(&mut self, item: DiffItem) {
+        if !item.rule.is_none_or(|rule| self.must_write(rule)) {
             return;
         }
         match item.entity {
@@ -214,24 +216,24 @@ impl Sink for Stale {
         }
     }
 
-    fn offer(&mut self, _: Kind, rule: Option<Rule>, make: &dyn Fn() -> Item) {
-        if rule.is_none_or(|rule| self.heeds(rule)) {
-            self.item(make().because(rule));
+    fn lazy_item(&mut self, _: Kind, rule: Option<Rule>, make: &dyn Fn() -> DiffItem) {
+        if rule.is_none_or(|rule| self.must_write(rule)) {
+            self.item(make().with_rule(rule));
         }
     }
 
     fn count(&mut self, _: Kind, _: u64, _: u64) {}
 }
 
-/// Topics of ZooKeeper that these scopes are about, those pending deletion included.
+/// Returns the ZooKeeper topics within `scopes`, including those pending deletion.
 fn topics_in<'a>(observed: &'a LegacyCluster, scopes: &'a BTreeSet<Scope>) -> BTreeSet<&'a str> {
-    let are_all = |scope: &Scope| {
+    let covers_all = |scope: &Scope| {
         matches!(
             scope,
             Scope::All | Scope::Kind(Kind::Topics | Kind::Partitions | Kind::TopicConfigs)
         )
     };
-    if scopes.iter().any(are_all) {
+    if scopes.iter().any(covers_all) {
         let names = observed.topics.keys().chain(&observed.pending_deletions);
         return names.map(String::as_str).collect();
     }

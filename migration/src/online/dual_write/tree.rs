@@ -1,97 +1,97 @@
-//! Writes that heed what is there: parents before children on the way in, children before parents on the way out.
+//! Tree-aware writes: creates parents before children, and deletes children before parents.
 
 use std::collections::BTreeSet;
 
 use super::Planner;
-use super::seen::above;
+use super::seen::ancestors;
 use crate::legacy::ResourceType;
 use crate::znode::layout::TOP_LEVEL;
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
 impl Planner<'_> {
-    /// Takes the parents for there that others must have made.
-    pub(super) fn suppose_parents(&mut self) {
-        TOP_LEVEL.iter().for_each(|path| self.suppose(path));
-        self.suppose("/latest_producer_id_block");
-        // Whoever writes the first ACL, or the first token, makes all that belongs to it.
+    /// Assumes that the parent znodes that Kafka creates exist.
+    pub(super) fn assume_parents(&mut self) {
+        TOP_LEVEL.iter().for_each(|path| self.assume_present(path));
+        self.assume_present("/latest_producer_id_block");
+        // The parents of all ACLs, or of all tokens, are created with the first one.
         if !self.observed.acls.is_empty() {
             for resource_type in ResourceType::ALL.iter().map(|resource_type| resource_type.name()) {
-                self.suppose(&format!("/kafka-acl/{resource_type}"));
-                self.suppose(&format!("/kafka-acl-extended/prefixed/{resource_type}"));
+                self.assume_present(&format!("/kafka-acl/{resource_type}"));
+                self.assume_present(&format!("/kafka-acl-extended/prefixed/{resource_type}"));
             }
-            self.suppose("/kafka-acl-changes");
-            self.suppose("/kafka-acl-extended-changes");
+            self.assume_present("/kafka-acl-changes");
+            self.assume_present("/kafka-acl-extended-changes");
         }
         if !self.observed.tokens.is_empty() {
-            self.suppose("/delegation_token/tokens");
-            self.suppose("/delegation_token/token_changes");
+            self.assume_present("/delegation_token/tokens");
+            self.assume_present("/delegation_token/token_changes");
         }
     }
 
-    /// Takes a znode for there, unless it was looked for in vain.
-    pub(super) fn suppose(&mut self, path: &str) {
+    /// Assumes that a znode exists, unless it is known to be missing.
+    pub(super) fn assume_present(&mut self, path: &str) {
         if self.seen.get(path).is_none() {
-            self.seen.there(path);
+            self.seen.mark_present(path);
         }
     }
 
-    /// What gives a znode this payload. `known`: the model tells that it is there.
-    pub(super) fn write(&mut self, path: String, data: Vec<u8>, known: bool) -> Unit {
+    /// Returns the operations that set or create a znode. `known` is true if the model shows that it exists.
+    pub(super) fn write(&mut self, path: String, data: Vec<u8>, known: bool) -> ZkTransaction {
         if self.seen.get(&path).unwrap_or(known) {
-            return vec![Operation::Set { path, data }];
+            return vec![ZnodeOp::Set { path, data }];
         }
-        let mut unit = self.make_above(&path);
-        self.seen.there(&path);
-        unit.push(Operation::Create { path, data });
-        unit
+        let mut txn = self.create_ancestors(&path);
+        self.seen.mark_present(&path);
+        txn.push(ZnodeOp::Create { path, data });
+        txn
     }
 
-    /// What tells brokers of a change: it must not be lost, so it belongs into the unit that makes the change.
-    pub(super) fn notify(&mut self, prefix: &str, data: Vec<u8>) -> Unit {
+    /// Returns a change notification. Put it in the transaction of the change, so that it cannot be lost.
+    pub(super) fn notify(&mut self, prefix: &str, data: Vec<u8>) -> ZkTransaction {
         if mutant!(TellsNobody) {
-            return Unit::new();
+            return ZkTransaction::new();
         }
-        let mut unit = self.make_above(prefix);
+        let mut txn = self.create_ancestors(prefix);
         let prefix = prefix.to_owned();
-        unit.push(Operation::Notify { prefix, data });
-        unit
+        txn.push(ZnodeOp::Notify { prefix, data });
+        txn
     }
 
-    /// What removes a znode and all below it. `known`: those of them that the model tells of.
-    pub(super) fn remove(&mut self, path: &str, known: impl IntoIterator<Item = String>) -> Unit {
-        let seen = self.seen.below(path).filter(|(_, there)| *there);
+    /// Returns the operations that delete a subtree. `known` lists its znodes that the model shows.
+    pub(super) fn remove(&mut self, path: &str, known: impl IntoIterator<Item = String>) -> ZkTransaction {
+        let seen = self.seen.descendants(path).filter(|(_, exists)| *exists);
         let mut paths: BTreeSet<String> = seen.map(|(path, _)| path.to_owned()).chain(known).collect();
         if self.seen.get(path) == Some(true) {
             paths.insert(path.to_owned());
         }
         let between: Vec<String> = paths
             .iter()
-            .flat_map(|below| above(below).filter(|above| above.len() >= path.len()))
+            .flat_map(|descendant| ancestors(descendant).filter(|ancestor| ancestor.len() >= path.len()))
             .map(str::to_owned)
             .collect();
         paths.extend(between);
         paths.retain(|path| self.seen.get(path) != Some(false));
-        self.seen.missing(path);
-        // A parent's path is the shorter one, and so comes before its children's.
+        self.seen.mark_missing(path);
+        // A parent's path is a prefix of its children's, so it sorts first.
         let children_first = paths.into_iter().rev();
-        children_first.map(|path| Operation::Delete { path }).collect()
+        children_first.map(|path| ZnodeOp::Delete { path }).collect()
     }
 
-    fn make_above(&mut self, path: &str) -> Unit {
-        let missing = above(path).filter(|above| self.seen.get(above) != Some(true));
+    fn create_ancestors(&mut self, path: &str) -> ZkTransaction {
+        let missing = ancestors(path).filter(|ancestor| self.seen.get(ancestor) != Some(true));
         let missing: Vec<String> = missing.map(str::to_owned).collect();
-        missing.iter().for_each(|path| self.seen.there(path));
+        missing.iter().for_each(|path| self.seen.mark_present(path));
         missing.into_iter().map(create_empty).collect()
     }
 }
 
-/// What makes a znode of which it is known that its parent is missing, and no other above it.
-pub(super) fn create_with_parent(path: String, data: Vec<u8>) -> Unit {
+/// Returns the operations that create a znode and its parent, which must be the only missing ancestor.
+pub(super) fn create_with_parent(path: String, data: Vec<u8>) -> ZkTransaction {
     let (parent, _) = path.rsplit_once('/').expect("paths begin with a slash");
-    vec![create_empty(parent.to_owned()), Operation::Create { path, data }]
+    vec![create_empty(parent.to_owned()), ZnodeOp::Create { path, data }]
 }
 
-fn create_empty(path: String) -> Operation {
+fn create_empty(path: String) -> ZnodeOp {
     let data = Vec::new();
-    Operation::Create { path, data }
+    ZnodeOp::Create { path, data }
 }

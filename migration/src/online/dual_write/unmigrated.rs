@@ -6,7 +6,7 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::Timestamp;
 
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{Diff, Entity, Item, Kind, Relation, Sink};
+use crate::diff::{Diff, DiffItem, DiffSink, Entity, Kind, Relation};
 use crate::finding::Severity;
 use crate::legacy::paths::topic_path;
 use crate::legacy::{Decoder, IGNORED_QUOTA};
@@ -25,7 +25,8 @@ const KINDS: [Kind; 5] = [
 /// Warnings about content that is not migrated.
 const NOT_MIGRATED: [&str; 2] = [IGNORED_QUOTA, "unknown-quota"];
 
-/// Returns the roots of the subtrees that were never migrated into `image`. `znodes` are Kafka's znodes, by path.
+/// Returns the roots of the subtrees that were never migrated into `image`. `znodes` are Kafka's znodes, by
+/// path.
 pub(super) fn unmigrated(
     decoder: &Decoder,
     znodes: &BTreeMap<String, Stat>,
@@ -48,7 +49,8 @@ pub(super) fn unmigrated(
         .collect()
 }
 
-/// Returns the znodes that were written after the cluster stopped using ZooKeeper and whose content KRaft does not have.
+/// Returns the znodes that were written after the cluster stopped using ZooKeeper and whose content KRaft
+/// does not have.
 ///
 /// An older znode that differs was migrated, and the entity was changed in KRaft afterwards.
 fn written_late(
@@ -75,7 +77,7 @@ fn written_late(
         salt: [0; 32],
     };
     let mut differing = DifferingPaths::default();
-    diff.all(&KINDS.into(), &mut differing);
+    diff.for_kinds(&KINDS.into(), &mut differing);
     differing
         .0
         .retain(|path| znodes.get(path).is_some_and(|stat| stat.mzxid > last_use));
@@ -86,8 +88,8 @@ fn written_late(
 #[derive(Default)]
 struct DifferingPaths(BTreeSet<String>);
 
-impl Sink for DifferingPaths {
-    fn item(&mut self, item: Item) {
+impl DiffSink for DifferingPaths {
+    fn item(&mut self, item: DiffItem) {
         if item.rule.is_none() && item.zookeeper.is_some() && !matches!(item.entity, Entity::Partition(..)) {
             self.0.insert(item.entity.path());
         }

@@ -1,4 +1,4 @@
-//! Users, clients and addresses: their quotas, and the SCRAM credentials that share a user's znode.
+//! Plans writes of user, client and IP quotas, and of the SCRAM credentials in user znodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,16 +6,16 @@ use super::Planner;
 use crate::legacy::paths::{quota_path, user_path};
 use crate::legacy::{ConfigMap, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, quotas, scram};
 use crate::translate::project;
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
 impl Planner<'_> {
-    /// Each entity's znode whole: a write replaces quotas and credentials alike.
+    /// Rewrites each entity's whole znode, which contains both quotas and credentials.
     ///
-    /// One that has nothing left stays, empty, as below a user there may be clients.
-    pub(super) fn clients(&mut self, entities: &BTreeSet<QuotaEntity>) -> Vec<Unit> {
+    /// An entity without configs keeps an empty znode, because a user may have clients under it.
+    pub(super) fn clients(&mut self, entities: &BTreeSet<QuotaEntity>) -> Vec<ZkTransaction> {
         let (observed, wanted) = (self.observed, self.wanted.quotas());
         let credentials = &self.wanted.image.scram.0;
-        let mut units = Vec::new();
+        let mut txns = Vec::new();
         for entity in entities {
             let old = configs(entity, observed.quotas.get(entity), |key| {
                 observed.scram.get(key).cloned()
@@ -23,36 +23,36 @@ impl Planner<'_> {
             let new = configs(entity, wanted.get(entity).copied(), |key| {
                 credentials.get(key).map(project::credential)
             });
-            // ZooKeeper has no fractions of some quotas, and so may hold all that it can.
+            // ZooKeeper stores some quotas as integers, so the encoded configs may be equal.
             if old == new || (mutant!(KeepsLastQuotas) && new.is_empty()) {
                 continue;
             }
             if let QuotaEntity::User(user) | QuotaEntity::UserClient(user, _) = entity {
-                self.suppose_user(user);
+                self.assume_user(user);
             }
             let known = observed.quotas.contains_key(entity);
             let path = match quota_path(entity) {
                 path if mutant!(WritesUnsanitizedNames) => path.replace("%20", " "),
                 path => path,
             };
-            let mut unit = self.configs(path, &new, known);
+            let mut txn = self.configs(path, &new, known);
             // After a rollback, brokers would read the old values from an alias.
             for alias in observed.aliases.get(entity).into_iter().flatten() {
-                unit.extend(self.configs(alias.clone(), &new, true));
+                txn.extend(self.configs(alias.clone(), &new, true));
             }
-            units.push(unit);
+            txns.push(txn);
         }
-        units
+        txns
     }
 
-    /// A user's znode is there if anything is in it or below it.
-    fn suppose_user(&mut self, user: &QuotaName) {
+    /// Assumes that a user's znode exists if it has configs or clients.
+    fn assume_user(&mut self, user: &QuotaName) {
         let observed = self.observed;
         let first_client = QuotaEntity::UserClient(user.clone(), QuotaName::Default);
         let mut from_first = observed.quotas.range(first_client..);
         let next = from_first.next().map(|(entity, _)| entity);
-        if matches!(next, Some(QuotaEntity::UserClient(of, _)) if of == user) {
-            self.suppose(&format!("{}/clients", user_path(user)));
+        if matches!(next, Some(QuotaEntity::UserClient(owner, _)) if owner == user) {
+            self.assume_present(&format!("{}/clients", user_path(user)));
         }
         let has_credential = |name: &String| {
             let mut mechanisms = ScramMechanism::ALL.iter();
@@ -60,12 +60,12 @@ impl Planner<'_> {
         };
         let has_quotas = observed.quotas.contains_key(&QuotaEntity::User(user.clone()));
         if has_quotas || matches!(user, QuotaName::Named(name) if has_credential(name)) {
-            self.suppose(&user_path(user));
+            self.assume_present(&user_path(user));
         }
     }
 }
 
-/// What an entity's znode holds, credentials by user and mechanism.
+/// Returns the configs in an entity's znode. `credential` looks up by user and mechanism.
 fn configs(
     entity: &QuotaEntity,
     quotas: Option<&BTreeMap<String, f64>>,

@@ -1,29 +1,28 @@
-//! What this process has written itself, taken into the model without being read back.
+//! Applies this process's own writes to the model without reading them back.
 
 use kraft_bridge_protocol::PartitionId;
 
 use crate::legacy::Decoder;
-use crate::znode::{Operation, SinkError, Stat, Znode, ZnodeSink};
+use crate::znode::{SinkError, Stat, Znode, ZnodeOp, ZnodeSink};
 
 impl Decoder {
-    /// Takes in a write that has succeeded.
+    /// Applies a successful write.
     ///
-    /// Of the znode's stat it knows the version of a partition's state alone: no other is of any use while both sides
-    /// are written.
-    pub fn wrote(&mut self, operation: &Operation) {
-        let taken = match operation {
-            Operation::Create { path, data } => self.take(path, data, 0),
-            Operation::Set { path, data } => {
+    /// Of the znode's stat, only the version of a partition state is maintained. Dual write uses no other.
+    pub fn apply_write(&mut self, operation: &ZnodeOp) {
+        let result = match operation {
+            ZnodeOp::Create { path, data } => self.put_znode(path, data, 0),
+            ZnodeOp::Set { path, data } => {
                 let version = self.state_version(path).map_or(0, |version| version + 1);
-                self.take(path, data, version)
+                self.put_znode(path, data, version)
             }
-            Operation::Delete { path } => self.gone(path),
-            Operation::Notify { .. } => Ok(()),
+            ZnodeOp::Delete { path } => self.deleted(path),
+            ZnodeOp::Notify { .. } => Ok(()),
         };
-        taken.expect("a decoder takes whatever comes");
+        result.expect("the decoder never fails");
     }
 
-    fn take(&mut self, path: &str, data: &[u8], version: i32) -> Result<(), SinkError> {
+    fn put_znode(&mut self, path: &str, data: &[u8], version: i32) -> Result<(), SinkError> {
         let stat = Stat {
             version,
             ..Stat::default()
@@ -31,7 +30,7 @@ impl Decoder {
         self.znode(&Znode { path, data, stat })
     }
 
-    /// The version of a partition's state, if the path is that of one.
+    /// Returns the znode version if `path` is a partition state.
     fn state_version(&self, path: &str) -> Option<i32> {
         let (topic, partition) = path
             .strip_prefix("/brokers/topics/")?
@@ -48,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_written_is_known_as_if_it_had_been_read() {
+    fn applied_writes_update_the_model() {
         let state = br#"{"version":1,"leader":1,"leader_epoch":4,"controller_epoch":2,"isr":[1]}"#.to_vec();
         let path = || "/brokers/topics/orders/partitions/0/state".to_owned();
         let epoch = |decoder: &Decoder| {
@@ -58,14 +57,14 @@ mod tests {
         let mut decoder = Decoder::new();
 
         let (data, again) = (state.clone(), state);
-        decoder.wrote(&Operation::Create { path: path(), data });
+        decoder.apply_write(&ZnodeOp::Create { path: path(), data });
         assert_eq!(epoch(&decoder), 0);
-        decoder.wrote(&Operation::Set {
+        decoder.apply_write(&ZnodeOp::Set {
             path: path(),
             data: again,
         });
         assert_eq!(epoch(&decoder), 1);
-        decoder.wrote(&Operation::Delete { path: path() });
+        decoder.apply_write(&ZnodeOp::Delete { path: path() });
         assert!(decoder.cluster().topics.is_empty());
     }
 }

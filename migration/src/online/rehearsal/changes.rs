@@ -1,29 +1,29 @@
-//! What is another than before in a ZooKeeper.
+//! The differences between two states of an in-memory ZooKeeper.
 
 use serde::Serialize;
 
 use super::ZooKeeper;
 
-/// Znodes, by path, that differ between two moments.
+/// The paths of the znodes that differ between two states.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Changes {
-    /// Those that were not there.
+pub struct ZnodeChanges {
+    /// Created znodes.
     pub made: Vec<String>,
-    /// Those that hold something else.
+    /// Znodes with different data.
     pub changed: Vec<String>,
-    /// Those that are not there any more.
+    /// Deleted znodes.
     pub deleted: Vec<String>,
-    /// Those that hold the same, at another version: a ZooKeeper-mode controller takes the version of a partition's state
-    /// for the partition's epoch, and brokers believe none that is lower than what they know.
+    /// Znodes with the same data and a new version. A ZooKeeper-mode controller uses a state znode's version
+    /// as the partition epoch, and brokers ignore an epoch lower than the one they know.
     pub renewed: Vec<String>,
 }
 
-impl Changes {
-    /// From one state of a tree to a later one.
-    pub fn between(before: &ZooKeeper, after: &ZooKeeper) -> Changes {
-        let mut changes = Changes::default();
-        for (path, data, stat) in after.behind(Some("")) {
+impl ZnodeChanges {
+    /// Compares an earlier and a later state of a tree.
+    pub fn between(before: &ZooKeeper, after: &ZooKeeper) -> ZnodeChanges {
+        let mut changes = ZnodeChanges::default();
+        for (path, data, stat) in after.iter_after(Some("")) {
             let list = match before.get(path) {
                 None => &mut changes.made,
                 Some((earlier, _)) if earlier != data => &mut changes.changed,
@@ -32,10 +32,10 @@ impl Changes {
             };
             list.push(path.to_owned());
         }
-        let gone = before
-            .behind(Some(""))
+        let deleted = before
+            .iter_after(Some(""))
             .filter(|(path, ..)| after.get(path).is_none());
-        changes.deleted = gone.map(|(path, ..)| path.to_owned()).collect();
+        changes.deleted = deleted.map(|(path, ..)| path.to_owned()).collect();
         changes
     }
 }
@@ -46,24 +46,24 @@ mod tests {
     use crate::znode::ZnodeSink;
 
     #[test]
-    fn each_znode_that_differs_is_in_one_list() {
+    fn each_changed_znode_is_in_one_list() {
         let mut before = ZooKeeper::default();
         for path in ["/same", "/changed", "/deleted", "/renewed"] {
             before.put(path, b"1", 1);
         }
         let mut after = before.clone();
-        after.gone("/deleted").unwrap();
+        after.deleted("/deleted").unwrap();
         after.put("/made", b"", 0);
         after.put("/changed", b"2", 2);
         after.put("/renewed", b"1", 2);
         let one = |path: &str| vec![path.to_owned()];
-        let expected = Changes {
+        let expected = ZnodeChanges {
             made: one("/made"),
             changed: one("/changed"),
             deleted: one("/deleted"),
             renewed: one("/renewed"),
         };
-        assert_eq!(Changes::between(&before, &after), expected);
-        assert_eq!(Changes::between(&after, &after), Changes::default());
+        assert_eq!(ZnodeChanges::between(&before, &after), expected);
+        assert_eq!(ZnodeChanges::between(&after, &after), ZnodeChanges::default());
     }
 }

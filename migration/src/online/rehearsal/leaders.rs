@@ -1,4 +1,4 @@
-//! Who can lead what when brokers in ZooKeeper mode have the controller role again.
+//! Predicts which partitions have no leader after a rollback.
 
 use std::collections::BTreeSet;
 
@@ -7,22 +7,24 @@ use kraft_bridge_protocol::NodeId;
 
 use crate::legacy::LegacyCluster;
 
-/// Partitions without a leader, as long as none is elected uncleanly: no replica in sync is at one of the brokers that run.
+/// Returns the partitions with no in-sync replica on a live broker. Only an unclean election could give them
+/// a leader.
 ///
-/// A controller in ZooKeeper mode elects leaders anew when it takes over, so that who leads now does not matter.
+/// The current leaders do not matter, because a ZooKeeper-mode controller runs elections when it takes over.
 pub(super) fn without_leader(cluster: &LegacyCluster, image: &MetadataImage) -> Vec<String> {
-    let running = running(cluster, image);
+    let live = live_brokers(cluster, image);
     let partitions = cluster.live_topics().flat_map(|(name, topic)| {
         let partitions = topic.partitions.iter();
         partitions.map(move |(id, partition)| (name, id, partition))
     });
-    let without = partitions.filter(|(.., partition)| !partition.in_sync().any(|id| running.contains(&id)));
+    let without = partitions.filter(|(.., partition)| !partition.in_sync().any(|id| live.contains(&id)));
     without.map(|(name, id, _)| format!("{name}-{id}")).collect()
 }
 
-/// Brokers that ZooKeeper knows of, and those in KRaft mode, which are restarted. Before the copy the log may lack some.
-fn running(cluster: &LegacyCluster, image: &MetadataImage) -> BTreeSet<NodeId> {
-    let in_service = image.brokers.values().filter(|broker| !broker.fenced);
-    let in_service = in_service.map(|broker| broker.broker_id);
-    in_service.chain(cluster.brokers.keys().copied()).collect()
+/// Returns the brokers registered in ZooKeeper and the KRaft brokers, which will be restarted. Before the
+/// copy, the log may lack some.
+fn live_brokers(cluster: &LegacyCluster, image: &MetadataImage) -> BTreeSet<NodeId> {
+    let unfenced = image.brokers.values().filter(|broker| !broker.fenced);
+    let unfenced = unfenced.map(|broker| broker.broker_id);
+    unfenced.chain(cluster.brokers.keys().copied()).collect()
 }

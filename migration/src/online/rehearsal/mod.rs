@@ -1,15 +1,15 @@
-//! The way back to ZooKeeper, gone on a copy: by the very driver that goes it on the ensemble.
+//! Rehearses a rollback: runs the real migration driver on in-memory copies of ZooKeeper and the log.
 //!
 //! ```text
-//!  ZooKeeper, as it was read ─▶ copy in memory ─┐              ┌─▶ Changes
-//!                                               ├─ Driver ⇄ Stage ─▶ LegacyCluster ─▶ parity, leaders
-//!  the log, as it was read ───▶ image ──────────┘
+//!  ZooKeeper capture ─▶ in-memory copy ─┐                          ┌─▶ ZnodeChanges
+//!                                       ├─ driver ⇄ RehearsalHost ─┴─▶ LegacyCluster ─▶ parity, leaders
+//!  metadata log ──────▶ image ──────────┘
 //! ```
 
 mod changes;
+mod host;
 mod leaders;
 mod sessions;
-mod stage;
 #[cfg(test)]
 mod tests;
 mod zookeeper;
@@ -17,80 +17,80 @@ mod zookeeper;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-pub use changes::Changes;
+pub use changes::ZnodeChanges;
+use host::RehearsalHost;
 use kraft_bridge_metadata::image::{Features, MetadataImage};
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch, Timestamp};
 use leaders::without_leader;
-pub use sessions::{Reader, Shared, Writer};
-use stage::Stage;
-pub use zookeeper::{Refusal, ZooKeeper};
+pub use sessions::{MemoryReader, MemoryWriter, SharedZooKeeper};
+pub use zookeeper::{MultiError, ZooKeeper};
 
-use super::driver::{Consent, Driver, Terms};
-use crate::capture::Summary;
+use super::driver::{DriverConfig, MigrationDriver, Overrides};
+use crate::capture::CaptureSummary;
 use crate::finding::Finding;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{ControllerZnode, Decoder, LegacyCluster, MigrationZnode};
-use crate::parity::Observed;
+use crate::parity::ZookeeperInput;
 
-/// More steps than going back has, however often it is planned anew.
+/// Upper bound on the steps of a rollback, including replanning.
 const STEPS_MAX: usize = 100;
 
-/// Both sides, as they were read.
+/// The inputs of a rehearsal.
 #[derive(Clone, Debug)]
 pub struct Rehearsal<'a> {
-    /// The cluster that ZooKeeper holds.
+    /// The cluster id in ZooKeeper.
     pub cluster_id: &'a str,
-    /// What ZooKeeper held.
+    /// The copy of ZooKeeper.
     pub zookeeper: &'a ZooKeeper,
-    /// What the log held, read after ZooKeeper.
+    /// The metadata image, read after ZooKeeper.
     pub image: &'a MetadataImage,
-    /// Where the log ended.
+    /// The end offset and epoch of the image.
     pub end: OffsetAndEpoch,
-    /// Opens and closes the passwords of broker configs.
+    /// Decrypts and encrypts passwords in broker configs.
     pub password_encoder: Option<PasswordEncoder>,
-    /// Random bytes, for what passwords are encoded with.
+    /// Random bytes for encrypting passwords.
     pub entropy: [u8; 32],
-    /// The present.
+    /// The current time.
     pub now: Timestamp,
 }
 
-/// What going back comes to.
+/// The result of a rehearsed rollback.
 #[derive(Clone, Debug)]
-pub struct Rehearsed {
-    /// What the controllers change in ZooKeeper.
-    pub znodes: Changes,
-    /// The cluster that is there then, with the progress of the migration from before, without which both sides are not compared as
-    /// two that are written at once.
+pub struct RehearsalResult {
+    /// The changes that the rollback makes in ZooKeeper.
+    pub znodes: ZnodeChanges,
+    /// The cluster after the rollback. It keeps the previous `/migration` contents, so that a parity check
+    /// applies the dual-write rules.
     pub cluster: LegacyCluster,
-    /// Partitions that no running broker can lead then.
+    /// Partitions that no live broker can lead after the rollback.
     pub without_leader: Vec<String>,
-    /// What is odd about its znodes.
+    /// Findings from decoding the resulting znodes.
     pub findings: Vec<Finding>,
-    /// When the youngest of Kafka's znodes was written.
-    pub youngest: Timestamp,
-    /// Why it comes to no end.
-    pub obstacles: Vec<String>,
+    /// The latest modification time of Kafka's znodes.
+    pub last_modified: Timestamp,
+    /// The reasons that the rollback does not complete.
+    pub blockers: Vec<String>,
 }
 
 impl Rehearsal<'_> {
-    /// Has the controller that leads go back, without brokers in KRaft mode being in its way.
-    pub async fn go_back(self) -> Rehearsed {
+    /// Runs the rollback as the active controller, even if there are brokers in KRaft mode.
+    pub async fn run(self) -> RehearsalResult {
         let leader = self.leader();
         let mut image = self.image.clone();
-        let goes_back = image.replay(Features::going_back().into());
-        goes_back.expect("a feature rests on nothing that could be missing");
+        let replayed = image.replay(Features::rollback_record().into());
+        replayed.expect("a feature record has no dependencies");
         let (zookeeper, log) = (
             Rc::new(RefCell::new(self.zookeeper.clone())),
             Rc::new(RefCell::new(image)),
         );
-        let mut driver = Driver::new(Stage {
-            terms: Terms {
-                own: leader.node,
+        let mut driver = MigrationDriver::new(RehearsalHost {
+            config: DriverConfig {
+                node_id: leader.node,
                 cluster_id: self.cluster_id.to_owned(),
                 password_encoder: self.password_encoder.clone(),
-                forgets_acls: false,
+                lacks_authorizer: false,
                 inter_broker_listener: None,
-                consent: Consent::default(),
+                overrides: Overrides::default(),
             },
             zookeeper: Rc::clone(&zookeeper),
             log: Rc::clone(&log),
@@ -99,21 +99,21 @@ impl Rehearsal<'_> {
             entropy: self.entropy,
         });
         let epoch = leader.kraft_epoch.map(Epoch);
-        let mut obstacles = Vec::new();
+        let mut blockers = Vec::new();
         for _ in 0..STEPS_MAX {
-            obstacles = driver.advance(epoch).await.obstacles;
-            if !obstacles.is_empty() || log.borrow().features.has_gone_back() {
+            blockers = driver.advance(epoch).await.blockers;
+            if !blockers.is_empty() || log.borrow().features.is_rolled_back() {
                 break;
             }
         }
         drop(driver);
-        if obstacles.is_empty() && !log.borrow().features.has_gone_back() {
-            obstacles.push("ZooKeeper refuses what is planned, again and again".to_owned());
+        if blockers.is_empty() && !log.borrow().features.is_rolled_back() {
+            blockers.push("ZooKeeper keeps rejecting the planned writes".to_owned());
         }
-        self.read_back(&zookeeper.borrow(), obstacles)
+        self.read_back(&zookeeper.borrow(), blockers)
     }
 
-    /// Who ZooKeeper says leads the quorum; if it does not say, somebody does.
+    /// Returns the active controller according to `/controller`, or a placeholder.
     fn leader(&self) -> ControllerZnode {
         let znode = self.zookeeper.get("/controller");
         let known = znode.and_then(|(data, _)| ControllerZnode::decode(data).ok());
@@ -125,35 +125,35 @@ impl Rehearsal<'_> {
             })
     }
 
-    fn read_back(&self, zookeeper: &ZooKeeper, obstacles: Vec<String>) -> Rehearsed {
-        let mut decoder = Decoder::new().opening_passwords(self.password_encoder.clone());
-        zookeeper.deliver(&mut decoder).expect("a decoder takes anything");
-        let youngest = Timestamp(decoder.last_modified());
+    fn read_back(&self, zookeeper: &ZooKeeper, blockers: Vec<String>) -> RehearsalResult {
+        let mut decoder = Decoder::new().with_password_encoder(self.password_encoder.clone());
+        zookeeper.deliver(&mut decoder).expect("the decoder never fails");
+        let last_modified = Timestamp(decoder.last_modified());
         let (cluster, findings) = decoder.finish();
         let migration = self.zookeeper.get("/migration");
         let migration = migration.and_then(|(data, _)| MigrationZnode::decode(data).ok());
-        let mut znodes = Changes::between(self.zookeeper, zookeeper);
-        // Whoever leads has proved its role already.
+        let mut znodes = ZnodeChanges::between(self.zookeeper, zookeeper);
+        // The real leader has already claimed leadership.
         znodes.renewed.retain(|path| path != "/controller_epoch");
-        Rehearsed {
+        RehearsalResult {
             znodes,
             without_leader: without_leader(&cluster, self.image),
             cluster: LegacyCluster { migration, ..cluster },
             findings,
-            youngest,
-            obstacles,
+            last_modified,
+            blockers,
         }
     }
 }
 
-impl Rehearsed {
-    /// What a comparison with the log looks at. `summary` is that of the reading before.
-    pub fn observed<'a>(&'a self, summary: &'a Summary) -> Observed<'a> {
-        Observed {
+impl RehearsalResult {
+    /// Returns the ZooKeeper input of a parity check. `summary` is that of the original capture.
+    pub fn observed<'a>(&'a self, summary: &'a CaptureSummary) -> ZookeeperInput<'a> {
+        ZookeeperInput {
             cluster: &self.cluster,
             findings: &self.findings,
             summary,
-            youngest: self.youngest,
+            last_modified: self.last_modified,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Sessions with a ZooKeeper in memory: one that reads and one that writes, and neither ever breaks.
+//! Read and write sessions on an in-memory ZooKeeper. They never lose their connection.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -6,69 +6,72 @@ use std::future::ready;
 use std::rc::Rc;
 
 use super::ZooKeeper;
-use crate::capture::{CaptureError, Follow};
-use crate::zk::{Ensemble, Outcome, Payload, Unread, Write};
+use crate::capture::{CaptureError, IncrementalCapture};
+use crate::zk::{Ensemble, MultiOp, MultiOutcome, ReadFailure, VersionedData};
 use crate::znode::{Znode, ZnodeSink, Zxid};
 
-/// A data tree that several sessions see.
-pub type Shared = Rc<RefCell<ZooKeeper>>;
+/// A data tree shared between sessions.
+pub type SharedZooKeeper = Rc<RefCell<ZooKeeper>>;
 
-/// Delivers what has changed since it was read last.
+/// A session that delivers the changes since its last read.
 #[derive(Debug)]
-pub struct Reader {
-    zookeeper: Shared,
+pub struct MemoryReader {
+    zookeeper: SharedZooKeeper,
     known: BTreeMap<String, Zxid>,
 }
 
-impl Reader {
-    /// One that has read nothing yet.
-    pub fn new(zookeeper: Shared) -> Reader {
-        Reader {
+impl MemoryReader {
+    /// Creates a reader that has read nothing yet.
+    pub fn new(zookeeper: SharedZooKeeper) -> MemoryReader {
+        MemoryReader {
             zookeeper,
             known: BTreeMap::new(),
         }
     }
 }
 
-impl Follow for Reader {
+impl IncrementalCapture for MemoryReader {
     async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         self.catch_up(sink).await
     }
 
     async fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         let zookeeper = self.zookeeper.borrow();
-        let mut there = BTreeMap::new();
-        for (path, data, stat) in zookeeper.behind(Some("")) {
+        let mut present = BTreeMap::new();
+        for (path, data, stat) in zookeeper.iter_after(Some("")) {
             if self.known.get(path) != Some(&stat.mzxid) {
                 let stat = *stat;
                 sink.znode(&Znode { path, data, stat })?;
             }
-            there.insert(path.to_owned(), stat.mzxid);
+            present.insert(path.to_owned(), stat.mzxid);
         }
-        let mut gone = self.known.keys().filter(|path| !there.contains_key(*path));
-        gone.try_for_each(|path| sink.gone(path))?;
-        self.known = there;
+        let mut deleted = self.known.keys().filter(|path| !present.contains_key(*path));
+        deleted.try_for_each(|path| sink.deleted(path))?;
+        self.known = present;
         Ok(())
     }
 
-    fn wrote(&mut self, path: &str) {
-        self.doubt(path);
+    fn record_write(&mut self, path: &str) {
+        self.invalidate(path);
     }
 
-    /// Known with a transaction that never was, so that it is delivered again, or told to be gone.
-    fn doubt(&mut self, path: &str) {
+    /// Records an impossible zxid, so that the znode is delivered again or reported as deleted.
+    fn invalidate(&mut self, path: &str) {
         self.known.insert(path.to_owned(), Zxid::default());
     }
 
     async fn close(self) {}
 }
 
-/// Writes at once.
+/// A session that applies writes immediately.
 #[derive(Debug)]
-pub struct Writer(pub Shared);
+pub struct MemoryWriter(pub SharedZooKeeper);
 
-impl Ensemble for Writer {
-    async fn read<const N: usize>(&self, paths: [&'static str; N]) -> Result<[Payload; N], Unread> {
+impl Ensemble for MemoryWriter {
+    async fn read<const N: usize>(
+        &self,
+        paths: [&'static str; N],
+    ) -> Result<[VersionedData; N], ReadFailure> {
         let zookeeper = self.0.borrow();
         Ok(paths.map(|path| {
             let (data, stat) = zookeeper.get(path)?;
@@ -82,9 +85,9 @@ impl Ensemble for Writer {
         Some(missing.copied().collect())
     }
 
-    fn send(&self, writes: &[Write<'_>]) -> impl Future<Output = Outcome> + use<'_> {
+    fn send(&self, writes: &[MultiOp<'_>]) -> impl Future<Output = MultiOutcome> + use<'_> {
         let written = self.0.borrow_mut().write(writes);
-        ready(written.map_or_else(Outcome::Refused, |()| Outcome::Applied))
+        ready(written.map_or_else(MultiOutcome::Failed, |()| MultiOutcome::Applied))
     }
 
     async fn recover(&mut self) -> Result<(), CaptureError> {

@@ -1,4 +1,4 @@
-//! Ways back that are gone on a copy.
+//! Tests of rehearsed rollbacks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,10 +6,10 @@ use std::sync::Arc;
 use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::{Rehearsal, Rehearsed, ZooKeeper};
-use crate::testing::{NOW, Pair, Side, Znodes, at_once, differences};
+use super::{Rehearsal, RehearsalResult, ZooKeeper};
+use crate::testing::{ClusterPair, KraftOrigin, NOW, Znodes, differences, poll_once};
 
-/// Written less often than partition 0 has changed.
+/// The znode version of partition 0 lags its partition epoch.
 const ZOOKEEPER: &str = r#"
 /brokers/ids/1 {"version":5,"host":"b1","port":9092,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://b1:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}
 /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[2,3],"1":[3,1]}}
@@ -22,16 +22,16 @@ const ZOOKEEPER: &str = r#"
 /migration @9 {"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":700,"kraft_metadata_epoch":4}
 "#;
 
-/// The log, as if it had been copied from these znodes.
+/// Returns the image after migrating these znodes.
 fn image(znodes: &str) -> MetadataImage {
-    Pair::equal(&Znodes::parse(znodes), Side::DualWrite)
+    ClusterPair::equal(&Znodes::parse(znodes), KraftOrigin::DualWrite)
         .replay()
         .image()
         .clone()
 }
 
-/// Goes back from [`ZOOKEEPER`] and this log, which ends there.
-fn rehearse(image: &MetadataImage, end: i64) -> Rehearsed {
+/// Rehearses a rollback of [`ZOOKEEPER`] with a log that ends at `end`.
+fn rehearse(image: &MetadataImage, end: i64) -> RehearsalResult {
     let rehearsal = Rehearsal {
         cluster_id: "Zm9vYmFyYmF6cXV4cXV1eA",
         zookeeper: &ZooKeeper::from(&Znodes::parse(ZOOKEEPER)),
@@ -44,42 +44,45 @@ fn rehearse(image: &MetadataImage, end: i64) -> Rehearsed {
         entropy: [7; 32],
         now: NOW,
     };
-    at_once(rehearsal.go_back())
+    poll_once(rehearsal.run())
 }
 
 #[test]
-fn the_copy_gets_what_zookeeper_lacks_and_forgets_the_migration() {
+fn rollback_writes_missing_data_and_removes_marker() {
     let ahead = image(&ZOOKEEPER.replace("@57", "@77").replace("3600000", "5000"));
-    let done = rehearse(&ahead, 720);
-    assert!(done.obstacles.is_empty(), "{:?}", done.obstacles);
-    assert_eq!(done.znodes.changed, ["/config/topics/orders"]);
-    assert_eq!(done.znodes.deleted, ["/controller", "/migration"]);
-    assert_eq!(done.znodes.renewed, ["/brokers/topics/orders/partitions/0/state"]);
-    assert!(
-        done.cluster.migration.is_some(),
-        "or it is not compared as in dual write"
+    let result = rehearse(&ahead, 720);
+    assert!(result.blockers.is_empty(), "{:?}", result.blockers);
+    assert_eq!(result.znodes.changed, ["/config/topics/orders"]);
+    assert_eq!(result.znodes.deleted, ["/controller", "/migration"]);
+    assert_eq!(
+        result.znodes.renewed,
+        ["/brokers/topics/orders/partitions/0/state"]
     );
-    assert_eq!(differences(&done.cluster, &ahead), []);
+    assert!(
+        result.cluster.migration.is_some(),
+        "needed for the dual-write comparison rules"
+    );
+    assert_eq!(differences(&result.cluster, &ahead), []);
 }
 
 #[test]
-fn what_keeps_the_controllers_from_going_back_is_told() {
-    let done = rehearse(&image(ZOOKEEPER), 600);
+fn rollback_blockers_are_reported() {
+    let result = rehearse(&image(ZOOKEEPER), 600);
     assert!(
-        done.obstacles[0].contains("this quorum's log ends before"),
+        result.blockers[0].contains("this quorum's log ends earlier"),
         "{:?}",
-        done.obstacles
+        result.blockers
     );
-    assert_eq!(done.znodes, super::Changes::default());
+    assert_eq!(result.znodes, super::ZnodeChanges::default());
 }
 
 #[test]
-fn a_partition_has_no_leader_if_none_that_is_in_sync_runs() {
+fn partition_without_live_isr_member_has_no_leader() {
     let image = image(ZOOKEEPER);
     assert_eq!(
         rehearse(&image, 720).without_leader,
         ["orders-0", "orders-1"],
-        "1 runs alone"
+        "only broker 1 is live"
     );
     let with_2 = MetadataImage {
         brokers: Arc::new(BTreeMap::from([(
@@ -95,6 +98,6 @@ fn a_partition_has_no_leader_if_none_that_is_in_sync_runs() {
     assert_eq!(
         rehearse(&with_2, 720).without_leader,
         ["orders-1"],
-        "2 comes back from KRaft mode"
+        "broker 2 returns from KRaft mode"
     );
 }

@@ -1,7 +1,7 @@
-//! A ZooKeeper in memory: as much of its data tree as writes of metadata meet.
+//! An in-memory ZooKeeper with the features that metadata writes need.
 //!
-//! Persistent znodes and atomic multis, versions, sequential names. No sessions, watches or access control. Filled by a capture,
-//! it is a copy of the ensemble.
+//! It has persistent znodes, atomic multis, versions and sequential names, but no sessions, watches or ACLs.
+//! Filled from a capture, it is a copy of the ensemble.
 //!
 //! Source: ZooKeeper Programmer's Guide.
 
@@ -11,25 +11,25 @@ use std::ops::Bound;
 
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{Decoder, LegacyCluster};
-use crate::zk::{self, Found, Why, Write};
-use crate::znode::{Operation, SinkError, Stat, Znode, ZnodeSink, Zxid, is_path};
+use crate::zk::{self, FailureCause, MultiOp, ZnodeConflict};
+use crate::znode::{SinkError, Stat, Znode, ZnodeOp, ZnodeSink, Zxid, is_valid_path};
 
-/// The data tree.
+/// An in-memory data tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ZooKeeper {
-    /// By path; the root's is empty.
+    /// Znodes by path. The root's path is empty.
     znodes: BTreeMap<String, (Vec<u8>, Stat)>,
     last_zxid: Zxid,
-    /// When the youngest znode was written that a capture has delivered: there is no clock.
+    /// The latest mtime in the capture, used in place of a clock.
     last_time: i64,
-    /// Znodes that are there and could not be read, with the reason.
+    /// Znodes that exist but could not be read, with the reason.
     unreadable: BTreeMap<String, String>,
 }
 
-/// Why a multi was refused as a whole, with the path that it failed at.
+/// The error that aborted a multi, with the path of the failed operation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
-    /// NONODE: it is not there, or its parent is not.
+pub enum MultiError {
+    /// NONODE: the znode or its parent does not exist.
     #[error("{0}: no node")]
     NoNode(String),
     /// NODEEXISTS
@@ -41,19 +41,19 @@ pub enum Refusal {
     /// BADVERSION
     #[error("{0}: bad version")]
     BadVersion(String),
-    /// BADARGUMENTS: ZooKeeper has no such paths.
+    /// BADARGUMENTS: the path is invalid.
     #[error("{0}: bad arguments")]
     BadArguments(String),
 }
 
-impl From<Refusal> for Why {
-    fn from(refusal: Refusal) -> Why {
-        match refusal {
-            Refusal::NoNode(_) => Why::Found(Found::Nothing),
-            Refusal::NodeExists(_) => Why::Found(Found::Znode),
-            Refusal::NotEmpty(_) => Why::Found(Found::Children),
-            Refusal::BadVersion(_) => Why::Found(Found::Version),
-            Refusal::BadArguments(_) => Why::Refused(refusal.to_string()),
+impl From<MultiError> for FailureCause {
+    fn from(error: MultiError) -> FailureCause {
+        match error {
+            MultiError::NoNode(_) => FailureCause::Conflict(ZnodeConflict::NoNode),
+            MultiError::NodeExists(_) => FailureCause::Conflict(ZnodeConflict::NodeExists),
+            MultiError::NotEmpty(_) => FailureCause::Conflict(ZnodeConflict::NotEmpty),
+            MultiError::BadVersion(_) => FailureCause::Conflict(ZnodeConflict::BadVersion),
+            MultiError::BadArguments(_) => FailureCause::Rejected(error.to_string()),
         }
     }
 }
@@ -69,7 +69,7 @@ impl Default for ZooKeeper {
     }
 }
 
-/// Takes in what a capture delivers.
+/// Fills the tree from a capture.
 impl ZnodeSink for ZooKeeper {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
         let Znode { path, data, stat } = *znode;
@@ -81,9 +81,9 @@ impl ZnodeSink for ZooKeeper {
         Ok(())
     }
 
-    fn gone(&mut self, path: &str) -> Result<(), SinkError> {
-        let below: Vec<String> = self.below(path).map(str::to_owned).collect();
-        for path in below.iter().map(String::as_str).chain([path]) {
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        let descendants: Vec<String> = self.descendants(path).map(str::to_owned).collect();
+        for path in descendants.iter().map(String::as_str).chain([path]) {
             self.znodes.remove(path);
             self.unreadable.remove(path);
         }
@@ -97,7 +97,7 @@ impl ZnodeSink for ZooKeeper {
 }
 
 impl ZooKeeper {
-    /// Makes or replaces a znode, with all above it, whatever is there.
+    /// Creates or replaces a znode unconditionally, creating missing ancestors.
     pub fn put(&mut self, path: &str, data: &[u8], version: i32) {
         if let Some(parent) = parent(path)
             && !self.znodes.contains_key(parent)
@@ -118,82 +118,82 @@ impl ZooKeeper {
         self.znodes.insert(path.to_owned(), (data.to_vec(), stat));
     }
 
-    /// Payload and versions of a znode.
+    /// Returns a znode's data and stat.
     pub fn get(&self, path: &str) -> Option<(&[u8], &Stat)> {
         self.znodes.get(path).map(|(data, stat)| (&**data, stat))
     }
 
-    /// Every znode but the root, by path.
+    /// Returns all znodes except the root, ordered by path.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &[u8])> {
         let znodes = self.znodes.iter().skip(1);
         znodes.map(|(path, (data, _))| (path.as_str(), &**data))
     }
 
-    /// The znodes whose paths come behind this one, in the order of their names as a whole; the root's path is empty here.
-    pub fn behind(&self, path: Option<&str>) -> impl Iterator<Item = (&str, &[u8], &Stat)> {
+    /// Returns the znodes whose paths sort after `path` as plain strings. The root's path is empty.
+    pub fn iter_after(&self, path: Option<&str>) -> impl Iterator<Item = (&str, &[u8], &Stat)> {
         let from = path.map_or(Bound::Unbounded, Bound::Excluded);
         let znodes = self.znodes.range::<str, _>((from, Bound::Unbounded));
         znodes.map(|(path, (data, stat))| (path.as_str(), &**data, stat))
     }
 
-    /// Applies a request of a controller as a whole, or nothing of it.
+    /// Applies a controller's request atomically.
     ///
     /// # Errors
     ///
-    /// Which write did not succeed, and why.
-    pub fn write(&mut self, writes: &[Write<'_>]) -> Result<(), zk::Refusal> {
-        self.apply_all(writes).map_err(|(write, refusal)| zk::Refusal {
-            write,
-            why: refusal.into(),
+    /// Returns the index of the failed write and the cause.
+    pub fn write(&mut self, writes: &[MultiOp<'_>]) -> Result<(), zk::WriteFailure> {
+        self.apply_all(writes).map_err(|(write, error)| zk::WriteFailure {
+            index: write,
+            cause: error.into(),
         })
     }
 
-    /// Applies all operations or none, if the znodes of the guard have these versions.
+    /// Applies the operations atomically if the znodes in `guard` have the given versions.
     ///
     /// # Errors
     ///
-    /// [`Refusal`] of the first check or operation that fails; nothing has changed then.
-    pub fn multi(&mut self, guard: &[(&'static str, i32)], operations: &[Operation]) -> Result<(), Refusal> {
-        let guard = guard.iter().map(|(path, version)| Write::Check(path, *version));
-        let planned = operations.iter().map(Cow::Borrowed).map(Write::Planned);
-        let writes: Vec<Write<'_>> = guard.chain(planned).collect();
-        self.apply_all(&writes).map_err(|(_, refusal)| refusal)
+    /// [`Refusal`] for the first check or operation that fails. The tree is then unchanged.
+    pub fn multi(&mut self, guard: &[(&'static str, i32)], operations: &[ZnodeOp]) -> Result<(), MultiError> {
+        let guard = guard.iter().map(|(path, version)| MultiOp::Check(path, *version));
+        let planned = operations.iter().map(Cow::Borrowed).map(MultiOp::Planned);
+        let writes: Vec<MultiOp<'_>> = guard.chain(planned).collect();
+        self.apply_all(&writes).map_err(|(_, error)| error)
     }
 
-    /// Says which write failed, if one did; nothing has changed then.
-    fn apply_all(&mut self, writes: &[Write<'_>]) -> Result<(), (usize, Refusal)> {
+    /// Applies the writes atomically. On failure, returns the index of the failed write.
+    fn apply_all(&mut self, writes: &[MultiOp<'_>]) -> Result<(), (usize, MultiError)> {
         let zxid = Zxid(self.last_zxid.0 + 1);
-        let mut before = Vec::new();
-        for (at, write) in writes.iter().enumerate() {
-            let written = match write {
-                Write::Check(path, version) => self.check(path, *version),
-                Write::Replace(path, version, data) => self.check(path, *version).and_then(|()| {
+        let mut undo_log = Vec::new();
+        for (index, write) in writes.iter().enumerate() {
+            let result = match write {
+                MultiOp::Check(path, version) => self.check(path, *version),
+                MultiOp::Replace(path, version, data) => self.check(path, *version).and_then(|()| {
                     let (path, data) = ((*path).to_owned(), data.to_vec());
-                    self.apply(&Operation::Set { path, data }, zxid, &mut before)
+                    self.apply(&ZnodeOp::Set { path, data }, zxid, &mut undo_log)
                 }),
-                Write::Planned(operation) => self.apply(operation, zxid, &mut before),
+                MultiOp::Planned(operation) => self.apply(operation, zxid, &mut undo_log),
             };
-            if let Err(refusal) = written {
-                self.undo(before);
-                return Err((at, refusal));
+            if let Err(error) = result {
+                self.undo(undo_log);
+                return Err((index, error));
             }
         }
         self.last_zxid = zxid;
         Ok(())
     }
 
-    /// What a capture of the tree tells.
+    /// Decodes the tree into the legacy model.
     pub fn cluster(&self, password_encoder: Option<PasswordEncoder>) -> LegacyCluster {
-        let mut decoder = Decoder::new().opening_passwords(password_encoder);
-        self.deliver(&mut decoder).expect("a decoder takes anything");
+        let mut decoder = Decoder::new().with_password_encoder(password_encoder);
+        self.deliver(&mut decoder).expect("the decoder never fails");
         decoder.finish().0
     }
 
-    /// Delivers every znode, parents first.
+    /// Delivers every znode to `sink`, parents first.
     ///
     /// # Errors
     ///
-    /// Those of the sink.
+    /// Returns the sink's error.
     pub fn deliver(&self, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
         let mut znodes: Vec<_> = self.znodes.iter().collect();
         znodes.sort_by(|(a, _), (b, _)| a.split('/').cmp(b.split('/')));
@@ -209,26 +209,26 @@ impl ZooKeeper {
         unreadable.try_for_each(|(path, reason)| sink.unreadable(path, reason))
     }
 
-    /// The paths of all znodes below one.
-    fn below(&self, path: &str) -> impl Iterator<Item = &str> {
-        let below = format!("{path}/");
-        let from = self.znodes.range(below.clone()..).map(|(path, _)| path.as_str());
-        from.take_while(move |path| path.starts_with(&below))
+    /// Returns the paths of a znode's descendants.
+    fn descendants(&self, path: &str) -> impl Iterator<Item = &str> {
+        let prefix = format!("{path}/");
+        let from = self.znodes.range(prefix.clone()..).map(|(path, _)| path.as_str());
+        from.take_while(move |path| path.starts_with(&prefix))
     }
 
-    fn check(&self, path: &str, version: i32) -> Result<(), Refusal> {
+    fn check(&self, path: &str, version: i32) -> Result<(), MultiError> {
         match self.get(path) {
-            None => Err(Refusal::NoNode(path.to_owned())),
-            // To ZooKeeper -1 is any version.
+            None => Err(MultiError::NoNode(path.to_owned())),
+            // Version -1 matches any version.
             Some((_, stat)) if stat.version != version && version != -1 => {
-                Err(Refusal::BadVersion(path.to_owned()))
+                Err(MultiError::BadVersion(path.to_owned()))
             }
             Some(_) => Ok(()),
         }
     }
 
-    fn undo(&mut self, before: Before) {
-        for (path, znode) in before.into_iter().rev() {
+    fn undo(&mut self, undo_log: UndoLog) {
+        for (path, znode) in undo_log.into_iter().rev() {
             match znode {
                 Some(znode) => drop(self.znodes.insert(path, znode)),
                 None => drop(self.znodes.remove(&path)),
@@ -236,37 +236,43 @@ impl ZooKeeper {
         }
     }
 
-    fn apply(&mut self, operation: &Operation, zxid: Zxid, before: &mut Before) -> Result<(), Refusal> {
+    fn apply(&mut self, operation: &ZnodeOp, zxid: Zxid, undo_log: &mut UndoLog) -> Result<(), MultiError> {
         let path = operation.path().to_owned();
-        if !is_path(&path) {
-            return Err(Refusal::BadArguments(path));
+        if !is_valid_path(&path) {
+            return Err(MultiError::BadArguments(path));
         }
         match operation {
-            Operation::Create { data, .. } => self.create(path, data, zxid, before),
-            Operation::Notify { data, .. } => {
+            ZnodeOp::Create { data, .. } => self.create(path, data, zxid, undo_log),
+            ZnodeOp::Notify { data, .. } => {
                 let (_, stat) = parent(&path)
                     .and_then(|parent| self.get(parent))
-                    .ok_or_else(|| Refusal::NoNode(path.clone()))?;
+                    .ok_or_else(|| MultiError::NoNode(path.clone()))?;
                 let number = stat.cversion;
-                self.create(format!("{path}{number:010}"), data, zxid, before)
+                self.create(format!("{path}{number:010}"), data, zxid, undo_log)
             }
-            Operation::Set { data, .. } => {
+            ZnodeOp::Set { data, .. } => {
                 let change = |znode: &mut (Vec<u8>, Stat)| {
                     znode.0.clone_from(data);
                     znode.1.version += 1;
                     znode.1.mzxid = zxid;
                 };
-                self.change(&path, before, change)
+                self.change(&path, undo_log, change)
             }
-            Operation::Delete { .. } => self.delete(&path, zxid, before),
+            ZnodeOp::Delete { .. } => self.delete(&path, zxid, undo_log),
         }
     }
 
-    fn create(&mut self, path: String, data: &[u8], zxid: Zxid, before: &mut Before) -> Result<(), Refusal> {
+    fn create(
+        &mut self,
+        path: String,
+        data: &[u8],
+        zxid: Zxid,
+        undo_log: &mut UndoLog,
+    ) -> Result<(), MultiError> {
         if self.znodes.contains_key(&path) {
-            return Err(Refusal::NodeExists(path));
+            return Err(MultiError::NodeExists(path));
         }
-        self.change_children(&path, zxid, before)?;
+        self.change_children(&path, zxid, undo_log)?;
         let stat = Stat {
             czxid: zxid,
             mzxid: zxid,
@@ -275,26 +281,26 @@ impl ZooKeeper {
             mtime: self.last_time,
             ..Stat::default()
         };
-        before.push((path.clone(), None));
+        undo_log.push((path.clone(), None));
         self.znodes.insert(path, (data.to_vec(), stat));
         Ok(())
     }
 
-    fn delete(&mut self, path: &str, zxid: Zxid, before: &mut Before) -> Result<(), Refusal> {
-        if self.below(path).next().is_some() {
-            return Err(Refusal::NotEmpty(path.to_owned()));
+    fn delete(&mut self, path: &str, zxid: Zxid, undo_log: &mut UndoLog) -> Result<(), MultiError> {
+        if self.descendants(path).next().is_some() {
+            return Err(MultiError::NotEmpty(path.to_owned()));
         }
         let znode = self
             .znodes
             .remove(path)
-            .ok_or_else(|| Refusal::NoNode(path.to_owned()))?;
-        before.push((path.to_owned(), Some(znode)));
-        self.change_children(path, zxid, before)
+            .ok_or_else(|| MultiError::NoNode(path.to_owned()))?;
+        undo_log.push((path.to_owned(), Some(znode)));
+        self.change_children(path, zxid, undo_log)
     }
 
-    fn change_children(&mut self, path: &str, zxid: Zxid, before: &mut Before) -> Result<(), Refusal> {
-        let parent = parent(path).ok_or_else(|| Refusal::BadArguments(path.to_owned()))?;
-        self.change(parent, before, |(_, stat)| {
+    fn change_children(&mut self, path: &str, zxid: Zxid, undo_log: &mut UndoLog) -> Result<(), MultiError> {
+        let parent = parent(path).ok_or_else(|| MultiError::BadArguments(path.to_owned()))?;
+        self.change(parent, undo_log, |(_, stat)| {
             stat.cversion += 1;
             stat.pzxid = zxid;
         })
@@ -303,23 +309,23 @@ impl ZooKeeper {
     fn change(
         &mut self,
         path: &str,
-        before: &mut Before,
+        undo_log: &mut UndoLog,
         change: impl FnOnce(&mut (Vec<u8>, Stat)),
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MultiError> {
         let znode = self
             .znodes
             .get_mut(path)
-            .ok_or_else(|| Refusal::NoNode(path.to_owned()))?;
-        before.push((path.to_owned(), Some(znode.clone())));
+            .ok_or_else(|| MultiError::NoNode(path.to_owned()))?;
+        undo_log.push((path.to_owned(), Some(znode.clone())));
         change(znode);
         Ok(())
     }
 }
 
-/// What stood at each path that a multi has changed, in the order of its changes.
-type Before = Vec<(String, Option<(Vec<u8>, Stat)>)>;
+/// The previous contents of each path that a multi changed, in order.
+type UndoLog = Vec<(String, Option<(Vec<u8>, Stat)>)>;
 
-/// The path above, which is empty for the root's.
+/// Returns the parent's path; the root's path is empty.
 fn parent(path: &str) -> Option<&str> {
     path.rsplit_once('/').map(|(parent, _)| parent)
 }

@@ -1,111 +1,118 @@
-//! Whether a cluster can go back to ZooKeeper, and what is left to do then.
+//! Blockers and next steps for a rollback to ZooKeeper.
 
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 
-use super::list;
+use super::format_ids;
 
-/// Only a controller that speaks to ZooKeeper can give it the cluster back, or let brokers in that need it.
-const MUTE: &str = "the active controller does not speak to ZooKeeper: set zookeeper.metadata.migration.enable=true in the \
-                    files of all controllers, and restart them";
+/// Only a controller with migration enabled can roll back, or accept ZooKeeper-mode brokers.
+const MIGRATION_DISABLED: &str = "migration is not enabled on the active controller; set zookeeper.metadata.migration.enable=true on all \
+     controllers and restart them";
 
 /// Next step in the shadow phase, in which the brokers still have their own controller.
-const ABANDON: &str = "abandon the migration with --apply: ZooKeeper remains the source of truth, and the copy in the metadata \
-                       log becomes unusable";
+const ABANDON: &str = "abandon the migration with --apply: ZooKeeper remains the source of truth, and the copy in the \
+     metadata log becomes unusable";
 
-/// What has to be done before the cluster can go back, and what comes then.
-pub(super) fn judge(response: &OnlineMigrationResponse) -> (Vec<String>, Vec<String>) {
-    let apply =
-        "give the cluster back with --apply: its brokers choose a controller among themselves within seconds";
+/// Returns the blockers for a rollback, and the next steps.
+pub(super) fn evaluate(response: &OnlineMigrationResponse) -> (Vec<String>, Vec<String>) {
+    let apply = "roll back with --apply; the brokers then elect a controller among themselves within seconds";
     match response.phase {
         MigrationPhase::None => {
-            let never = "this cluster is not being migrated from ZooKeeper";
-            (vec![never.to_owned()], Vec::new())
+            let not_migrating = "this cluster is not being migrated from ZooKeeper";
+            (vec![not_migrating.to_owned()], Vec::new())
         }
         MigrationPhase::PostMigration => {
-            let ended = "the migration was ended for good: ZooKeeper holds nothing of what was changed since";
-            (vec![ended.to_owned()], Vec::new())
+            let finalized = "the migration is finalized, and ZooKeeper has none of the changes made since";
+            (vec![finalized.to_owned()], Vec::new())
         }
-        MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::GoingBack
-            if !response.speaks_to_zookeeper =>
+        MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack
+            if !response.migration_enabled =>
         {
-            (vec![MUTE.to_owned()], Vec::new())
+            (vec![MIGRATION_DISABLED.to_owned()], Vec::new())
         }
-        // What is waited for before the copy does not matter any more.
-        MigrationPhase::PreMigration => match &response.refusal {
-            Some(refusal) => (vec![refusal.clone()], Vec::new()),
+        // The preconditions of the initial copy are irrelevant for a rollback.
+        MigrationPhase::PreMigration => match &response.write_blocker {
+            Some(reason) => (vec![reason.clone()], Vec::new()),
             None => (Vec::new(), vec![ABANDON.to_owned()]),
         },
         MigrationPhase::Migration => {
-            let mut obstacles = response.obstacles.clone();
+            let mut blockers = response.blockers.clone();
             if !response.kraft_brokers.is_empty() {
-                obstacles.push(format!(
-                    "brokers {} run in KRaft mode: restart them in migration mode first, one after the other, with the \
-                     server.properties that they had there (no process.roles, broker.id for node.id, zookeeper.*, \
-                     zookeeper.metadata.migration.enable=true). Unregister one that is gone for good before, by way of a broker that still runs \
-                     in KRaft mode: if there is none, restart one so, and back afterwards",
-                    list(&response.kraft_brokers)
+                blockers.push(format!(
+                    "brokers {} are running in KRaft mode; restart them in migration mode, one at a time, \
+                     with their migration-mode server.properties (no process.roles, broker.id instead of \
+                     node.id, zookeeper.*, zookeeper.metadata.migration.enable=true). First unregister any \
+                     permanently removed broker, through a broker that is still in KRaft mode; if there is \
+                     none, temporarily restart one in KRaft mode",
+                    format_ids(&response.kraft_brokers)
                 ));
             }
-            let is_away = |id: &NodeId| response.fenced_brokers.contains(id);
-            let untold = response.untold_brokers.iter().copied();
-            let untold: Vec<NodeId> = untold.filter(|id| !is_away(id)).collect();
-            if !untold.is_empty() {
-                obstacles.push(format!(
-                    "brokers {} have not acknowledged yet what they host, and nobody tells them later which topics were deleted: ask \
-                     again in a moment, and stop one with which that lasts",
-                    list(&untold)
+            let is_fenced = |id: &NodeId| response.fenced_brokers.contains(id);
+            let pending = response.brokers_pending_ack.iter().copied();
+            let pending: Vec<NodeId> = pending.filter(|id| !is_fenced(id)).collect();
+            if !pending.is_empty() {
+                blockers.push(format!(
+                    "brokers {} have not acknowledged their control requests, and would not learn of \
+                     deleted topics after a rollback; retry in a moment, and stop any broker that stays in \
+                     this list",
+                    format_ids(&pending)
                 ));
             }
-            if !obstacles.is_empty() {
-                return (obstacles, Vec::new());
+            if !blockers.is_empty() {
+                return (blockers, Vec::new());
             }
-            let unequal = response.unequal.iter();
-            let lost = unequal.map(|unequal| {
-                format!("look at what is lost with `kraft-bridge verify`, for ZooKeeper lacks it: {unequal}")
+            let parity_problem = response.parity_problem.iter();
+            let lost = parity_problem.map(|parity_problem| {
+                format!(
+                    "run `kraft-bridge verify` to see what is missing from ZooKeeper and would be lost: \
+                     {parity_problem}"
+                )
             });
-            let away = response.fenced_brokers.iter().copied();
-            let away: Vec<NodeId> = away
+            let fenced = response.fenced_brokers.iter().copied();
+            let fenced: Vec<NodeId> = fenced
                 .filter(|id| response.zookeeper_brokers.contains(id))
                 .collect();
-            let come_back = (!away.is_empty()).then(|| {
+            let start_fenced = (!fenced.is_empty()).then(|| {
                 format!(
-                    "start brokers {} in migration mode first: nobody tells them later which topics were deleted meanwhile, and new ones of the \
-                     same name get no replicas there",
-                    list(&away)
+                    "start brokers {} in migration mode first; after a rollback they would not learn of \
+                     topics deleted in the meantime, and new topics with the same names would get no \
+                     replicas on them",
+                    format_ids(&fenced)
                 )
             });
             (
-                obstacles,
-                lost.chain(come_back).chain([apply.to_owned()]).collect(),
+                blockers,
+                lost.chain(start_fenced).chain([apply.to_owned()]).collect(),
             )
         }
-        MigrationPhase::GoingBack => {
-            let mut obstacles = response.obstacles.clone();
-            obstacles.push(
-                "the cluster goes back, and ZooKeeper has not got everything yet: ask again".to_owned(),
+        MigrationPhase::RollingBack => {
+            let mut blockers = response.blockers.clone();
+            blockers.push(
+                "the rollback is in progress, and ZooKeeper has not caught up yet; run the command again"
+                    .to_owned(),
             );
-            (obstacles, Vec::new())
+            (blockers, Vec::new())
         }
-        MigrationPhase::GoneBack => (Vec::new(), afterwards(response)),
+        MigrationPhase::RolledBack => (Vec::new(), steps_after_rollback(response)),
     }
 }
 
-/// What an operator does once the brokers have a controller of their own.
-fn afterwards(response: &OnlineMigrationResponse) -> Vec<String> {
+/// Returns the operator's steps after the brokers have elected their own controller.
+fn steps_after_rollback(response: &OnlineMigrationResponse) -> Vec<String> {
     let brokers = match &response.zookeeper_brokers[..] {
         [] => "each broker that runs in migration mode".to_owned(),
-        known => format!("brokers {}", list(known)),
+        known => format!("brokers {}", format_ids(known)),
     };
     vec![
         format!(
-            "restart {brokers}, one after the other, without zookeeper.metadata.migration.enable, \
+            "restart {brokers} one at a time, without zookeeper.metadata.migration.enable, \
              controller.quorum.voters, controller.quorum.bootstrap.servers and controller.listener.names"
         ),
-        "stop the controllers, after the brokers: one that still knows them waits for their leave to stop"
+        "stop the controllers after restarting the brokers; a broker in migration mode needs them for its \
+         controlled shutdown"
             .to_owned(),
-        "for another attempt, format the directories of all controllers anew, and delete __cluster_metadata-0 on brokers of 3.6 \
-         and 3.7.0 while they are stopped"
+        "before another attempt, reformat the directories of all controllers, and delete \
+         __cluster_metadata-0 on stopped brokers of 3.6 and 3.7.0"
             .to_owned(),
     ]
 }
@@ -114,57 +121,61 @@ fn afterwards(response: &OnlineMigrationResponse) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn at(phase: MigrationPhase) -> OnlineMigrationResponse {
+    fn in_phase(phase: MigrationPhase) -> OnlineMigrationResponse {
         OnlineMigrationResponse {
             phase,
             zookeeper_brokers: vec![NodeId(2), NodeId(3)],
-            obstacles: vec!["controller 3001 has not registered".to_owned()],
-            speaks_to_zookeeper: true,
+            blockers: vec!["controller 3001 has not registered".to_owned()],
+            migration_enabled: true,
             ..Default::default()
         }
     }
 
     #[test]
-    fn controllers_that_do_not_speak_to_zookeeper_cannot_give_it_anything() {
+    fn rollback_requires_migration_to_be_enabled() {
         for phase in [
             MigrationPhase::PreMigration,
             MigrationPhase::Migration,
-            MigrationPhase::GoingBack,
+            MigrationPhase::RollingBack,
         ] {
-            let mute = OnlineMigrationResponse {
-                speaks_to_zookeeper: false,
-                ..at(phase)
+            let disabled = OnlineMigrationResponse {
+                migration_enabled: false,
+                ..in_phase(phase)
             };
-            assert_eq!(judge(&mute), (vec![MUTE.to_owned()], Vec::new()), "{phase:?}");
+            assert_eq!(
+                evaluate(&disabled),
+                (vec![MIGRATION_DISABLED.to_owned()], Vec::new()),
+                "{phase:?}"
+            );
         }
     }
 
     #[test]
-    fn a_broker_that_runs_is_told_everything_before() {
-        let untold = |fenced_brokers| OnlineMigrationResponse {
-            untold_brokers: vec![NodeId(3)],
+    fn unfenced_broker_with_pending_ack_blocks() {
+        let pending = |fenced_brokers| OnlineMigrationResponse {
+            brokers_pending_ack: vec![NodeId(3)],
             fenced_brokers,
-            obstacles: Vec::new(),
-            ..at(MigrationPhase::Migration)
+            blockers: Vec::new(),
+            ..in_phase(MigrationPhase::Migration)
         };
-        let (obstacles, _) = judge(&untold(Vec::new()));
+        let (blockers, _) = evaluate(&pending(Vec::new()));
         assert!(
-            obstacles[0].starts_with("brokers 3 have not acknowledged"),
-            "{obstacles:?}"
+            blockers[0].starts_with("brokers 3 have not acknowledged"),
+            "{blockers:?}"
         );
-        assert!(judge(&untold(vec![NodeId(3)])).0.is_empty());
+        assert!(evaluate(&pending(vec![NodeId(3)])).0.is_empty());
     }
 
-    /// A controller in ZooKeeper mode would not tell it what was deleted before.
+    /// A ZooKeeper-mode controller would not notify it of earlier deletions.
     #[test]
-    fn a_broker_that_is_away_is_to_come_back_first() {
-        let away = OnlineMigrationResponse {
+    fn fenced_broker_should_be_started_first() {
+        let fenced = OnlineMigrationResponse {
             fenced_brokers: vec![NodeId(3)],
-            obstacles: Vec::new(),
-            ..at(MigrationPhase::Migration)
+            blockers: Vec::new(),
+            ..in_phase(MigrationPhase::Migration)
         };
-        let (obstacles, next) = judge(&away);
-        assert!(obstacles.is_empty(), "{obstacles:?}");
+        let (blockers, next) = evaluate(&fenced);
+        assert!(blockers.is_empty(), "{blockers:?}");
         assert!(
             next[0].starts_with("start brokers 3 in migration mode first"),
             "{next:?}"
@@ -173,9 +184,9 @@ mod tests {
     }
 
     #[test]
-    fn before_the_copy_nothing_is_in_the_way() {
-        let (obstacles, next) = judge(&at(MigrationPhase::PreMigration));
-        assert!(obstacles.is_empty(), "{obstacles:?}");
+    fn shadow_phase_has_no_blockers() {
+        let (blockers, next) = evaluate(&in_phase(MigrationPhase::PreMigration));
+        assert!(blockers.is_empty(), "{blockers:?}");
         assert!(
             next[0].starts_with("abandon the migration with --apply"),
             "{next:?}"
@@ -183,26 +194,26 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_that_finds_the_cluster_taken_by_another_one_has_nothing_to_give_back() {
-        let refused = OnlineMigrationResponse {
-            refusal: Some("another quorum did".to_owned()),
-            ..at(MigrationPhase::PreMigration)
+    fn cluster_claimed_by_another_quorum_blocks() {
+        let claimed = OnlineMigrationResponse {
+            write_blocker: Some("another quorum did".to_owned()),
+            ..in_phase(MigrationPhase::PreMigration)
         };
         assert_eq!(
-            judge(&refused),
+            evaluate(&claimed),
             (vec!["another quorum did".to_owned()], Vec::new())
         );
     }
 
     #[test]
-    fn whoever_goes_back_while_both_sides_differ_is_told_before() {
-        let unequal = OnlineMigrationResponse {
-            unequal: Some("one ACL differs".to_owned()),
-            obstacles: Vec::new(),
-            ..at(MigrationPhase::Migration)
+    fn parity_problem_is_reported_before_rollback() {
+        let parity_problem = OnlineMigrationResponse {
+            parity_problem: Some("one ACL differs".to_owned()),
+            blockers: Vec::new(),
+            ..in_phase(MigrationPhase::Migration)
         };
-        let (obstacles, next) = judge(&unequal);
-        assert!(obstacles.is_empty(), "{obstacles:?}");
+        let (blockers, next) = evaluate(&parity_problem);
+        assert!(blockers.is_empty(), "{blockers:?}");
         assert!(
             next[0].ends_with("one ACL differs") && next.len() == 2,
             "{next:?}"
@@ -211,33 +222,33 @@ mod tests {
 
     #[test]
     fn brokers_in_kraft_mode_are_restarted_in_migration_mode_first() {
-        let moved = OnlineMigrationResponse {
+        let in_kraft_mode = OnlineMigrationResponse {
             kraft_brokers: vec![NodeId(1)],
-            obstacles: Vec::new(),
-            ..at(MigrationPhase::Migration)
+            blockers: Vec::new(),
+            ..in_phase(MigrationPhase::Migration)
         };
-        let (obstacles, next) = judge(&moved);
+        let (blockers, next) = evaluate(&in_kraft_mode);
         assert!(
-            obstacles[0].starts_with("brokers 1 run in KRaft mode: restart them in migration mode"),
-            "{obstacles:?}"
+            blockers[0].starts_with("brokers 1 are running in KRaft mode; restart them in migration mode"),
+            "{blockers:?}"
         );
         assert!(next.is_empty(), "{next:?}");
     }
 
     #[test]
-    fn there_is_no_way_back_from_a_migration_that_is_final() {
+    fn rollback_is_blocked_without_an_active_migration() {
         for phase in [MigrationPhase::None, MigrationPhase::PostMigration] {
-            let (obstacles, next) = judge(&at(phase));
-            assert_eq!((obstacles.len(), next.len()), (1, 0), "{phase:?}");
+            let (blockers, next) = evaluate(&in_phase(phase));
+            assert_eq!((blockers.len(), next.len()), (1, 0), "{phase:?}");
         }
     }
 
     #[test]
-    fn once_it_has_gone_back_the_brokers_are_restarted_and_then_the_controllers_stopped() {
-        let (obstacles, next) = judge(&at(MigrationPhase::GoneBack));
-        assert!(obstacles.is_empty(), "{obstacles:?}");
+    fn after_rollback_brokers_restart_before_controllers_stop() {
+        let (blockers, next) = evaluate(&in_phase(MigrationPhase::RolledBack));
+        assert!(blockers.is_empty(), "{blockers:?}");
         assert!(
-            next[0].starts_with("restart brokers 2, 3, one after the other"),
+            next[0].starts_with("restart brokers 2, 3 one at a time"),
             "{next:?}"
         );
         assert!(next[1].starts_with("stop the controllers"), "{next:?}");

@@ -1,75 +1,76 @@
-//! A migration at a glance: what `status` shows of it.
+//! The migration summary that `status` prints.
 
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use serde::Serialize;
 
-use super::{Standing, list, rollback};
+use super::{MigrationStatus, format_ids, rollback};
 
-/// How a migration stands, and whether there is a way back.
+/// Migration status, and whether rollback is possible.
 #[derive(Serialize)]
-pub struct Summary {
+pub struct MigrationSummary {
     #[serde(flatten)]
-    standing: Standing,
+    standing: MigrationStatus,
     #[serde(flatten)]
-    way_back: WayBack,
+    way_back: RollbackStatus,
 }
 
-/// Whether the cluster can go back to ZooKeeper now, by what `rollback` would say.
+/// Whether `rollback` could roll the migration back now.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct WayBack {
+pub struct RollbackStatus {
     can_go_back: bool,
-    /// Why, or why not.
+    /// The reason for that result.
     because: String,
 }
 
-impl Summary {
-    /// Of what the controller that leads has told.
-    pub fn of(response: OnlineMigrationResponse) -> Summary {
-        Summary {
-            way_back: WayBack::of(&response),
-            standing: Standing::to_end(response),
+impl MigrationSummary {
+    /// Builds the summary from the active controller's response.
+    pub fn new(response: OnlineMigrationResponse) -> MigrationSummary {
+        MigrationSummary {
+            way_back: RollbackStatus::new(&response),
+            standing: MigrationStatus::for_finalize(response),
         }
     }
 
-    /// For people: names and values.
+    /// Returns the labels and values for text output.
     pub fn lines(&self) -> [(&'static str, String); 4] {
-        let Summary { standing, way_back } = self;
+        let MigrationSummary {
+            standing: status,
+            way_back: rollback,
+        } = self;
         let brokers = format!(
-            "in ZooKeeper mode: {}; in KRaft mode: {}; out of service: {}",
-            list(&standing.brokers_in_zookeeper_mode),
-            list(&standing.brokers_in_kraft_mode),
-            list(&standing.brokers_out_of_service)
+            "in ZooKeeper mode: {}; in KRaft mode: {}; fenced: {}",
+            format_ids(&status.brokers_in_zookeeper_mode),
+            format_ids(&status.brokers_in_kraft_mode),
+            format_ids(&status.brokers_out_of_service)
         );
-        let lag = standing
+        let lag = status
             .zookeeper_lag
             .map_or_else(|| "-".to_owned(), |lag| lag.to_string());
-        let answer = if way_back.can_go_back { "yes" } else { "no" };
+        let possible = if rollback.can_go_back { "yes" } else { "no" };
         [
-            ("migration", standing.in_one_line()),
+            ("migration", status.one_line_summary()),
             ("brokers", brokers),
-            ("ZooKeeper's lag", lag),
-            (
-                "you can go back now",
-                format!("{answer}, because {}", way_back.because),
-            ),
+            ("ZooKeeper lag", lag),
+            ("rollback possible", format!("{possible}: {}", rollback.because)),
         ]
     }
 }
 
-impl WayBack {
-    /// Of what the controller that leads has told.
-    pub fn of(response: &OnlineMigrationResponse) -> WayBack {
-        let (obstacles, next) = rollback::judge(response);
-        let (can_go_back, because) = match &next[..] {
-            _ if response.phase == MigrationPhase::GoneBack => {
-                (false, "the cluster has gone back already".to_owned())
-            }
-            _ if !obstacles.is_empty() => (false, obstacles.join("; ")),
-            [] | [_] => (true, "nothing is in the way".to_owned()),
-            [advice @ .., _apply] => (true, format!("nothing is in the way; but {}", advice.join("; "))),
+impl RollbackStatus {
+    /// Evaluates the active controller's response.
+    pub fn new(response: &OnlineMigrationResponse) -> RollbackStatus {
+        let (blockers, next) = rollback::evaluate(response);
+        let (can_roll_back, reason) = match &next[..] {
+            _ if response.phase == MigrationPhase::RolledBack => (false, "already rolled back".to_owned()),
+            _ if !blockers.is_empty() => (false, blockers.join("; ")),
+            [] | [_] => (true, "no blockers".to_owned()),
+            [advice @ .., _apply] => (true, format!("no blockers, but {}", advice.join("; "))),
         };
-        WayBack { can_go_back, because }
+        RollbackStatus {
+            can_go_back: can_roll_back,
+            because: reason,
+        }
     }
 }
 
@@ -77,40 +78,37 @@ impl WayBack {
 mod tests {
     use super::*;
 
-    fn answer(phase: MigrationPhase, unequal: Option<&str>) -> String {
+    fn rollback_text(phase: MigrationPhase, parity_problem: Option<&str>) -> String {
         let response = OnlineMigrationResponse {
             phase,
-            unequal: unequal.map(str::to_owned),
-            speaks_to_zookeeper: true,
+            parity_problem: parity_problem.map(str::to_owned),
+            migration_enabled: true,
             ..Default::default()
         };
-        let [.., (_, answer)] = Summary::of(response).lines();
-        answer
+        let [.., (_, text)] = MigrationSummary::new(response).lines();
+        text
     }
 
     #[test]
-    fn there_is_a_way_back_until_the_migration_is_ended_or_the_cluster_has_gone_it() {
+    fn rollback_is_possible_until_finalized_or_rolled_back() {
         for (phase, expected) in [
-            (MigrationPhase::PreMigration, "yes, because nothing is in the way"),
-            (MigrationPhase::Migration, "yes, because nothing is in the way"),
-            (MigrationPhase::GoingBack, "no, because the cluster goes back"),
-            (MigrationPhase::GoneBack, "no, because the cluster has gone back"),
-            (
-                MigrationPhase::PostMigration,
-                "no, because the migration was ended",
-            ),
+            (MigrationPhase::PreMigration, "yes: no blockers"),
+            (MigrationPhase::Migration, "yes: no blockers"),
+            (MigrationPhase::RollingBack, "no: the rollback is in progress"),
+            (MigrationPhase::RolledBack, "no: already rolled back"),
+            (MigrationPhase::PostMigration, "no: the migration is finalized"),
         ] {
-            let answer = answer(phase, None);
-            assert!(answer.starts_with(expected), "{answer}");
+            let text = rollback_text(phase, None);
+            assert!(text.starts_with(expected), "{text}");
         }
     }
 
     #[test]
-    fn whoever_would_lose_something_by_going_back_hears_more_than_yes() {
-        let answer = answer(MigrationPhase::Migration, Some("one ACL differs"));
+    fn parity_problem_is_shown_although_rollback_is_possible() {
+        let text = rollback_text(MigrationPhase::Migration, Some("one ACL differs"));
         assert!(
-            answer.starts_with("yes") && answer.ends_with("one ACL differs"),
-            "{answer}"
+            text.starts_with("yes") && text.ends_with("one ACL differs"),
+            "{text}"
         );
     }
 }

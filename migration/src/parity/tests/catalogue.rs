@@ -1,14 +1,14 @@
-//! `fixtures/differences/`: one file for each kind of difference, with the lines that a report must list.
+//! Runs `fixtures/differences/`: one file per kind of difference, with the expected report lines.
 //!
 //! ```text
-//! What is wrong, in a sentence.
-//! copied to 3.9 and to 4.3, dual write         how KRaft came to be: each is tried
+//! One-sentence description of the case.
+//! copied to 3.9 and to 4.3, dual write         how the KRaft side is created; each is tested
 //!
-//! in KRaft: /config/users/alice                 the side that is changed, and the znode; KRaft's records are made
-//! - 12.5                                        of the changed znodes. A text is replaced (`-`, `+`), the znode is
-//! + 13                                          `gone`, `new PAYLOAD`, or at another `version`
+//! in KRaft: /config/users/alice                 the side and the znode to change; KRaft's records are built
+//! - 12.5                                        from the changed znodes. An edit replaces text (`-`, `+`),
+//! + 13                                          or is `gone`, `new PAYLOAD` or `version N`
 //!
-//! quotas user alice: request_percentage, …      the differences, every one and no other
+//! quotas user alice: request_percentage, …      the exact list of expected differences
 //! ```
 
 use std::collections::BTreeSet;
@@ -18,12 +18,12 @@ use kraft_bridge_metadata::release::Release;
 
 use crate::diff::Kind;
 use crate::parity::Verdict;
-use crate::testing::{Pair, Side, Znodes};
+use crate::testing::{ClusterPair, KraftOrigin, Znodes};
 
-/// A file of the catalogue.
+/// A test case, loaded from one fixture file.
 struct Case {
     name: String,
-    sides: Vec<Side>,
+    sides: Vec<KraftOrigin>,
     zookeeper: Znodes,
     kraft: Znodes,
     expected: BTreeSet<String>,
@@ -33,7 +33,7 @@ fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/differences")
 }
 
-/// The cluster that every case changes.
+/// Returns the base cluster that every case modifies.
 pub(super) fn cluster() -> Znodes {
     Znodes::parse(&std::fs::read_to_string(directory().join("cluster.znodes")).unwrap())
 }
@@ -53,17 +53,17 @@ fn case(path: &Path) -> Case {
     let text = std::fs::read_to_string(path).unwrap();
     let mut paragraphs = text.trim_end().split("\n\n");
     let head = paragraphs.next().unwrap();
-    let how = head.lines().nth(1).unwrap();
+    let sides_line = head.lines().nth(1).unwrap();
     let sides = [
-        ("3.9", Side::Copied(Release::V3_9)),
-        ("4.3", Side::Copied(Release::V4_3)),
-        ("dual write", Side::DualWrite),
+        ("3.9", KraftOrigin::Copied(Release::V3_9)),
+        ("4.3", KraftOrigin::Copied(Release::V4_3)),
+        ("dual write", KraftOrigin::DualWrite),
     ];
     let mut case = Case {
         name: path.file_stem().unwrap().to_string_lossy().into_owned(),
         sides: sides
             .into_iter()
-            .filter(|(word, _)| how.contains(word))
+            .filter(|(word, _)| sides_line.contains(word))
             .map(|(_, side)| side)
             .collect(),
         zookeeper: cluster(),
@@ -101,12 +101,12 @@ fn apply(znodes: &mut Znodes, edit: &str) {
             assert_eq!(data.matches(old).count(), 1, "{path}: {old}");
             *data = data.replace(old, new);
         }
-        other => panic!("{path}: {other:?} is no edit"),
+        other => panic!("{path}: invalid edit {other:?}"),
     }
 }
 
 #[test]
-fn each_difference_of_the_catalogue_is_reported_once_and_nothing_else() {
+fn each_case_reports_exactly_the_expected_differences() {
     for case in cases() {
         assert!(
             !case.sides.is_empty() && !case.expected.is_empty(),
@@ -114,7 +114,7 @@ fn each_difference_of_the_catalogue_is_reported_once_and_nothing_else() {
             case.name
         );
         for side in &case.sides {
-            let report = Pair::new(&case.zookeeper, &case.kraft, *side).compare();
+            let report = ClusterPair::new(&case.zookeeper, &case.kraft, *side).compare();
             let lines: Vec<String> = report.differences.iter().map(ToString::to_string).collect();
             let expected: Vec<String> = case.expected.iter().cloned().collect();
             let mut sorted = lines.clone();
@@ -126,29 +126,29 @@ fn each_difference_of_the_catalogue_is_reported_once_and_nothing_else() {
 }
 
 #[test]
-fn without_the_difference_both_sides_are_equal() {
+fn unmodified_cluster_is_equal() {
     for side in [
-        Side::Copied(Release::V3_9),
-        Side::Copied(Release::V4_3),
-        Side::DualWrite,
+        KraftOrigin::Copied(Release::V3_9),
+        KraftOrigin::Copied(Release::V4_3),
+        KraftOrigin::DualWrite,
     ] {
-        let report = Pair::equal(&cluster(), side).compare();
+        let report = ClusterPair::equal(&cluster(), side).compare();
         assert_eq!(report.differences, [], "{side:?}");
         assert_eq!(report.verdict, Verdict::Equal, "{side:?}");
     }
 }
 
 #[test]
-fn the_catalogue_has_two_of_each_kind_at_least() {
+fn every_kind_has_at_least_two_cases() {
     let cases = cases();
     assert!(cases.len() >= 40, "{}", cases.len());
     for kind in Kind::ALL {
-        let begins = format!("{kind} ");
-        let of_kind = cases
+        let prefix = format!("{kind} ");
+        let matching = cases
             .iter()
-            .filter(|case| case.expected.iter().any(|line| line.starts_with(&begins)));
-        // What only KRaft can hold is explained, and decisions differ as their ACLs do.
-        let never = [Kind::OtherConfigs, Kind::AclDecisions].contains(kind);
-        assert!(never || of_kind.count() >= 2, "{kind}");
+            .filter(|case| case.expected.iter().any(|line| line.starts_with(&prefix)));
+        // KRaft-only configs are always explained, and decisions differ only together with their ACLs.
+        let exempt = [Kind::OtherConfigs, Kind::AclDecisions].contains(kind);
+        assert!(exempt || matching.count() >= 2, "{kind}");
     }
 }

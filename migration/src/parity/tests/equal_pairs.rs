@@ -1,4 +1,4 @@
-//! Clusters of every shape, for every release: where both sides hold the same, nothing is reported.
+//! Property tests: equal sides produce no differences, for any cluster and release.
 
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
@@ -8,13 +8,13 @@ use proptest::sample::select;
 
 use crate::finding::Severity;
 use crate::parity::Verdict;
-use crate::testing::{Pair, Side, any_legacy_cluster};
+use crate::testing::{ClusterPair, KraftOrigin, any_legacy_cluster};
 
-/// How a KRaft side may have come to be.
-pub(super) fn any_side() -> impl Strategy<Value = Side> {
+/// Generates a way of creating the KRaft side.
+pub(super) fn any_side() -> impl Strategy<Value = KraftOrigin> {
     prop_oneof![
-        4 => select(&Release::ALL[..]).prop_map(Side::Copied),
-        1 => Just(Side::DualWrite),
+        4 => select(&Release::ALL[..]).prop_map(KraftOrigin::Copied),
+        1 => Just(KraftOrigin::DualWrite),
     ]
 }
 
@@ -22,10 +22,10 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_100, ..ProptestConfig::default() })]
 
     #[test]
-    fn nothing_is_reported_of_an_equal_pair(znodes in any_legacy_cluster(), side in any_side()) {
-        let pair = Pair::equal(&znodes, side);
+    fn equal_pair_has_no_differences(znodes in any_legacy_cluster(), side in any_side()) {
+        let pair = ClusterPair::equal(&znodes, side);
         prop_assert!(pair.findings.iter().all(|finding| finding.severity < Severity::Blocker), "{:?}", pair.findings);
-        let report = pair.compare_with(&Pair::terms());
+        let report = pair.compare_with(&ClusterPair::options());
         prop_assert_eq!(&report.differences, &[]);
         prop_assert_eq!(report.verdict, Verdict::Equal);
         if report.explained.is_empty() {
@@ -36,11 +36,11 @@ proptest! {
 
 proptest! {
     #[test]
-    fn bytes_give_the_image_that_their_records_give(znodes in any_legacy_cluster(), side in any_side()) {
-        let pair = Pair::equal(&znodes, side);
+    fn encoded_records_replay_to_same_image(znodes in any_legacy_cluster(), side in any_side()) {
+        let pair = ClusterPair::equal(&znodes, side);
         let mut replay = Replay::default();
         for record in &pair.records {
-            // Whatever the offset: it says nothing.
+            // The offset is irrelevant here.
             replay.push(Offset(7), record.clone()).unwrap();
         }
         let decoded = pair.replay();

@@ -1,4 +1,4 @@
-//! What a comparison reports, and what it does not.
+//! Tests of what a comparison does and does not report.
 
 mod catalogue;
 mod equal_pairs;

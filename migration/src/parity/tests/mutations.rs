@@ -1,4 +1,4 @@
-//! One change of one record, in any cluster: it is reported, and under the entity it is about.
+//! Property tests: changing any one record is reported under the affected entity.
 
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 use kraft_bridge_metadata::records::{AclPermission, ConfigResource, LeaderRecovery, MetadataRecord};
@@ -8,32 +8,32 @@ use proptest::sample::Index;
 
 use super::equal_pairs::any_side;
 use crate::diff::Entity;
-use crate::testing::{Pair, any_legacy_cluster};
+use crate::testing::{ClusterPair, any_legacy_cluster};
 
-/// Changes the record, or removes it for `None`; says what it is about, and whether the digest must tell.
+/// A changed record (`None` removes it), the affected entity, and whether the digest must change.
 struct Mutation {
     record: Option<MetadataRecord>,
     entity: Entity,
-    digested: bool,
+    changes_digest: bool,
 }
 
 fn changed(record: impl Into<MetadataRecord>, entity: Entity) -> Mutation {
     Mutation {
         record: Some(record.into()),
         entity,
-        digested: true,
+        changes_digest: true,
     }
 }
 
-/// What can happen to a record, picked by `choice`; `None` for records that have nothing to lose.
-fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
+/// Returns the mutation selected by `choice`; `None` if the record has no meaningful mutation.
+fn mutation(pair: &ClusterPair, index: usize, choice: u8) -> Option<Mutation> {
     let records = &pair.records;
     let removed = |entity| Mutation {
         record: None,
         entity,
-        digested: true,
+        changes_digest: true,
     };
-    Some(match &records[at] {
+    Some(match &records[index] {
         MetadataRecord::Partition(record) => {
             let topic = records.iter().find_map(|other| match other {
                 MetadataRecord::Topic(topic) if topic.topic_id == record.topic_id => Some(topic.name.clone()),
@@ -42,7 +42,7 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
             let observed = &pair.cluster.topics[&topic].partitions[&record.partition_id];
             let entity = Entity::Partition(topic, record.partition_id);
             let mut record = record.clone();
-            let stranger = NodeId(99);
+            let non_replica = NodeId(99);
             match choice % 8 {
                 0 => return Some(removed(entity)),
                 1 => record.replicas.rotate_left(1),
@@ -50,15 +50,15 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
                     record.leader_epoch = LeaderEpoch(record.leader_epoch.0 - 1)
                 }
                 3 => record.leader_epoch = LeaderEpoch(record.leader_epoch.0 + 1),
-                // As ZooKeeper has it, nobody is in sync: that is no difference.
-                4 if observed.has_lost_its_only_replica() => return None,
+                // The ISR is empty in ZooKeeper too, so this would not be a difference.
+                4 if observed.has_single_replica_and_empty_isr() => return None,
                 4 => match &mut record.eligible_leader_replicas {
                     Some(eligible) => drop_last(eligible),
                     None => drop_last(&mut record.isr),
                 },
                 5 => record.leader_recovery_state = flipped(record.leader_recovery_state),
-                6 => add(&mut record.adding_replicas, stranger),
-                _ => add(&mut record.isr, stranger),
+                6 => add(&mut record.adding_replicas, non_replica),
+                _ => add(&mut record.isr, non_replica),
             }
             changed(record, entity)
         }
@@ -67,18 +67,18 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
                 ConfigResource::Topic => {
                     Entity::TopicConfig(record.resource_name.clone(), record.name.clone())
                 }
-                // With eligible leader replicas this one is KRaft's own.
+                // With eligible leader replicas, the migration sets this config itself.
                 _ if record.name == "min.insync.replicas" => return None,
                 _ => Entity::BrokerConfig(record.resource_name.parse().ok(), record.name.clone()),
             };
-            let digested = choice.is_multiple_of(2) || !record.name.ends_with("password");
+            let changes_digest = choice.is_multiple_of(2) || !record.name.ends_with("password");
             let mut record = record.clone();
             record.value = record.value.map(|value| value + "0");
             let record = (choice % 2 == 1).then_some(record.into());
             Mutation {
                 record,
                 entity,
-                digested,
+                changes_digest,
             }
         }
         MetadataRecord::ClientQuota(record) => {
@@ -89,7 +89,7 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
             Mutation {
                 record,
                 entity,
-                digested: true,
+                changes_digest: true,
             }
         }
         MetadataRecord::UserScramCredential(record) => {
@@ -104,7 +104,7 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
             Mutation {
                 record: Some(record.into()),
                 entity,
-                digested: choice % 4 == 1,
+                changes_digest: choice % 4 == 1,
             }
         }
         MetadataRecord::AccessControlEntry(record) => {
@@ -112,14 +112,14 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
             match choice % 3 {
                 0 => return Some(removed(acl(record))),
                 1 => changed_record.host.push('7'),
-                _ => changed_record.permission_type = other(record.permission_type),
+                _ => changed_record.permission_type = opposite(record.permission_type),
             }
-            let twin = |other: &MetadataRecord| match other {
+            let is_duplicate = |other: &MetadataRecord| match other {
                 MetadataRecord::AccessControlEntry(other) => acl(other) == acl(&changed_record),
                 _ => false,
             };
-            // Two entries that become one are one lost.
-            if records.iter().any(twin) {
+            // If the change creates a duplicate, it is equivalent to removing the entry.
+            if records.iter().any(is_duplicate) {
                 return Some(removed(acl(record)));
             }
             changed(changed_record, acl(record))
@@ -142,7 +142,7 @@ fn mutation(pair: &Pair, at: usize, choice: u8) -> Option<Mutation> {
             Mutation {
                 record,
                 entity: Entity::ProducerIds,
-                digested: true,
+                changes_digest: true,
             }
         }
         _ => return None,
@@ -165,7 +165,7 @@ fn flipped(recovery: LeaderRecovery) -> LeaderRecovery {
     }
 }
 
-fn other(permission: AclPermission) -> AclPermission {
+fn opposite(permission: AclPermission) -> AclPermission {
     match permission {
         AclPermission::Allow => AclPermission::Deny,
         AclPermission::Deny => AclPermission::Allow,
@@ -214,17 +214,17 @@ proptest! {
     fn one_change_is_reported_under_its_entity(
         znodes in any_legacy_cluster(),
         side in any_side(),
-        at: Index,
+        index: Index,
         choice: u8,
     ) {
-        let mut pair = Pair::equal(&znodes, side);
+        let mut pair = ClusterPair::equal(&znodes, side);
         let before = pair.compare();
-        let at = at.index(pair.records.len());
-        let Some(mutation) = mutation(&pair, at, choice) else { return Ok(()) };
-        let unchanged = mutation.record.as_ref() == Some(&pair.records[at]);
+        let index = index.index(pair.records.len());
+        let Some(mutation) = mutation(&pair, index, choice) else { return Ok(()) };
+        let unchanged = mutation.record.as_ref() == Some(&pair.records[index]);
         match mutation.record {
-            Some(record) => pair.records[at] = record,
-            None => drop(pair.records.remove(at)),
+            Some(record) => pair.records[index] = record,
+            None => drop(pair.records.remove(index)),
         }
         let after = pair.compare();
         let name = mutation.entity.to_string();
@@ -236,12 +236,12 @@ proptest! {
         prop_assert!(named >= 1, "{}: {:?}", name, after.differences);
         prop_assert_eq!(named, after.differences.len(), "{:?}", after.differences);
         prop_assert_eq!(&after.zookeeper.digest, &before.zookeeper.digest);
-        prop_assert_eq!(after.kraft.digest != before.kraft.digest, mutation.digested);
+        prop_assert_eq!(after.kraft.digest != before.kraft.digest, mutation.changes_digest);
     }
 
     #[test]
-    fn a_lost_topic_and_a_changed_id_are_reported(znodes in any_legacy_cluster(), side in any_side(), at: Index, lost: bool) {
-        let mut pair = Pair::equal(&znodes, side);
+    fn lost_topic_or_changed_id_is_reported(znodes in any_legacy_cluster(), side in any_side(), index: Index, lost: bool) {
+        let mut pair = ClusterPair::equal(&znodes, side);
         let topics: Vec<(String, Uuid)> = pair.records.iter().filter_map(|record| match record {
             MetadataRecord::Topic(topic) => Some((topic.name.clone(), topic.topic_id)),
             _ => None,
@@ -249,7 +249,7 @@ proptest! {
         if topics.is_empty() {
             return Ok(());
         }
-        let (name, id) = &topics[at.index(topics.len())];
+        let (name, id) = &topics[index.index(topics.len())];
         pair.records.retain_mut(|record| match record {
             MetadataRecord::Topic(topic) if topic.topic_id == *id => { topic.topic_id = Uuid([3; 16]); !lost }
             MetadataRecord::Partition(partition) if partition.topic_id == *id => { partition.topic_id = Uuid([3; 16]); !lost }

@@ -1,11 +1,11 @@
-//! A copy that is kept in step with ZooKeeper, and does not count yet.
+//! Tests for a shadow copy, which is kept in sync while ZooKeeper is the source of truth.
 
 use kraft_bridge_metadata::image::Features;
 use proptest::prelude::*;
 
 use crate::diff::Relation;
 use crate::parity::Verdict;
-use crate::testing::{Pair, Side, Znodes, any_legacy_cluster};
+use crate::testing::{ClusterPair, KraftOrigin, Znodes, any_legacy_cluster};
 
 const CLUSTER: &str = r#"
 /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[2,3]}}
@@ -14,8 +14,8 @@ const CLUSTER: &str = r#"
 "#;
 
 #[test]
-fn one_that_is_in_step_is_equal_and_said_not_to_count() {
-    let report = Pair::equal(&Znodes::parse(CLUSTER), Side::Shadow).compare();
+fn synced_copy_is_equal_and_reported_as_not_authoritative() {
+    let report = ClusterPair::equal(&Znodes::parse(CLUSTER), KraftOrigin::Shadow).compare();
     assert_eq!(
         (report.relation, report.verdict),
         (Relation::Shadow, Verdict::Equal)
@@ -28,20 +28,20 @@ fn one_that_is_in_step_is_equal_and_said_not_to_count() {
     );
 }
 
-/// Kafka 4 would start from it.
+/// Kafka 4 would start from such a stale copy.
 #[test]
-fn nothing_is_established_of_one_that_nobody_keeps_in_step() {
-    let mut stopped = Pair::equal(&Znodes::parse(CLUSTER), Side::Shadow);
-    let mut given_up = stopped.clone();
+fn copy_that_is_not_kept_in_sync_is_inconclusive() {
+    let mut stopped = ClusterPair::equal(&Znodes::parse(CLUSTER), KraftOrigin::Shadow);
+    let mut rolled_back = stopped.clone();
     stopped.is_live = false;
-    given_up.records.push(Features::going_back().into());
-    for pair in [stopped, given_up] {
+    rolled_back.records.push(Features::rollback_record().into());
+    for pair in [stopped, rolled_back] {
         assert_eq!(pair.compare().verdict, Verdict::NotEstablished);
     }
 }
 
 #[test]
-fn nothing_is_explained_by_what_only_controllers_do_that_lead_the_cluster() {
+fn post_migration_rules_do_not_apply_to_shadow_copy() {
     for (zookeeper, kraft) in [
         ("@57", "@58"),
         (r#""leader":2"#, r#""leader":-1"#),
@@ -49,15 +49,15 @@ fn nothing_is_explained_by_what_only_controllers_do_that_lead_the_cluster() {
         (r#""1000","block_end":"1999""#, r#""0","block_end":"999""#),
     ] {
         let copy = Znodes::parse(&CLUSTER.replace(zookeeper, kraft));
-        let report = Pair::new(&Znodes::parse(CLUSTER), &copy, Side::Shadow).compare();
+        let report = ClusterPair::new(&Znodes::parse(CLUSTER), &copy, KraftOrigin::Shadow).compare();
         assert_eq!(report.verdict, Verdict::Different, "{kraft}");
     }
 }
 
 proptest! {
     #[test]
-    fn no_cluster_differs_from_its_copy(znodes in any_legacy_cluster()) {
-        let report = Pair::equal(&znodes, Side::Shadow).compare_with(&Pair::terms());
+    fn any_cluster_equals_its_copy(znodes in any_legacy_cluster()) {
+        let report = ClusterPair::equal(&znodes, KraftOrigin::Shadow).compare_with(&ClusterPair::options());
         prop_assert_eq!(&report.differences, &[]);
     }
 }

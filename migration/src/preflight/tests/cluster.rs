@@ -1,18 +1,18 @@
-//! The cluster as a whole: its brokers, its controller, its capture, what is left over.
+//! Tests of the cluster, broker, controller and capture checks.
 
 use super::*;
 
 #[test]
-fn a_quiet_cluster_gives_no_findings() {
+fn healthy_stopped_cluster_has_no_findings() {
     let report = partition("[1,2]", r#"{"leader":1,"leader_epoch":3,"isr":[1,2]}"#).report();
     assert_eq!(report.findings, []);
     assert_eq!(report.must_return, []);
     assert_eq!((report.totals.topics, report.totals.partitions), (1, 1));
-    assert_eq!(report.not_carried, NotCarried::default());
+    assert_eq!(report.not_carried, NotMigratedCounts::default());
 }
 
 #[test]
-fn a_cluster_without_id_is_a_blocker_unless_the_id_is_there_but_unreadable() {
+fn missing_cluster_id_is_blocker_unless_undecodable() {
     let mut given = given(&[]);
     given.znodes.clear();
     assert_eq!(given.codes(), [(Blocker, "no-cluster-id")]);
@@ -21,7 +21,7 @@ fn a_cluster_without_id_is_a_blocker_unless_the_id_is_there_but_unreadable() {
 }
 
 #[test]
-fn running_brokers_are_a_blocker_and_named() {
+fn running_brokers_are_listed_in_blocker() {
     let report = given(&[("/brokers/ids/1", BROKER), ("/brokers/ids/2", BROKER)]).report();
     assert_eq!(report.findings[0].code, "brokers-running");
     assert_eq!(report.findings[0].problem, "brokers are running: 1, 2");
@@ -29,7 +29,7 @@ fn running_brokers_are_a_blocker_and_named() {
 }
 
 #[test]
-fn a_controller_without_any_broker_is_a_session_that_has_not_ended() {
+fn controller_without_brokers_is_warning() {
     assert_eq!(
         codes(&[("/controller", r#"{"version":1,"brokerid":4,"timestamp":"1"}"#)]),
         [(Warning, "controller-elected")]
@@ -37,7 +37,7 @@ fn a_controller_without_any_broker_is_a_session_that_has_not_ended() {
 }
 
 #[test]
-fn a_torn_capture_is_a_blocker_once_the_brokers_are_stopped() {
+fn inconsistent_capture_is_blocker_if_brokers_are_stopped() {
     let mut stopped = given(&[]);
     stopped.consistent_cut = false;
     assert_eq!(stopped.codes(), [(Blocker, "capture-not-consistent")]);
@@ -50,16 +50,16 @@ fn a_torn_capture_is_a_blocker_once_the_brokers_are_stopped() {
 }
 
 #[test]
-fn t30_kafkas_own_migration_under_way_is_a_blocker_and_a_prepared_one_is_not() {
+fn started_migration_is_blocker_but_prepared_one_is_not() {
     let migration = |controller: i32, offset: i32| {
         format!(
             r#"{{"version":0,"kraft_controller_id":{controller},"kraft_controller_epoch":1,
                 "kraft_metadata_offset":{offset},"kraft_metadata_epoch":1}}"#
         )
     };
-    let under_way = [(Blocker, "kafka-migration-under-way")];
-    assert_eq!(codes(&[("/migration", &migration(3001, 48213))]), under_way);
-    assert_eq!(codes(&[("/migration", &migration(3001, -1))]), under_way);
+    let in_progress = [(Blocker, "kafka-migration-under-way")];
+    assert_eq!(codes(&[("/migration", &migration(3001, 48213))]), in_progress);
+    assert_eq!(codes(&[("/migration", &migration(3001, -1))]), in_progress);
     assert_eq!(
         codes(&[("/migration", &migration(-1, -1))]),
         [(Info, "kafka-migration-prepared")]
@@ -69,7 +69,7 @@ fn t30_kafkas_own_migration_under_way_is_a_blocker_and_a_prepared_one_is_not() {
             "/controller",
             r#"{"version":2,"brokerid":3001,"timestamp":"1","kraftControllerEpoch":17}"#
         )]),
-        under_way
+        in_progress
     );
 }
 
@@ -86,27 +86,32 @@ fn advice_for_a_started_migration_covers_a_finalized_one() {
 }
 
 #[test]
-fn t26_a_broker_that_only_assignments_name_is_told_with_its_topics() {
+fn assigned_broker_not_running_is_reported_with_topics() {
     let mut given = partition("[1,9]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
-    assert_eq!(given.codes(), [], "with every broker stopped nobody can tell");
+    assert_eq!(
+        given.codes(),
+        [],
+        "cannot be detected while all brokers are stopped"
+    );
     given.znodes.push(("/brokers/ids/1", BROKER.to_owned()));
     let report = given.report();
     assert_eq!(report.findings[1].code, "broker-not-running");
     assert_eq!(report.findings[1].path, "/brokers/ids/9");
     assert_eq!(
         report.findings[1].problem,
-        "broker 9 is not running; replicas on it: 1, of t; alone in sync: 0"
+        "broker 9 is not running; it hosts 1 replicas (topics: t) and is the sole in-sync replica of 0 \
+         partitions"
     );
 }
 
 #[test]
-fn configs_of_brokers_that_are_gone_are_told() {
+fn configs_of_unknown_broker_are_reported() {
     let given = given(&[("/config/brokers/9", r#"{"config":{"log.cleaner.threads":"2"}}"#)]);
     assert_eq!(given.codes(), [(Info, "config-of-unknown-broker")]);
 }
 
 #[test]
-fn the_file_of_a_broker_that_the_cluster_does_not_know_is_told() {
+fn config_file_of_unknown_broker_is_reported() {
     let facts = |id| BrokerFacts {
         broker: Some(NodeId(id)),
         ..BrokerFacts::default()
@@ -117,7 +122,7 @@ fn the_file_of_a_broker_that_the_cluster_does_not_know_is_told() {
 }
 
 #[test]
-fn several_log_directories_need_3_7() {
+fn multiple_log_dirs_require_3_7() {
     let facts = || BrokerFacts {
         log_dirs: 2,
         ..BrokerFacts::default()
@@ -128,7 +133,7 @@ fn several_log_directories_need_3_7() {
 }
 
 #[test]
-fn a_protocol_older_than_0_11_was_never_tried() {
+fn protocol_before_0_11_is_warning() {
     for (version, expected) in [
         ("0.10.2-IV0", &[(Warning, "protocol-before-0.11")][..]),
         ("0.11.0", &[]),
@@ -143,7 +148,7 @@ fn a_protocol_older_than_0_11_was_never_tried() {
 }
 
 #[test]
-fn what_has_no_place_in_kraft_is_counted() {
+fn state_without_kraft_equivalent_is_counted() {
     let given = given(&[
         ("/consumers/g/offsets/t/0", "5"),
         ("/consumers/g/offsets/t/1", "6"),
@@ -161,12 +166,12 @@ fn what_has_no_place_in_kraft_is_counted() {
             (Info, "foreign-znodes")
         ]
     );
-    let not_carried = given.report().not_carried;
-    assert_eq!((not_carried.consumer_offsets, not_carried.features), (2, 1));
+    let not_migrated = given.report().not_carried;
+    assert_eq!((not_migrated.consumer_offsets, not_migrated.features), (2, 1));
 }
 
 #[test]
-fn transactions_without_producer_ids_are_told() {
+fn transactions_without_producer_ids_are_reported() {
     let topic = r#"{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1]}}"#;
     let state = r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#;
     let mut given = given(&[
@@ -180,7 +185,7 @@ fn transactions_without_producer_ids_are_told() {
 }
 
 #[test]
-fn findings_come_worst_first_then_by_kind_and_path() {
+fn findings_are_sorted_by_severity_code_and_path() {
     let codes: Vec<_> = given(&[
         ("/brokers/topics/b", r#"{"partitions":{"0":[]}}"#),
         ("/brokers/topics/a", r#"{"partitions":{"0":[]}}"#),
@@ -204,10 +209,10 @@ fn findings_come_worst_first_then_by_kind_and_path() {
 }
 
 #[test]
-fn brokers_that_run_and_write_are_not_in_the_way_of_an_online_migration_and_a_bad_znode_is() {
+fn online_migration_ignores_running_brokers_but_not_bad_znodes() {
     let mut running = given(&[("/brokers/ids/1", BROKER), ("/config/topics/t", "{")]);
     running.consistent_cut = false;
-    let findings = running.report().without_stopping().findings;
+    let findings = running.report().for_online_migration().findings;
     let codes: Vec<_> = findings.iter().map(|finding| finding.code).collect();
     assert_eq!(codes, ["undecodable"]);
 }

@@ -1,4 +1,4 @@
-//! What an operator is told; numbers are those of the known traps of reading ZooKeeper mode.
+//! Tests of the preflight findings.
 
 mod cluster;
 mod partitions;
@@ -17,20 +17,20 @@ use crate::znode::{Stat, Znode, ZnodeSink};
 const CLUSTER_ID: (&str, &str) = ("/cluster/id", r#"{"version":"1","id":"my-cluster"}"#);
 const BROKER: &str = r#"{"version":1,"host":"h","port":9092,"jmx_port":-1,"timestamp":"1"}"#;
 
-/// What preflight looks at, but for what each test is about: nothing odd.
-struct Given {
+/// Preflight inputs, which default to a cluster without findings.
+struct Fixture {
     znodes: Vec<(&'static str, String)>,
     /// The session that owns the znodes, 0 if they are persistent.
     ephemeral_owner: i64,
     consistent_cut: bool,
     target: Target,
     broker: Option<BrokerFacts>,
-    youngest: Timestamp,
+    last_modified: Timestamp,
 }
 
-fn given(znodes: &[(&'static str, &str)]) -> Given {
+fn given(znodes: &[(&'static str, &str)]) -> Fixture {
     let znodes = std::iter::once(&CLUSTER_ID).chain(znodes);
-    Given {
+    Fixture {
         znodes: znodes.map(|(path, data)| (*path, (*data).to_owned())).collect(),
         ephemeral_owner: 1,
         consistent_cut: true,
@@ -39,17 +39,17 @@ fn given(znodes: &[(&'static str, &str)]) -> Given {
             min_insync_replicas: Some(2),
         },
         broker: None,
-        youngest: Timestamp(1_000),
+        last_modified: Timestamp(1_000),
     }
 }
 
-impl Given {
-    fn release(mut self, release: Release) -> Given {
+impl Fixture {
+    fn release(mut self, release: Release) -> Fixture {
         self.target.release = release;
         self
     }
 
-    fn broker(mut self, broker: BrokerFacts) -> Given {
+    fn broker(mut self, broker: BrokerFacts) -> Fixture {
         self.broker = Some(BrokerFacts {
             file: "server.properties".to_owned(),
             ..broker
@@ -57,7 +57,7 @@ impl Given {
         self
     }
 
-    fn report(&self) -> Report {
+    fn report(&self) -> PreflightReport {
         let mut decoder = Decoder::new();
         for (path, data) in &self.znodes {
             let (data, stat) = (
@@ -70,11 +70,11 @@ impl Given {
             decoder.znode(&Znode { path, data, stat }).unwrap();
         }
         let (cluster, findings) = decoder.finish();
-        let summary = Summary {
+        let summary = CaptureSummary {
             source: "test".to_owned(),
             chroot: "/".to_owned(),
             consistent_cut: self.consistent_cut,
-            ..Summary::default()
+            ..CaptureSummary::default()
         };
         Preflight {
             cluster: &cluster,
@@ -82,7 +82,7 @@ impl Given {
             findings: &findings,
             target: &self.target,
             broker: self.broker.as_ref(),
-            youngest: self.youngest,
+            last_modified: self.last_modified,
         }
         .report()
     }
@@ -100,8 +100,8 @@ fn codes(znodes: &[(&'static str, &str)]) -> Vec<(Severity, &'static str)> {
     given(znodes).codes()
 }
 
-/// A topic with an id whose only partition has this assignment and, unless it is empty, this state.
-fn partition(replicas: &str, state: &str) -> Given {
+/// Returns a cluster with one single-partition topic. An empty `state` omits the state znode.
+fn partition(replicas: &str, state: &str) -> Fixture {
     let topic = format!(r#"{{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{{"0":{replicas}}}}}"#);
     let mut given = given(&[("/brokers/topics/t", &topic)]);
     if !state.is_empty() {

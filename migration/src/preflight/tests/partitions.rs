@@ -1,9 +1,9 @@
-//! Assignments, states, and who must return.
+//! Tests of the assignment and state checks, and of required brokers.
 
 use super::*;
 
 #[test]
-fn t12_partitions_without_state_are_one_finding_per_topic() {
+fn partitions_without_state_are_one_finding_per_topic() {
     let report = given(&[(
         "/brokers/topics/t",
         r#"{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1],"1":[2],"2":[1]}}"#,
@@ -20,11 +20,11 @@ fn t12_partitions_without_state_are_one_finding_per_topic() {
         finding.problem,
         "partitions 0, 1, 2: no leader was ever elected (replicas [1])"
     );
-    assert_eq!(report.must_return, [], "all of them are in sync");
+    assert_eq!(report.must_return, [], "all replicas are in sync");
 }
 
 #[test]
-fn assignments_and_states_that_do_not_fit_are_told_with_their_values() {
+fn inconsistent_partitions_are_reported_with_values() {
     for (replicas, state, expected) in [
         ("[]", "", (Blocker, "partition-without-replicas")),
         (
@@ -77,12 +77,12 @@ fn assignments_and_states_that_do_not_fit_are_told_with_their_values() {
     let report = partition("[1,2,3]", r#"{"leader":1,"leader_epoch":1,"isr":[2,3]}"#).report();
     assert_eq!(
         report.findings[0].problem,
-        "partition 0: the leader is not in sync (replicas [1,2,3], leader 1, ISR [2,3])"
+        "partition 0: the leader is not in the ISR (replicas [1,2,3], leader 1, ISR [2,3])"
     );
 }
 
 #[test]
-fn t31_a_reassignment_under_way_is_carried_and_one_that_is_only_requested_is_not() {
+fn running_reassignment_is_migrated_but_pending_is_not() {
     let topic = r#"{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[4,1]},
                     "adding_replicas":{"0":[4]},"removing_replicas":{"0":[1]}}"#;
     let given = given(&[
@@ -123,7 +123,7 @@ fn t31_a_reassignment_under_way_is_carried_and_one_that_is_only_requested_is_not
 }
 
 #[test]
-fn a_reassignment_whose_topic_does_not_say_who_goes_must_end_first() {
+fn partially_applied_legacy_reassignment_is_blocker() {
     let requested = |replicas: &str| {
         let mut given = partition("[5,1,6,2,3,4]", r#"{"leader":1,"leader_epoch":1,"isr":[1,2,3]}"#);
         let request =
@@ -132,13 +132,13 @@ fn a_reassignment_whose_topic_does_not_say_who_goes_must_end_first() {
         given.codes()
     };
     assert_eq!(requested("[4,5,6]"), [(Blocker, "reassignment-half-done")]);
-    let not_begun = [(Warning, "pending-reassignment")];
-    assert_eq!(requested("[4,5,7]"), not_begun);
-    assert_eq!(requested("[1,2,3,4,5,6]"), not_begun, "nobody goes");
+    let not_started = [(Warning, "pending-reassignment")];
+    assert_eq!(requested("[4,5,7]"), not_started);
+    assert_eq!(requested("[1,2,3,4,5,6]"), not_started, "no replica is removed");
 }
 
 #[test]
-fn partition_numbers_with_gaps_are_told() {
+fn partition_id_gaps_are_reported() {
     let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
     given.znodes[1].1 = given.znodes[1].1.replace(r#""0":[1]"#, r#""0":[1],"2":[1]"#);
     given.znodes.push((
@@ -149,7 +149,7 @@ fn partition_numbers_with_gaps_are_told() {
 }
 
 #[test]
-fn the_last_broker_that_stopped_must_return() {
+fn sole_in_sync_replicas_are_required_brokers() {
     let report = given(&[
         (
             "/brokers/topics/t",
@@ -173,7 +173,7 @@ fn the_last_broker_that_stopped_must_return() {
         ),
     ])
     .report();
-    let must_return = |broker, partitions, replicated, examples: &[&str]| MustReturn {
+    let required = |broker, partitions, replicated, examples: &[&str]| RequiredBroker {
         broker: NodeId(broker),
         partitions,
         replicated,
@@ -181,9 +181,6 @@ fn the_last_broker_that_stopped_must_return() {
     };
     assert_eq!(
         report.must_return,
-        [
-            must_return(2, 2, 2, &["t-0", "t-1"]),
-            must_return(1, 1, 0, &["t-2"])
-        ]
+        [required(2, 2, 2, &["t-0", "t-1"]), required(1, 1, 0, &["t-2"])]
     );
 }

@@ -1,9 +1,9 @@
-//! ACLs, tokens, credentials, quotas.
+//! Tests of the ACL, token, credential and quota checks.
 
 use super::*;
 
 #[test]
-fn a_quota_of_something_that_is_no_address_is_a_blocker() {
+fn ip_quota_for_host_name_is_blocker() {
     let quota = r#"{"config":{"connection_creation_rate":"10"}}"#;
     assert_eq!(
         codes(&[
@@ -28,9 +28,9 @@ fn authorizer(class: &str) -> BrokerFacts {
 }
 
 #[test]
-fn t9_acls_in_another_zookeeper_are_a_blocker() {
+fn unread_acl_ensemble_is_blocker() {
     let facts = BrokerFacts {
-        acls_elsewhere: Some("z9:2181/acls".to_owned()),
+        unread_acl_store: Some("z9:2181/acls".to_owned()),
         ..authorizer("kafka.security.authorizer.AclAuthorizer")
     };
     let report = given(&[]).broker(facts).report();
@@ -39,7 +39,7 @@ fn t9_acls_in_another_zookeeper_are_a_blocker() {
 }
 
 #[test]
-fn acls_are_of_use_only_with_an_authorizer_and_an_authorizer_only_with_acls() {
+fn acl_and_authorizer_mismatches_are_reported() {
     let acls = [("/kafka-acl/Topic/t", ACL)];
     assert_eq!(codes(&acls), [(Info, "acls-need-an-authorizer")]);
     let with = |znodes: &[(&'static str, &str)], facts| given(znodes).broker(facts).codes();
@@ -58,7 +58,7 @@ fn acls_are_of_use_only_with_an_authorizer_and_an_authorizer_only_with_acls() {
 }
 
 #[test]
-fn an_authorizer_without_super_users_is_told() {
+fn authorizer_without_super_users_is_reported() {
     let facts = BrokerFacts {
         super_users: false,
         ..authorizer("kafka.security.authorizer.AclAuthorizer")
@@ -68,7 +68,7 @@ fn an_authorizer_without_super_users_is_told() {
 }
 
 #[test]
-fn acls_of_other_principals_and_of_a_cluster_of_another_name_are_told() {
+fn non_user_principals_and_wrong_cluster_name_are_reported() {
     let group = ACL.replace("User:a", "Group:a");
     let report = given(&[
         ("/kafka-acl/Cluster/my-cluster", ACL),
@@ -91,7 +91,7 @@ fn acls_of_other_principals_and_of_a_cluster_of_another_name_are_told() {
 }
 
 #[test]
-fn acls_whose_names_krafts_authorizer_cannot_tell_apart_are_told() {
+fn acl_names_unsafe_for_kraft_authorizer_are_reported() {
     let znodes = [
         ("/kafka-acl/Group/$Default", ACL),
         ("/kafka-acl/Group/*", ACL),
@@ -117,46 +117,46 @@ fn acls_whose_names_krafts_authorizer_cannot_tell_apart_are_told() {
 }
 
 #[test]
-fn acls_on_an_asterisk_that_krafts_authorizer_passes_over_are_told_until_prefixed_ones_say_the_same() {
+fn skipped_wildcard_acls_are_reported_unless_also_prefixed() {
     let deny = ACL.replace("Allow", "Deny");
-    let of = |more: &[(&'static str, &str)]| {
+    let findings_with = |more: &[(&'static str, &str)]| {
         let mut znodes = vec![("/kafka-acl/Group/*", &*deny), ("/kafka-acl/Topic/*", ACL)];
         znodes.extend(more);
         let given = given(&znodes).broker(authorizer("kafka.security.authorizer.AclAuthorizer"));
         let findings = given.report().findings.into_iter();
-        let told = findings.map(|finding| (finding.severity, finding.code, finding.path));
-        told.collect::<Vec<_>>()
+        let reported = findings.map(|finding| (finding.severity, finding.code, finding.path));
+        reported.collect::<Vec<_>>()
     };
-    assert_eq!(of(&[("/kafka-acl/Group/team", ACL)]), []);
-    let told = (
+    assert_eq!(findings_with(&[("/kafka-acl/Group/team", ACL)]), []);
+    let reported = (
         Warning,
         "acl-on-asterisk-passed-over",
         "/kafka-acl/Group/*".to_owned(),
     );
     let team = ("/kafka-acl/Group/*team", ACL);
     let prefixed = "/kafka-acl-extended/prefixed/Group/*";
-    let told = [told];
-    assert_eq!(of(&[team]), told);
-    assert_eq!(of(&[team, (prefixed, ACL)]), told);
-    assert_eq!(of(&[team, (prefixed, &deny)]), []);
+    let reported = [reported];
+    assert_eq!(findings_with(&[team]), reported);
+    assert_eq!(findings_with(&[team, (prefixed, ACL)]), reported);
+    assert_eq!(findings_with(&[team, (prefixed, &deny)]), []);
 }
 
 #[test]
-fn tokens_need_the_key_they_were_made_with_and_expired_ones_are_not_carried() {
+fn tokens_require_secret_key_and_expired_are_not_migrated() {
     let token = r#"{"version":1,"owner":"User%3Aa","renewers":[],"issueTimestamp":1,"maxTimestamp":5000,
                     "expiryTimestamp":2000,"tokenId":"t"}"#;
     let mut given = given(&[("/delegation_token/tokens/t", token)]);
     assert_eq!(given.codes(), [(Info, "tokens-need-their-key")]);
-    given.youngest = Timestamp(2001);
+    given.last_modified = Timestamp(2001);
     assert_eq!(given.codes(), [(Info, "token-expired")]);
     assert_eq!(given.report().not_carried.delegation_tokens, 1);
-    given.youngest = Timestamp(0);
+    given.last_modified = Timestamp(0);
     let given = given.broker(BrokerFacts::default());
     assert_eq!(given.codes(), [(Warning, "tokens-need-their-key")]);
 }
 
 #[test]
-fn t19_every_release_that_can_be_chosen_keeps_tokens_and_credentials() {
+fn every_target_release_supports_tokens_and_scram() {
     const SCRAM: MetadataVersion = MetadataVersion(11);
     for release in Release::ALL {
         assert!(release.metadata_version() >= MetadataVersion::DELEGATION_TOKENS.max(SCRAM));

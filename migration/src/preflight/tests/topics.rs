@@ -1,4 +1,4 @@
-//! Topics and configs.
+//! Tests of the topic and config checks.
 
 use super::*;
 
@@ -8,7 +8,7 @@ const PRODUCER_IDS: (&str, &str) = (
 );
 
 #[test]
-fn t11_a_topic_without_id_gets_a_derived_one_and_an_unreadable_one_is_not_reported_twice() {
+fn missing_id_is_reported_unless_topic_is_undecodable() {
     assert_eq!(
         codes(&[
             ("/brokers/topics/a", r#"{"partitions":{"0":[1]}}"#),
@@ -23,7 +23,7 @@ fn t11_a_topic_without_id_gets_a_derived_one_and_an_unreadable_one_is_not_report
 }
 
 #[test]
-fn two_topics_of_one_id_are_a_blocker_unless_one_is_pending_deletion() {
+fn duplicate_topic_id_is_blocker_unless_pending_deletion() {
     let topic = r#"{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1]}}"#;
     let state = r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#;
     let mut given = given(&[
@@ -39,13 +39,13 @@ fn two_topics_of_one_id_are_a_blocker_unless_one_is_pending_deletion() {
 }
 
 #[test]
-fn names_that_collide_or_that_kafka_would_not_make_are_told() {
+fn colliding_and_invalid_topic_names_are_reported() {
     let found = |names: &[&'static str]| {
         let mut all = Vec::new();
-        for (at, path) in names.iter().enumerate() {
+        for (index, path) in names.iter().enumerate() {
             let topic = format!(
                 r#"{{"topic_id":"Yk3vWq1xTLa0hM6tPz8sC{}","partitions":{{}}}}"#,
-                ["A", "Q"][at]
+                ["A", "Q"][index]
             );
             all.push((*path, topic));
         }
@@ -66,7 +66,7 @@ fn names_that_collide_or_that_kafka_would_not_make_are_told() {
 }
 
 #[test]
-fn t10_a_topic_with_a_deletion_marker_is_not_looked_at_any_further() {
+fn topic_pending_deletion_skips_other_checks() {
     let report = given(&[
         ("/brokers/topics/doomed", r#"{"partitions":{"0":[1,1],"1":[]}}"#),
         ("/admin/delete_topics/doomed", ""),
@@ -94,7 +94,7 @@ fn t10_a_topic_with_a_deletion_marker_is_not_looked_at_any_further() {
 }
 
 #[test]
-fn topic_configs_that_the_release_does_not_know_and_those_of_no_topic_are_not_carried() {
+fn unsupported_and_orphaned_topic_configs_are_not_migrated() {
     let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
     let config = r#"{"config":{"message.format.version":"2.8","retention.ms":"1"}}"#;
     given.znodes.push(("/config/topics/t", config.to_owned()));
@@ -107,7 +107,7 @@ fn topic_configs_that_the_release_does_not_know_and_those_of_no_topic_are_not_ca
 }
 
 #[test]
-fn a_topic_config_that_keeps_the_new_brokers_from_starting_is_a_blocker() {
+fn topic_config_that_prevents_startup_is_blocker() {
     let found = |release, config: &str| {
         let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#).release(release);
         given
@@ -117,23 +117,23 @@ fn a_topic_config_that_keeps_the_new_brokers_from_starting_is_a_blocker() {
         codes.retain(|(severity, _)| *severity == Blocker);
         codes
     };
-    let refused = [(Blocker, "topic-config-refused")];
-    // 4.1 wants segments of a mebibyte at least; up to 1.1 a topic could have a segment.ms of 0.
+    let rejected = [(Blocker, "topic-config-refused")];
+    // Kafka 4.1 requires segments of at least 1 MiB; releases up to 1.1 allowed segment.ms=0.
     let small_segments = r#"{"segment.bytes":"1048575"}"#;
     assert_eq!(found(Release::V3_9, small_segments), []);
-    assert_eq!(found(Release::V4_3, small_segments), refused);
-    assert_eq!(found(Release::V3_9, r#"{"segment.ms":"0"}"#), refused);
-    for taken in [
+    assert_eq!(found(Release::V4_3, small_segments), rejected);
+    assert_eq!(found(Release::V3_9, r#"{"segment.ms":"0"}"#), rejected);
+    for accepted in [
         r#"{"segment.bytes":"1048576"}"#,
         r#"{"message.format.version":"none"}"#,
         r#"{"of.a.plugin":"x"}"#,
     ] {
-        assert_eq!(found(Release::V4_3, taken), [], "{taken}");
+        assert_eq!(found(Release::V4_3, accepted), [], "{accepted}");
     }
 }
 
 #[test]
-fn listeners_among_the_dynamic_configs_of_a_broker_are_a_blocker_and_those_of_all_were_never_heeded() {
+fn dynamic_listeners_are_blocker_only_per_broker() {
     let found = |path, key: &str| {
         let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
         given
@@ -151,7 +151,7 @@ fn listeners_among_the_dynamic_configs_of_a_broker_are_a_blocker_and_those_of_al
 }
 
 #[test]
-fn dynamic_configs_that_brokers_of_kafka_4_pass_over_are_told() {
+fn dynamic_configs_ignored_by_kafka_4_are_reported() {
     let found = |release, config: &str| {
         let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#).release(release);
         let configs = format!(r#"{{"config":{config}}}"#);
@@ -166,15 +166,17 @@ fn dynamic_configs_that_brokers_of_kafka_4_pass_over_are_told() {
             "{config}"
         );
     }
-    let heeded = r#"{"log.segment.bytes":"1048576","log.retention.ms":"-1","log.cleaner.threads":"2","of.a.plugin":"x"}"#;
-    assert!(!found(Release::V4_3, heeded));
+    let supported = r#"{"log.segment.bytes":"1048576","log.retention.ms":"-1","log.cleaner.threads":"2","of.a.plugin":"x"}"#;
+    assert!(!found(Release::V4_3, supported));
 }
 
 #[test]
-fn with_eligible_leader_replicas_min_insync_replicas_is_the_clusters_alone() {
-    let of_broker = r#"{"config":{"min.insync.replicas":"2"}}"#;
+fn min_isr_is_cluster_wide_only_with_elr() {
+    let min_isr_config = r#"{"config":{"min.insync.replicas":"2"}}"#;
     let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#).release(Release::V4_3);
-    given.znodes.push(("/config/brokers/1", of_broker.to_owned()));
+    given
+        .znodes
+        .push(("/config/brokers/1", min_isr_config.to_owned()));
     assert_eq!(
         given.codes(),
         [
@@ -188,12 +190,12 @@ fn with_eligible_leader_replicas_min_insync_replicas_is_the_clusters_alone() {
     assert_eq!(given.codes(), [(Warning, "min-insync-replicas-unknown")]);
     given
         .znodes
-        .push(("/config/brokers/<default>", of_broker.to_owned()));
+        .push(("/config/brokers/<default>", min_isr_config.to_owned()));
     assert_eq!(given.codes(), []);
 }
 
 #[test]
-fn a_config_value_that_no_record_holds_is_a_blocker() {
+fn oversized_config_value_is_blocker() {
     let value = |length| format!(r#"{{"config":{{"metric.reporters":"{}"}}}}"#, "x".repeat(length));
     let path = "/config/brokers/<default>";
     assert_eq!(codes(&[(path, &value(32_767))]), []);
@@ -203,26 +205,26 @@ fn a_config_value_that_no_record_holds_is_a_blocker() {
     );
 }
 
-/// With all brokers down nobody leads, and whoever comes first would.
+/// After all brokers were down, the first one to start would become the leader.
 #[test]
-fn unclean_elections_are_told_before_the_cluster_is_stopped() {
+fn unclean_leader_election_is_reported() {
     let topic = r#"{"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1]}}"#;
     let state = r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#;
-    for (path, value, is_told) in [
+    for (path, value, is_reported) in [
         ("/config/topics/a", "true", true),
         ("/config/brokers/<default>", "True", true),
         ("/config/topics/a", "false", false),
     ] {
         let configs = format!(r#"{{"version":1,"config":{{"unclean.leader.election.enable":"{value}"}}}}"#);
-        let told = codes(&[
+        let reported = codes(&[
             ("/brokers/topics/a", topic),
             ("/brokers/topics/a/partitions/0/state", state),
             (path, &configs),
         ]);
         assert_eq!(
-            told.contains(&(Warning, "unclean-leader-election")),
-            is_told,
-            "{told:?}"
+            reported.contains(&(Warning, "unclean-leader-election")),
+            is_reported,
+            "{reported:?}"
         );
     }
 }
@@ -233,7 +235,7 @@ fn deletion_marker_blocks_if_deletion_may_be_disabled() {
         (Blocker, "deletion-marker-ignored"),
         (Warning, "topic-pending-deletion"),
     );
-    // The outer `None` is no broker file, the inner one a file without the key.
+    // The outer `None` means no configuration file; the inner one means that the key is not set.
     for (has_run_0_11, file, expected) in [
         (true, Some(Some(false)), blocker),
         (true, Some(None), warning),
@@ -277,7 +279,7 @@ fn metadata_topic_name_blocks_offline_and_online() {
     let topic = r#"/brokers/topics/__cluster_metadata {"partitions":{"0":[1]}}"#;
     for marker in ["", "/admin/delete_topics/__cluster_metadata"] {
         let (cluster, _) = crate::testing::Znodes::parse(&format!("{topic}\n{marker}")).decode();
-        let online = blockers_in_content(&cluster, &given(&[]).target);
+        let online = content_blockers(&cluster, &given(&[]).target);
         assert_eq!(online[0].code, "reserved-topic-name");
     }
     let offline = codes(&[topic.split_once(' ').unwrap()]);

@@ -1,4 +1,4 @@
-//! Vendor features, unknown configs, and what fails only with Kafka 4.
+//! Tests of vendor features, unknown configs, and settings that fail only with Kafka 4.
 
 use kraft_bridge_protocol::Secret;
 
@@ -8,14 +8,14 @@ const TOPIC: &str = "/config/topics/t";
 const ALL_BROKERS: &str = "/config/brokers/<default>";
 const FILE: &str = "server.properties";
 
-fn healthy() -> Given {
+fn healthy() -> Fixture {
     partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#)
 }
 
-/// Returns a cluster with one config at a znode or in the broker's file.
-fn configured(place: &'static str, key: &str, value: &str) -> Given {
+/// Returns a cluster with one config, set in a znode or in `server.properties`.
+fn configured(location: &'static str, key: &str, value: &str) -> Fixture {
     let mut given = healthy();
-    if place == FILE {
+    if location == FILE {
         return given.broker(BrokerFacts {
             configs: Secret([(key.to_owned(), value.to_owned())].into()),
             ..BrokerFacts::default()
@@ -23,7 +23,7 @@ fn configured(place: &'static str, key: &str, value: &str) -> Given {
     }
     given
         .znodes
-        .push((place, format!(r#"{{"config":{{"{key}":"{value}"}}}}"#)));
+        .push((location, format!(r#"{{"config":{{"{key}":"{value}"}}}}"#)));
     given
 }
 
@@ -31,7 +31,7 @@ fn configured(place: &'static str, key: &str, value: &str) -> Given {
 fn vendor_feature_is_reported_and_counted_wherever_it_is_enabled() {
     let tiered = (Blocker, "vendor-tiered-storage");
     let placement = (Warning, "vendor-replica-placement");
-    for (place, key, value, expected) in [
+    for (location, key, value, expected) in [
         (TOPIC, "confluent.tier.enable", "true", tiered),
         (ALL_BROKERS, "confluent.tier.enable", " TRUE", tiered),
         ("/config/brokers/1", "confluent.tier.feature", "true", tiered),
@@ -52,27 +52,27 @@ fn vendor_feature_is_reported_and_counted_wherever_it_is_enabled() {
             (Warning, "vendor-cluster-linking"),
         ),
     ] {
-        let given = configured(place, key, value);
+        let given = configured(location, key, value);
         let report = given.report();
-        assert_eq!(given.codes(), [expected], "{key} at {place}");
-        assert_eq!(report.findings[0].path, place);
+        assert_eq!(given.codes(), [expected], "{key} at {location}");
+        assert_eq!(report.findings[0].path, location);
         let counted = (
             report.not_carried.topic_configs,
             report.not_carried.broker_configs,
         );
         assert_eq!(
             counted,
-            if place == TOPIC { (1, 0) } else { (0, 1) },
-            "{key} at {place}"
+            if location == TOPIC { (1, 0) } else { (0, 1) },
+            "{key} at {location}"
         );
     }
 }
 
 #[test]
 fn unknown_config_is_reported_without_its_value() {
-    for place in [TOPIC, ALL_BROKERS, FILE] {
-        let given = configured(place, "example.token", "hush");
-        assert_eq!(given.codes(), [(Warning, "unknown-config")], "{place}");
+    for location in [TOPIC, ALL_BROKERS, FILE] {
+        let given = configured(location, "example.token", "hush");
+        assert_eq!(given.codes(), [(Warning, "unknown-config")], "{location}");
         let finding = given.report().findings[0].to_string();
         assert!(
             finding.contains("example.token") && !finding.contains("hush"),
@@ -83,11 +83,11 @@ fn unknown_config_is_reported_without_its_value() {
 
 #[test]
 fn config_is_unknown_only_to_releases_without_it() {
-    for (place, key, release) in [
+    for (location, key, release) in [
         (TOPIC, "compression.zstd.level", Release::V3_7),
         (FILE, "leader.imbalance.per.broker.percentage", Release::V4_3),
     ] {
-        let given = configured(place, key, "3");
+        let given = configured(location, key, "3");
         assert_eq!(given.codes(), [], "{key}");
         assert!(
             given
@@ -101,19 +101,19 @@ fn config_is_unknown_only_to_releases_without_it() {
 
 #[test]
 fn configs_of_apache_kafka_are_not_reported() {
-    for (place, key) in [
+    for (location, key) in [
         (TOPIC, "retention.ms"),
         (ALL_BROKERS, "leader.replication.throttled.rate"),
         (FILE, "listener.name.inside.plain.sasl.jaas.config"),
         (FILE, "super.users"),
         (FILE, "zookeeper.connect"),
     ] {
-        let report = configured(place, key, "1").release(Release::V4_3).report();
+        let report = configured(location, key, "1").release(Release::V4_3).report();
         assert!(
             report.findings.iter().all(|finding| finding.severity == Info),
             "{key}"
         );
-        assert_eq!(report.not_carried, NotCarried::default(), "{key}");
+        assert_eq!(report.not_carried, NotMigratedCounts::default(), "{key}");
     }
 }
 
@@ -164,17 +164,17 @@ fn unknown_quota_is_counted_as_not_migrated() {
 
 #[test]
 fn value_that_kafka_4_rejects_is_a_warning_for_3_9() {
-    for (place, key) in [
+    for (location, key) in [
         (TOPIC, "segment.bytes"),
         (ALL_BROKERS, "log.segment.bytes"),
         (FILE, "log.segment.bytes"),
     ] {
         assert_eq!(
-            configured(place, key, "1000").codes(),
+            configured(location, key, "1000").codes(),
             [(Warning, "config-blocks-upgrade")],
-            "{place}"
+            "{location}"
         );
-        assert_eq!(configured(place, key, "1048576").codes(), [], "{place}");
+        assert_eq!(configured(location, key, "1048576").codes(), [], "{location}");
     }
     let to_4 = configured(FILE, "log.segment.bytes", "1000").release(Release::V4_3);
     assert!(to_4.codes().contains(&(Warning, "file-config-rejected")));
@@ -193,7 +193,7 @@ fn scram_users_are_a_warning_for_kafka_4_only() {
 }
 
 #[test]
-fn registration_with_an_unknown_protocol_says_so() {
+fn registration_with_unknown_protocol_is_reported() {
     let broker = r#"{"version":2,"endpoints":["PLAINTEXTSASL://h:6667"]}"#;
     let findings = given(&[("/brokers/ids/1", broker)]).report().findings;
     let finding = findings
@@ -202,6 +202,7 @@ fn registration_with_an_unknown_protocol_says_so() {
         .unwrap();
     assert_eq!(
         finding.problem,
-        "no security protocol is known for listener PLAINTEXTSASL: Apache Kafka calls PLAINTEXTSASL SASL_PLAINTEXT"
+        "unknown security protocol for listener PLAINTEXTSASL: the Apache Kafka name for PLAINTEXTSASL is \
+         SASL_PLAINTEXT"
     );
 }

@@ -1,7 +1,7 @@
-//! Projection: the metadata image in the terms of the legacy model, as [`crate::translate`] turns them round.
+//! Projects the metadata image onto the legacy model: the inverse of [`crate::translate`].
 //!
-//! Topics, credentials and tokens are compared as the image has them, and turned into the legacy model's when they are
-//! written; what is keyed or grouped otherwise in ZooKeeper is brought into that order here.
+//! Topics, credentials and tokens are compared in their image form and converted only when they are written.
+//! Metadata that ZooKeeper keys or groups differently is regrouped here.
 
 mod scram;
 mod tokens;
@@ -21,7 +21,7 @@ pub use topics::{state, topic};
 use crate::legacy::acls::Acls;
 use crate::legacy::{ConfigMap, QuotaEntity, QuotaName};
 
-/// An image as ZooKeeper mode would keep it.
+/// A view of an image, organized as in ZooKeeper mode.
 #[derive(Clone, Debug)]
 pub struct Projection<'a> {
     /// The image.
@@ -30,7 +30,7 @@ pub struct Projection<'a> {
 }
 
 impl<'a> Projection<'a> {
-    /// The projection of an image.
+    /// Creates the projection of an image.
     pub fn new(image: &'a MetadataImage) -> Projection<'a> {
         Projection {
             image,
@@ -38,32 +38,32 @@ impl<'a> Projection<'a> {
         }
     }
 
-    /// ACLs by resource.
+    /// Returns the ACLs by resource.
     pub fn acls(&self) -> &Acls {
         self.acls.get_or_init(|| acls(self.image))
     }
 
-    /// Overrides of one topic.
+    /// Returns the config overrides of a topic.
     pub fn topic_configs(&self, topic: &str) -> Option<&'a ConfigMap> {
         self.image.configs.get(ConfigResource::Topic, topic)
     }
 
-    /// Overrides by broker, `None` for the default of all. What is kept under anything but a number is no broker's.
+    /// Returns the overrides by broker, `None` for the cluster-wide default. Skips non-numeric names.
     pub fn broker_configs(&self) -> BTreeMap<Option<NodeId>, &'a ConfigMap> {
-        let configs = self.image.configs.of(ConfigResource::Broker);
+        let configs = self.image.configs.by_type(ConfigResource::Broker);
         configs
             .filter_map(|(name, configs)| match name {
                 "" => Some((None, configs)),
                 name => {
                     let id: NodeId = name.parse().ok()?;
-                    // A broker looks for its own number only: `01` is nobody's.
+                    // Brokers match their id exactly, so `01` applies to no broker.
                     (id.to_string() == name).then_some((Some(id), configs))
                 }
             })
             .collect()
     }
 
-    /// Quotas by entity.
+    /// Returns the quotas by entity.
     pub fn quotas(&self) -> BTreeMap<QuotaEntity, &'a BTreeMap<String, f64>> {
         let quotas = self.image.client_quotas.0.iter();
         quotas
@@ -71,9 +71,9 @@ impl<'a> Projection<'a> {
             .collect()
     }
 
-    /// Whether a release from 4.0 on has the log: by its level, or by what its nodes support.
+    /// Returns whether Kafka 4.0 or later uses the log, judging by the metadata version or node support.
     pub fn is_at_least_4(&self) -> bool {
-        let newest_of_3 = Release::V3_9.metadata_version();
+        let last_3x_version = Release::V3_9.metadata_version();
         let level = self.image.features.metadata_version();
         let brokers = self.image.brokers.values().flat_map(|broker| &broker.features);
         let controllers = self
@@ -84,8 +84,8 @@ impl<'a> Projection<'a> {
         let mut supported = brokers
             .chain(controllers)
             .filter(|feature| feature.name == METADATA_VERSION);
-        level.is_some_and(|level| level > newest_of_3)
-            || supported.any(|feature| feature.max_supported_version > newest_of_3.0)
+        level.is_some_and(|level| level > last_3x_version)
+            || supported.any(|feature| feature.max_supported_version > last_3x_version.0)
     }
 }
 
@@ -97,7 +97,7 @@ fn acls(image: &MetadataImage) -> Acls {
     acls
 }
 
-/// The entity as ZooKeeper's paths name it; `None` for a combination that replay would have refused.
+/// Converts a quota entity to its legacy form; `None` for a combination that replay rejects.
 fn quota_entity(entity: &image::QuotaEntity) -> Option<QuotaEntity> {
     let name = |kind: &str| {
         entity

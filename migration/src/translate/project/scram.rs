@@ -1,11 +1,11 @@
-//! SCRAM credentials.
+//! Projects SCRAM credentials.
 
 use kraft_bridge_metadata::image;
 use kraft_bridge_protocol::Secret;
 
 use crate::legacy::ScramCredential;
 
-/// A credential as a user's znode holds it.
+/// Converts a credential to its legacy form.
 pub fn credential(credential: &image::ScramCredential) -> ScramCredential {
     ScramCredential {
         salt: credential.salt.0.clone(),

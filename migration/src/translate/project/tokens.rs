@@ -1,10 +1,10 @@
-//! Delegation tokens.
+//! Projects delegation tokens.
 
 use kraft_bridge_metadata::image;
 
 use crate::legacy::DelegationToken;
 
-/// A token as its znode holds it.
+/// Converts a token to its legacy form.
 pub fn token(token: &image::DelegationToken) -> DelegationToken {
     DelegationToken {
         owner: token.owner.clone(),

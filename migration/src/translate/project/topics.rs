@@ -1,12 +1,12 @@
-//! Topics and partitions, as their znodes tell them.
+//! Projects topics and partitions.
 
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
 
-use crate::legacy::{Partition, PartitionState, Reassigned, Topic};
+use crate::legacy::{Partition, PartitionState, ReplicaReassignment, Topic};
 use crate::znode::Zxid;
 
-/// A topic with the states of its partitions.
+/// Converts a topic, including its partition states, to its legacy form.
 pub fn topic(topic: &image::Topic) -> Topic {
     let partitions = topic.partitions.iter();
     Topic {
@@ -17,23 +17,23 @@ pub fn topic(topic: &image::Topic) -> Topic {
 }
 
 fn partition(partition: &image::Partition) -> Partition {
-    let reassigned = partition.reassignment.as_deref().map(|lists| {
-        Box::new(Reassigned {
+    let reassignment = partition.reassignment.as_deref().map(|lists| {
+        Box::new(ReplicaReassignment {
             adding: lists.adding.clone(),
             removing: lists.removing.clone(),
         })
     });
     Partition {
         replicas: partition.replicas.clone(),
-        reassigned,
+        reassignment,
         state: Some(state(partition)),
     }
 }
 
-/// The state of a partition. Its epoch is KRaft's, which no payload holds.
+/// Converts a partition's state to its legacy form. The partition epoch is KRaft's and is not encoded.
 ///
-/// In ZooKeeper mode the last replica that is in sync stays in the ISR when it stops, so that it may lead again. Where
-/// KRaft has emptied the ISR, those that it lets lead take its place (KIP-966).
+/// In ZooKeeper mode the last in-sync replica stays in the ISR when it stops, so that it can become leader
+/// again. If KRaft has emptied the ISR, the eligible leader replicas are used instead (KIP-966).
 pub fn state(partition: &image::Partition) -> PartitionState {
     let isr = if partition.isr.is_empty() {
         partition.eligible_leader_replicas().iter().copied().collect()

@@ -1,8 +1,8 @@
-//! Who may touch the znodes that are created, as Kafka's brokers would create them (`zookeeper.set.acl`).
+//! The ACLs of new znodes, matching those that Kafka brokers set (`zookeeper.set.acl`).
 
 use zookeeper_client::{Acl, Acls, Permission};
 
-/// Whatever holds hashes and passwords.
+/// Subtrees that contain credential hashes or passwords.
 const SENSITIVE: [&str; 3] = ["/config/users", "/config/brokers", "/delegation_token/tokens"];
 
 static CREATOR_AND_READERS: [Acl; 2] = [
@@ -10,9 +10,9 @@ static CREATOR_AND_READERS: [Acl; 2] = [
     Acl::new_const(Permission::READ, "world", "anyone"),
 ];
 
-/// The access control list of a new znode at `path`, which is the whole path below the chroot.
+/// Returns the ACL of a new znode at `path`, its full path under the chroot.
 pub(super) fn acls(path: &str, set_acl: bool) -> Acls<'static> {
-    // Consumers of old write there without a login (KAFKA-7287).
+    // Old consumers write there without authentication (KAFKA-7287).
     if !set_acl || path == "/consumers" {
         Acls::anyone_all()
     } else if SENSITIVE.iter().any(|sensitive| path.starts_with(sensitive)) {
@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn secrets_are_the_creator_s_alone_and_the_rest_can_be_read_by_all() {
+    fn only_sensitive_znodes_are_not_world_readable() {
         for path in [
             "/config/users",
             "/config/users/alice/clients/app",

@@ -1,53 +1,57 @@
-//! The ensemble by ZooKeeper's own protocol.
+//! The [`Ensemble`] implementation for live ZooKeeper servers.
 
 use zookeeper_client::{CreateMode, Error, MultiWriteError, MultiWriteResult, MultiWriter, Stat};
 
 use super::access::acls;
-use super::ensemble::{Ensemble, Outcome, Payload, Refusal, Unread, Why, Write};
-use super::error::Found;
+use super::ensemble::{
+    Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteFailure,
+};
+use super::error::ZnodeConflict;
 use crate::capture::CaptureError;
 use crate::zk::options::ConnectOptions;
-use crate::zk::session::{Session, answered};
-use crate::znode::Operation;
+use crate::zk::session::{Session, await_response};
+use crate::znode::ZnodeOp;
 
-/// An ensemble that runs, as a controller writes to it.
+/// A controller's write client for a live ensemble.
 ///
-/// It outlives connections and sessions. Its futures belong into a Tokio runtime with threads of its own, for the
-/// session is kept up in between; a plain thread waits for them with `Handle::block_on`.
+/// It survives connection losses and session expiry. Its futures need a multi-threaded Tokio runtime, which
+/// keeps the session alive between calls; a plain thread can use `Handle::block_on`.
 pub struct EnsembleClient {
     session: Session,
     set_acl: bool,
 }
 
 impl EnsembleClient {
-    /// Opens a session. With `set_acl` (`zookeeper.set.acl`) new znodes belong to who is logged in, as brokers have it.
+    /// Opens a session. With `set_acl` (`zookeeper.set.acl`), the authenticated principal owns new znodes, as
+    /// with brokers.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when no server can be reached, or none lets us in.
+    /// [`CaptureError`] if no server is reachable or authentication fails.
     pub async fn open(options: ConnectOptions, set_acl: bool) -> Result<EnsembleClient, CaptureError> {
         let session = Session::open(options).await?;
         Ok(EnsembleClient { session, set_acl })
     }
 
-    fn fill(&self, writer: &mut MultiWriter<'_>, writes: &[Write<'_>]) -> Result<(), Refusal> {
-        for (at, write) in writes.iter().enumerate() {
-            self.add(writer, write).map_err(|error| refusal(at, error))?;
+    fn fill(&self, writer: &mut MultiWriter<'_>, writes: &[MultiOp<'_>]) -> Result<(), WriteFailure> {
+        for (index, write) in writes.iter().enumerate() {
+            self.add(writer, write)
+                .map_err(|error| write_failure(index, error))?;
         }
         Ok(())
     }
 
-    fn add(&self, writer: &mut MultiWriter<'_>, write: &Write<'_>) -> Result<(), Error> {
+    fn add(&self, writer: &mut MultiWriter<'_>, write: &MultiOp<'_>) -> Result<(), Error> {
         let operation = match write {
-            Write::Check(path, version) => return writer.add_check_version(path, *version),
-            Write::Replace(path, version, data) => return writer.add_set_data(path, data, Some(*version)),
-            Write::Planned(operation) => &**operation,
+            MultiOp::Check(path, version) => return writer.add_check_version(path, *version),
+            MultiOp::Replace(path, version, data) => return writer.add_set_data(path, data, Some(*version)),
+            MultiOp::Planned(operation) => &**operation,
         };
         let mode = match operation {
-            Operation::Create { .. } => CreateMode::Persistent,
-            Operation::Notify { .. } => CreateMode::PersistentSequential,
-            Operation::Set { path, data } => return writer.add_set_data(path, data, None),
-            Operation::Delete { path } => return writer.add_delete(path, None),
+            ZnodeOp::Create { .. } => CreateMode::Persistent,
+            ZnodeOp::Notify { .. } => CreateMode::PersistentSequential,
+            ZnodeOp::Set { path, data } => return writer.add_set_data(path, data, None),
+            ZnodeOp::Delete { path } => return writer.add_delete(path, None),
         };
         let path = operation.path();
         let options = mode.with_acls(acls(path, self.set_acl));
@@ -56,44 +60,48 @@ impl EnsembleClient {
 }
 
 impl Ensemble for EnsembleClient {
-    async fn read<const N: usize>(&self, paths: [&'static str; N]) -> Result<[Payload; N], Unread> {
+    async fn read<const N: usize>(
+        &self,
+        paths: [&'static str; N],
+    ) -> Result<[VersionedData; N], ReadFailure> {
         let client = self.session.client();
-        // Sent at once and answered in order, so that none is older than the one before.
+        // The requests are pipelined and served in order, so no result is older than the previous one.
         let synced = client.sync("/");
-        let asked = paths.map(|path| (path, client.get_data(path)));
-        answered(client, synced)
+        let requests = paths.map(|path| (path, client.get_data(path)));
+        await_response(client, synced)
             .await
-            .map_err(|error| unread("/", error))?;
+            .map_err(|error| read_failure("/", error))?;
         let mut payloads = [const { None }; N];
-        for (payload, (path, read)) in payloads.iter_mut().zip(asked) {
-            *payload = found(answered(client, read).await).map_err(|error| unread(path, error))?;
+        for (payload, (path, read)) in payloads.iter_mut().zip(requests) {
+            *payload =
+                found(await_response(client, read).await).map_err(|error| read_failure(path, error))?;
         }
         Ok(payloads)
     }
 
     async fn missing(&self, paths: &[&'static str]) -> Option<Vec<&'static str>> {
         let client = self.session.client();
-        let asked: Vec<_> = paths
+        let requests: Vec<_> = paths
             .iter()
             .map(|path| (*path, client.check_stat(path)))
             .collect();
         let mut missing = Vec::new();
-        for (path, stat) in asked {
-            if answered(client, stat).await.ok()?.is_none() {
+        for (path, stat) in requests {
+            if await_response(client, stat).await.ok()?.is_none() {
                 missing.push(path);
             }
         }
         Some(missing)
     }
 
-    fn send(&self, writes: &[Write<'_>]) -> impl Future<Output = Outcome> + use<'_> {
+    fn send(&self, writes: &[MultiOp<'_>]) -> impl Future<Output = MultiOutcome> + use<'_> {
         let client = self.session.client();
         let mut writer = client.new_multi_writer();
         let reply = self.fill(&mut writer, writes).map(|()| writer.commit());
         async move {
             match reply {
-                Ok(reply) => outcome(answered(client, reply).await),
-                Err(refusal) => Outcome::Untried(refusal),
+                Ok(reply) => outcome(await_response(client, reply).await),
+                Err(failure) => MultiOutcome::Rejected(failure),
             }
         }
     }
@@ -107,7 +115,7 @@ impl Ensemble for EnsembleClient {
     }
 }
 
-fn found(read: Result<(Vec<u8>, Stat), Error>) -> Result<Payload, Error> {
+fn found(read: Result<(Vec<u8>, Stat), Error>) -> Result<VersionedData, Error> {
     match read {
         Ok((data, stat)) => Ok(Some((data, stat.version))),
         Err(Error::NoNode) => Ok(None),
@@ -115,47 +123,50 @@ fn found(read: Result<(Vec<u8>, Stat), Error>) -> Result<Payload, Error> {
     }
 }
 
-fn unread(path: &'static str, error: Error) -> Unread {
+fn read_failure(path: &'static str, error: Error) -> ReadFailure {
     match error {
-        Error::NoAuth => Unread::Denied(path),
-        error => Unread::Lost(format!("{path}: {error}")),
+        Error::NoAuth => ReadFailure::Denied(path),
+        error => ReadFailure::Lost(format!("{path}: {error}")),
     }
 }
 
-fn outcome(reply: Result<Vec<MultiWriteResult>, MultiWriteError>) -> Outcome {
+fn outcome(reply: Result<Vec<MultiWriteResult>, MultiWriteError>) -> MultiOutcome {
     match reply {
-        Ok(_) => Outcome::Applied,
-        Err(MultiWriteError::OperationFailed { index, source }) => Outcome::Refused(refusal(index, source)),
-        // The server could make nothing of it. Of all other errors nobody knows what became of the request.
+        Ok(_) => MultiOutcome::Applied,
+        Err(MultiWriteError::OperationFailed { index, source }) => {
+            MultiOutcome::Failed(write_failure(index, source))
+        }
+        // The server rejected the request itself. After any other error the outcome is unknown.
         Err(MultiWriteError::RequestFailed {
             source: error @ (Error::MarshallingError | Error::Unimplemented | Error::BadArguments(_)),
-        }) => Outcome::Untried(refusal(0, error)),
-        Err(MultiWriteError::RequestFailed { source }) => Outcome::Lost(source.to_string()),
+        }) => MultiOutcome::Rejected(write_failure(0, error)),
+        Err(MultiWriteError::RequestFailed { source }) => MultiOutcome::Lost(source.to_string()),
     }
 }
 
-fn refusal(write: usize, error: Error) -> Refusal {
-    let why = match error {
-        Error::BadVersion => Why::Found(Found::Version),
-        Error::NodeExists => Why::Found(Found::Znode),
-        Error::NoNode => Why::Found(Found::Nothing),
-        Error::NotEmpty => Why::Found(Found::Children),
-        Error::NoAuth => refused(
-            "access is denied: log in as the brokers do (the Client section of their JAAS file, or their client \
-             certificate)",
+fn write_failure(write: usize, error: Error) -> WriteFailure {
+    let cause = match error {
+        Error::BadVersion => FailureCause::Conflict(ZnodeConflict::BadVersion),
+        Error::NodeExists => FailureCause::Conflict(ZnodeConflict::NodeExists),
+        Error::NoNode => FailureCause::Conflict(ZnodeConflict::NoNode),
+        Error::NotEmpty => FailureCause::Conflict(ZnodeConflict::NotEmpty),
+        Error::NoAuth => rejected(
+            "access is denied; authenticate with the brokers' credentials (the Client section of their JAAS \
+             file, or their client certificate)",
         ),
-        Error::InvalidAcl => refused(
-            "nobody would own the znode: zookeeper.set.acl wants a login (zookeeper.ssl.keystore.*, or the Client \
-             section of a JAAS file)",
+        Error::InvalidAcl => rejected(
+            "the znode would have no owner, because zookeeper.set.acl requires authentication; set \
+             zookeeper.ssl.keystore.* or the Client section of a JAAS file",
         ),
-        Error::MarshallingError | Error::Unimplemented => refused(
-            "the servers do not know such requests, as those before ZooKeeper 3.5: upgrade them, one after the other",
+        Error::MarshallingError | Error::Unimplemented => rejected(
+            "the servers do not support this request (ZooKeeper 3.5 or later is required); perform a \
+             rolling upgrade of the ensemble",
         ),
-        error => Why::Refused(error.to_string()),
+        error => FailureCause::Rejected(error.to_string()),
     };
-    Refusal { write, why }
+    WriteFailure { index: write, cause }
 }
 
-fn refused(problem: &str) -> Why {
-    Why::Refused(problem.to_owned())
+fn rejected(problem: &str) -> FailureCause {
+    FailureCause::Rejected(problem.to_owned())
 }

@@ -1,101 +1,101 @@
-//! What the controller asks of an ensemble: as little as ZooKeeper's own protocol has for it.
+//! The minimal set of ZooKeeper operations that the controller needs.
 
 use std::borrow::Cow;
 
-use super::error::Found;
+use super::error::ZnodeConflict;
 use crate::capture::CaptureError;
-use crate::znode::Operation;
+use crate::znode::ZnodeOp;
 
-/// Payload and data version of a znode, if it is there.
-pub type Payload = Option<(Vec<u8>, i32)>;
+/// A znode's data and data version, or `None` if it does not exist.
+pub type VersionedData = Option<(Vec<u8>, i32)>;
 
 /// An ensemble that a controller writes to.
 ///
-/// Requests are carried out in the order in which they were made, and so are they answered.
+/// Requests are executed and completed in the order in which they were sent.
 pub trait Ensemble {
-    /// Reads znodes, from a server that knows all that was committed before; none of them is older than the one before it.
+    /// Reads znodes after a sync. No result is older than the previous one.
     fn read<const N: usize>(
         &self,
         paths: [&'static str; N],
-    ) -> impl Future<Output = Result<[Payload; N], Unread>>;
+    ) -> impl Future<Output = Result<[VersionedData; N], ReadFailure>>;
 
-    /// Which of these znodes are not there; nothing if no answer came.
+    /// Returns those of `paths` that do not exist, or `None` if a response was lost.
     fn missing(&self, paths: &[&'static str]) -> impl Future<Output = Option<Vec<&'static str>>>;
 
-    /// Sends a request before this returns, so that several are sent in order; what is returned waits for the answer.
-    fn send(&self, writes: &[Write<'_>]) -> impl Future<Output = Outcome> + use<'_, Self>;
+    /// Sends the request before returning, so that requests stay in order. The future awaits the response.
+    fn send(&self, writes: &[MultiOp<'_>]) -> impl Future<Output = MultiOutcome> + use<'_, Self>;
 
-    /// Comes back after requests were lost, with a server that knows all that was committed until now.
+    /// Reconnects after lost requests, and syncs the server with everything committed so far.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when none can be reached.
+    /// [`CaptureError`] if no server is reachable.
     fn recover(&mut self) -> impl Future<Output = Result<(), CaptureError>>;
 
-    /// Ends the session, so that the servers need not wait for it to expire.
+    /// Closes the session, so that the servers need not wait for it to expire.
     fn close(self) -> impl Future<Output = ()>;
 }
 
-/// One of the writes that come in together or not at all, or what they rest on.
+/// A write or a version check in an atomic multi.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Write<'a> {
-    /// The znode is at this data version.
+pub enum MultiOp<'a> {
+    /// Checks that the znode has this data version.
     Check(&'static str, i32),
-    /// The znode is at this data version, and gets this payload.
+    /// Sets the znode's data if it has this data version.
     Replace(&'static str, i32, Cow<'a, [u8]>),
-    /// As it was planned.
-    Planned(Cow<'a, Operation>),
+    /// An operation from a plan.
+    Planned(Cow<'a, ZnodeOp>),
 }
 
-impl Write<'_> {
-    /// The same, to keep.
-    pub fn into_owned(self) -> Write<'static> {
+impl MultiOp<'_> {
+    /// Converts any borrowed data to owned data.
+    pub fn into_owned(self) -> MultiOp<'static> {
         match self {
-            Write::Check(path, version) => Write::Check(path, version),
-            Write::Replace(path, version, data) => {
-                Write::Replace(path, version, Cow::Owned(data.into_owned()))
+            MultiOp::Check(path, version) => MultiOp::Check(path, version),
+            MultiOp::Replace(path, version, data) => {
+                MultiOp::Replace(path, version, Cow::Owned(data.into_owned()))
             }
-            Write::Planned(operation) => Write::Planned(Cow::Owned(operation.into_owned())),
+            MultiOp::Planned(operation) => MultiOp::Planned(Cow::Owned(operation.into_owned())),
         }
     }
 }
 
-/// Why znodes were not read.
+/// The reason that a read failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unread {
-    /// Nobody who is logged in as we are may read this one.
+pub enum ReadFailure {
+    /// The session's principal may not read this znode.
     Denied(&'static str),
-    /// No answer came.
+    /// No response was received.
     Lost(String),
 }
 
-/// What became of a request that writes.
+/// The outcome of a multi.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// It is in.
+pub enum MultiOutcome {
+    /// Applied.
     Applied,
-    /// It is not: one of its writes did not succeed.
-    Refused(Refusal),
-    /// It is not: it was not even tried.
-    Untried(Refusal),
-    /// No answer came: it may be in, or still come in.
+    /// Not applied: one of its operations failed.
+    Failed(WriteFailure),
+    /// Not applied: the request was rejected before execution.
+    Rejected(WriteFailure),
+    /// No response: it may have been applied, or may still be.
     Lost(String),
 }
 
-/// Which write of a request did not succeed, and why.
+/// The failed operation of a multi, and the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
-    /// Counted from 0.
-    pub write: usize,
-    /// Why.
-    pub why: Why,
+pub struct WriteFailure {
+    /// Zero-based index of the operation.
+    pub index: usize,
+    /// The cause of the failure.
+    pub cause: FailureCause,
 }
 
-/// Why a write did not succeed.
+/// The reason that an operation failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Why {
-    /// Something else is there than it assumed.
-    Found(Found),
-    /// The ensemble does not take it. Says what to do.
-    Refused(String),
+pub enum FailureCause {
+    /// The tree differs from what the operation assumed.
+    Conflict(ZnodeConflict),
+    /// The ensemble rejects the operation. Contains the reason and the fix.
+    Rejected(String),
 }

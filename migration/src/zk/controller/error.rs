@@ -1,4 +1,4 @@
-//! Why ZooKeeper was not written to, by what the caller does next.
+//! Errors of ZooKeeper writes, grouped by what the caller must do next.
 
 use std::fmt;
 
@@ -6,103 +6,104 @@ use kraft_bridge_protocol::{Epoch, NodeId};
 
 use crate::capture::CaptureError;
 
-/// Why a write is not, or may not be, in ZooKeeper.
+/// A write was not applied, or its outcome is unknown.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
-    /// Another controller took the role over, or an operator took it back; or it was never claimed. Nothing more is
-    /// written.
+    /// This node has no claim: another controller or an operator replaced it, or it never had one. Nothing
+    /// more is written.
     ///
-    /// Stop. Claim again only if this node leads the quorum, in whatever epoch that is now.
-    #[error("this controller does not, or no longer, have the ZooKeeper controller role")]
+    /// Stop. Claim again only if this node is the quorum leader in the current epoch.
+    #[error("this controller does not hold ZooKeeper controller leadership")]
     Fenced,
-    /// Another node may lead the quorum by now. Nothing is written.
+    /// Another node may be the quorum leader by now. Nothing is written.
     ///
-    /// Stop. Claim again only if this node leads the quorum, in whatever epoch that is now.
-    #[error("this controller does not lead the quorum any more")]
+    /// Stop. Claim again only if this node is the quorum leader in the current epoch.
+    #[error("this controller is no longer the quorum leader")]
     Deposed,
-    /// A controller of the same or a later epoch of the quorum has the role.
+    /// A controller of the same or a later quorum epoch holds the claim.
     ///
-    /// Stop: this node leads no more and will hear of it. A quorum that was formatted anew begins with low epochs: then
-    /// the role is left over from an attempt before, and an operator must take it away first.
+    /// Stop: this node has been deposed. However, a reformatted quorum starts with low epochs; the claim is
+    /// then left over from an earlier attempt, and an operator must delete it.
     #[error(
-        "controller {node} claimed the ZooKeeper controller role in epoch {epoch} of the quorum: if that quorum is no \
-         more, delete /controller with zookeeper-shell.sh"
+        "controller {node} claimed ZooKeeper controller leadership in quorum epoch {epoch}; if that quorum \
+         no longer exists, delete /controller with zookeeper-shell.sh"
     )]
-    Outranked {
-        /// Who.
+    Superseded {
+        /// The controller that holds the claim.
         node: NodeId,
-        /// Epoch of the quorum in which it claimed.
+        /// The quorum epoch of its claim.
         epoch: Epoch,
     },
-    /// The migration that was to go on has ended: the role went back to the brokers.
+    /// The migration to resume has been rolled back.
     ///
     /// Stop, and read ZooKeeper again.
-    #[error("/migration is gone: the ZooKeeper controller role has been given back to the brokers")]
-    GivenBack,
-    /// No broker was ever elected controller, so there is nothing to take over.
+    #[error("/migration is missing: ZooKeeper controller leadership was released to the brokers")]
+    RolledBack,
+    /// No broker was ever elected controller, so there is nothing to claim.
     ///
-    /// Try again when the brokers run; or the chroot is not theirs.
+    /// Retry once the brokers are running. The chroot may also be wrong.
     #[error(
-        "/controller_epoch is missing: no broker was ever controller; start the brokers, or give their chroot \
-         (zookeeper.connect)"
+        "/controller_epoch is missing, so no broker was ever the controller; start the brokers, or set \
+         zookeeper.connect to their chroot"
     )]
     NoControllerEpoch,
-    /// What is there is not what the writes assumed. Some of the first units are in, each whole; this one and those after
-    /// it are not.
+    /// The tree differs from what the writes assumed. A prefix of the transactions was applied; the failed
+    /// one and all later ones were not.
     ///
-    /// Read ZooKeeper again, plan anew, write that.
-    #[error("{path} {found}")]
+    /// Read ZooKeeper again and write a new plan.
+    #[error("{path} {conflict}")]
     Mismatch {
-        /// Where.
+        /// The path of the failed operation.
         path: String,
-        /// What is there.
-        found: Found,
+        /// The conflict at that path.
+        conflict: ZnodeConflict,
     },
-    /// The ensemble does not take the write. What is in is as with [`WriteError::Mismatch`].
+    /// The ensemble rejects the write. A prefix was applied, as for [`WriteError::Mismatch`].
     ///
-    /// Tell an operator: the same write will not succeed until something else is changed.
+    /// Report it to the operator: the write will keep failing until the cause is fixed.
     #[error("{path}: {problem}")]
-    Refused {
-        /// Where.
+    Rejected {
+        /// The path of the failed operation.
         path: String,
-        /// Why, and what to do.
+        /// The reason and the fix.
         problem: String,
     },
-    /// Nobody can tell which of the last units are in. The claim is void.
+    /// It is unknown which of the last transactions were applied. The claim is invalid.
     ///
-    /// Claim again, read ZooKeeper whole, plan anew: after the claim nothing of what was under way can come in any more.
-    #[error("it can't be told what was written: {problem}")]
-    Unsettled {
-        /// What happened.
+    /// Claim again, which fences the writes in flight; then read all of ZooKeeper and write a new plan.
+    #[error("the outcome of the write is unknown: {problem}")]
+    OutcomeUnknown {
+        /// The cause.
         problem: String,
     },
-    /// No server answers. The claim is void; what was under way may be in, or come in later.
+    /// No server is reachable. The claim is invalid, and writes in flight may have been applied or may still
+    /// be.
     ///
-    /// As [`WriteError::Unsettled`], once the ensemble is back.
+    /// Handle it like [`WriteError::OutcomeUnknown`] once the ensemble is reachable.
     #[error(transparent)]
     Unreachable(#[from] CaptureError),
 }
 
-/// What is there instead of what a write assumed.
+/// How the tree differs from what a write assumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
-    /// A znode that was to be created.
-    Znode,
-    /// Nothing where a znode was to be set or deleted, or below which one was to be created.
-    Nothing,
-    /// Children of a znode that was to be deleted.
-    Children,
-    /// Another data version than was read.
-    Version,
+pub enum ZnodeConflict {
+    /// The znode to create already exists.
+    NodeExists,
+    /// The znode to set or delete, or the parent of the znode to create, does not exist.
+    NoNode,
+    /// The znode to delete has children.
+    NotEmpty,
+    /// The data version has changed since it was read.
+    BadVersion,
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for ZnodeConflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Found::Znode => "is there already",
-            Found::Nothing => "is not there, nor may its parent be",
-            Found::Children => "still has children",
-            Found::Version => "has changed since it was read",
+            ZnodeConflict::NodeExists => "already exists",
+            ZnodeConflict::NoNode => "or its parent does not exist",
+            ZnodeConflict::NotEmpty => "still has children",
+            ZnodeConflict::BadVersion => "has changed since it was read",
         })
     }
 }

@@ -1,21 +1,21 @@
-//! Writing to ZooKeeper as the controller of a cluster that is migrated while it runs.
+//! Fenced writes to ZooKeeper by the active controller during an online migration.
 //!
 //! ```text
-//!  Units ─ pack ─▶ multis ─▶ [expects /controller_epoch | writes /migration, at the version before | units] ─▶ ensemble
-//!                    ▲                                                                                          │
-//!                    └────────── the rest, again ◀── how many are in? ◀── answers, or /migration read back ◀────┘
+//!  transactions ─ pack ─▶ multis ─▶ [check /controller_epoch | set /migration at its version | writes] ─▶ ensemble
+//!                           ▲                                                                                │
+//!                           └─── resend the rest ◀── count applied ◀── responses, or /migration read back ◀──┘
 //! ```
 //!
-//! Whoever takes the role writes `/controller_epoch`, and with that the writes of all before it are void wherever they
-//! still are. Each multi writes `/migration`: its version counts the multis that are in, and orders them. Everything is
-//! persistent, so that a session may end at any time and nothing goes with it.
+//! Claiming leadership writes `/controller_epoch`, which invalidates all in-flight writes of earlier
+//! controllers. Every multi also writes `/migration`, whose version counts and orders the applied multis. All
+//! znodes are persistent, so a session can end at any time without losing anything.
 //!
-//! Decisions are pure: [`role`] (who has the role, and what to write to get it), [`packing`], [`answers`] (what is in).
-//! Only [`multi`] sends anything that writes. What it is sent to is an [`Ensemble`]: one that runs, or one in memory.
+//! The decisions are pure: [`claim`] (who holds leadership, and the writes that claim it), [`packing`], and
+//! [`results`] (which multis were applied). Only [`multi`] sends writes, to a live or in-memory [`Ensemble`].
 
 #[cfg(feature = "live")]
 mod access;
-mod answers;
+mod claim;
 #[cfg(feature = "live")]
 mod client;
 mod ensemble;
@@ -23,332 +23,353 @@ mod error;
 mod multi;
 mod packing;
 mod reading;
-mod role;
+mod results;
 mod writer;
 
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch, Timestamp};
 
-use self::answers::Answer;
+pub use self::claim::QuorumLeader;
+#[cfg(feature = "live")]
+pub(super) use self::claim::{CONTROLLER, MIGRATION};
+use self::claim::{ClaimStep, ControllerZnodes, Guard};
 #[cfg(feature = "live")]
 pub use self::client::EnsembleClient;
-pub use self::ensemble::{Ensemble, Outcome, Payload, Refusal, Unread, Why, Write};
-pub use self::error::{Found, WriteError};
+pub use self::ensemble::{
+    Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteFailure,
+};
+pub use self::error::{WriteError, ZnodeConflict};
 use self::multi::Multi;
 use self::packing::pack;
-pub use self::role::Leader;
-#[cfg(feature = "live")]
-pub(super) use self::role::{CONTROLLER, MIGRATION};
-use self::role::{Guard, Standing, Step};
-use self::writer::Hold;
-use crate::znode::Unit;
+use self::results::MultiResult;
+use self::writer::HeldClaim;
+use crate::znode::ZkTransaction;
 
-/// A way to an ensemble for the controller that leads the quorum. A future of its that is dropped before it is done gives up
-/// the claim.
+/// The active controller's write session. Dropping one of its futures before completion invalidates the
+/// claim.
 pub struct ControllerSession<E> {
     ensemble: E,
-    hold: Option<Hold>,
+    claim_state: Option<HeldClaim>,
 }
 
-/// What a claim brought.
+/// The result of claiming ZooKeeper controller leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Claim {
-    /// Epoch of the ZooKeeper controller: what requests to brokers in ZooKeeper mode carry, and the states of
-    /// partitions in ZooKeeper name. The quorum's epoch is another.
+pub struct LeadershipClaim {
+    /// The ZooKeeper controller epoch, used in control requests and partition states. It is not the quorum's
+    /// epoch.
     pub controller_epoch: i32,
-    /// Where the part of the metadata log ends that ZooKeeper holds; `None` until the copy is complete.
+    /// End of the log prefix that is in ZooKeeper; `None` until the copy is complete.
     pub log_end: Option<OffsetAndEpoch>,
 }
 
 impl<E: Ensemble> ControllerSession<E> {
-    /// One that has claimed nothing yet.
+    /// Creates a session without a claim.
     pub fn new(ensemble: E) -> ControllerSession<E> {
-        ControllerSession { ensemble, hold: None }
+        ControllerSession {
+            ensemble,
+            claim_state: None,
+        }
     }
 
-    /// Takes the controller role over, from a broker or a controller of an earlier epoch of the quorum.
+    /// Claims ZooKeeper controller leadership from a broker or from a controller of an earlier quorum epoch.
     ///
-    /// Again for the same leader it renews the claim: what was under way before can't come in any more. What the znodes
-    /// held before is for the caller to judge first, from a capture: progress of a quorum that is no more (KAFKA-17146).
+    /// Calling it again for the same leader renews the claim, which invalidates writes still in flight. The
+    /// caller must first check a capture for progress left by another quorum (KAFKA-17146).
     ///
-    /// `still_leads` finds out whether nobody else was elected before it was asked.
+    /// `still_leads` must confirm that no other leader was elected before it was called.
     ///
     /// # Errors
     ///
-    /// [`WriteError::Deposed`], [`WriteError::Outranked`], [`WriteError::NoControllerEpoch`], [`WriteError::Refused`],
-    /// [`WriteError::Unsettled`] and [`WriteError::Unreachable`].
+    /// [`WriteError::Deposed`], [`WriteError::Superseded`], [`WriteError::NoControllerEpoch`],
+    /// [`WriteError::Rejected`], [`WriteError::OutcomeUnknown`] and [`WriteError::Unreachable`].
     pub async fn claim(
         &mut self,
-        leader: Leader,
+        leader: QuorumLeader,
         now: Timestamp,
         still_leads: impl AsyncFn() -> bool,
-    ) -> Result<Claim, WriteError> {
-        self.take(leader, still_leads, |standing| standing.claim(leader, now))
+    ) -> Result<LeadershipClaim, WriteError> {
+        self.acquire(leader, still_leads, |znodes| znodes.claim(leader, now))
             .await
     }
 
-    /// The same for a migration that is under way. If an earlier leader has given the role back meanwhile, the brokers
-    /// keep it.
+    /// Claims leadership for a migration in progress, unless an earlier leader has released it to the
+    /// brokers.
     ///
     /// # Errors
     ///
-    /// [`WriteError::GivenBack`]; otherwise as [`ControllerSession::claim`].
+    /// [`WriteError::RolledBack`], and the errors of [`ControllerSession::claim`].
     pub async fn resume(
         &mut self,
-        leader: Leader,
+        leader: QuorumLeader,
         now: Timestamp,
         still_leads: impl AsyncFn() -> bool,
-    ) -> Result<Claim, WriteError> {
-        self.take(leader, still_leads, |standing| standing.resume(leader, now))
+    ) -> Result<LeadershipClaim, WriteError> {
+        self.acquire(leader, still_leads, |znodes| znodes.resume(leader, now))
             .await
     }
 
-    async fn take(
+    async fn acquire(
         &mut self,
-        leader: Leader,
+        leader: QuorumLeader,
         still_leads: impl AsyncFn() -> bool,
-        next: impl Fn(&Standing) -> Result<Option<Step>, WriteError>,
-    ) -> Result<Claim, WriteError> {
-        self.hold = None;
-        if mutant!(DisownsClaims) && self.standing().await?.is_held_by(leader) {
-            let Leader { node, epoch } = leader;
-            return Err(WriteError::Outranked { node, epoch });
+        next: impl Fn(&ControllerZnodes) -> Result<Option<ClaimStep>, WriteError>,
+    ) -> Result<LeadershipClaim, WriteError> {
+        self.claim_state = None;
+        if mutant!(DisownsClaims) && self.read_znodes().await?.is_held_by(leader) {
+            let QuorumLeader { node, epoch } = leader;
+            return Err(WriteError::Superseded { node, epoch });
         }
-        let reached = self.pursue(leader, still_leads, next).await?;
-        let hold = self.renew(leader, reached).await?;
-        self.hold = Some(hold);
+        let final_state = self.run_steps(leader, still_leads, next).await?;
+        let claim_state = self.renew(leader, final_state).await?;
+        self.claim_state = Some(claim_state);
         self.create_top_level().await?;
         tracing::info!(
-            node = %leader.node, epoch = %leader.epoch, controller_epoch = hold.controller_epoch.value,
-            "has the ZooKeeper controller role"
+            node = %leader.node, epoch = %leader.epoch, controller_epoch = claim_state.controller_epoch.value,
+            "Acquired the ZooKeeper controller epoch"
         );
-        Ok(Claim {
-            controller_epoch: hold.controller_epoch.value,
-            log_end: hold.migration.value.log_end(),
+        Ok(LeadershipClaim {
+            controller_epoch: claim_state.controller_epoch.value,
+            log_end: claim_state.migration.value.log_end(),
         })
     }
 
-    /// Writes the units in order, each whole or not at all.
+    /// Writes the transactions in order, each atomically.
     ///
-    /// When all are in, ZooKeeper holds the metadata log up to `log_end`, and says so from that moment on; without one it
-    /// goes on saying what it did.
-    ///
-    /// # Errors
-    ///
-    /// [`WriteError::Fenced`], [`WriteError::Mismatch`], [`WriteError::Refused`], [`WriteError::Unsettled`] and
-    /// [`WriteError::Unreachable`]. The claim outlives a mismatch and a refusal alone.
-    pub async fn apply(&mut self, units: &[Unit], log_end: Option<OffsetAndEpoch>) -> Result<(), WriteError> {
-        self.apply_noting(units, log_end, &mut |_| ()).await
-    }
-
-    /// The same; `are_in` gets the units in order as soon as they are known to be in, while later ones are still on their way.
+    /// Once all are applied, `/migration` records that ZooKeeper contains the log up to `log_end`. If that is
+    /// `None`, the recorded offset is unchanged.
     ///
     /// # Errors
     ///
-    /// As [`ControllerSession::apply`].
-    pub async fn apply_noting(
+    /// [`WriteError::Fenced`], [`WriteError::Mismatch`], [`WriteError::Rejected`],
+    /// [`WriteError::OutcomeUnknown`] and [`WriteError::Unreachable`]. The claim stays valid only after a
+    /// mismatch or a rejection.
+    pub async fn apply(
         &mut self,
-        units: &[Unit],
+        txns: &[ZkTransaction],
         log_end: Option<OffsetAndEpoch>,
-        are_in: &mut impl FnMut(&[Unit]),
     ) -> Result<(), WriteError> {
-        // Taken, so that nothing is written after an error, or by a future that was dropped.
-        let mut hold = self.hold.take().ok_or(WriteError::Fenced)?;
-        let written = self.deliver(&mut hold, units, log_end, are_in).await;
-        if matches!(
-            written,
-            Ok(()) | Err(WriteError::Mismatch { .. } | WriteError::Refused { .. })
-        ) {
-            self.hold = Some(hold);
-        }
-        written
+        self.apply_with(txns, log_end, &mut |_| ()).await
     }
 
-    /// Gives the role back, so that the brokers elect a controller among themselves.
-    ///
-    /// Needs no claim: also that of an earlier leader is released. With `forget` the progress of the migration goes too, as
-    /// it must before another quorum begins (KAFKA-17146).
+    /// Like `apply`, but passes the transactions to `on_applied` in order as soon as they are known to be
+    /// applied, while later ones are still in flight.
     ///
     /// # Errors
     ///
-    /// [`WriteError::Outranked`] if a later controller of the quorum has the role; otherwise as
+    /// See [`ControllerSession::apply`].
+    pub async fn apply_with(
+        &mut self,
+        txns: &[ZkTransaction],
+        log_end: Option<OffsetAndEpoch>,
+        on_applied: &mut impl FnMut(&[ZkTransaction]),
+    ) -> Result<(), WriteError> {
+        // Take the claim, so that nothing is written after an error or a dropped future.
+        let mut claim_state = self.claim_state.take().ok_or(WriteError::Fenced)?;
+        let result = self.write_all(&mut claim_state, txns, log_end, on_applied).await;
+        if matches!(
+            result,
+            Ok(()) | Err(WriteError::Mismatch { .. } | WriteError::Rejected { .. })
+        ) {
+            self.claim_state = Some(claim_state);
+        }
+        result
+    }
+
+    /// Releases leadership, so that the brokers elect a controller.
+    ///
+    /// Needs no claim, and also releases an earlier leader's. `delete_marker` also deletes `/migration`,
+    /// which is required before another quorum starts a migration (KAFKA-17146).
+    ///
+    /// # Errors
+    ///
+    /// [`WriteError::Superseded`] if a later leader holds the claim, and the errors of
     /// [`ControllerSession::claim`].
     pub async fn release(
         &mut self,
-        leader: Leader,
-        forget: bool,
+        leader: QuorumLeader,
+        delete_marker: bool,
         still_leads: impl AsyncFn() -> bool,
     ) -> Result<(), WriteError> {
-        self.hold = None;
-        self.pursue(leader, still_leads, |standing| standing.release(leader, forget))
-            .await
-            .map(drop)
-    }
-
-    /// Gives the whole cluster back, of which ZooKeeper holds the metadata log up to `log_end`. `/migration` says so from then on,
-    /// until [`ControllerSession::reclaim`] forgets it.
-    ///
-    /// # Errors
-    ///
-    /// [`WriteError::GivenBack`] and [`WriteError::Fenced`] if ZooKeeper does not say that it holds so much; otherwise as
-    /// [`ControllerSession::release`].
-    pub async fn give_back(
-        &mut self,
-        leader: Leader,
-        log_end: Option<OffsetAndEpoch>,
-        still_leads: impl AsyncFn() -> bool,
-    ) -> Result<(), WriteError> {
-        self.hold = None;
-        self.pursue(leader, still_leads, |standing| {
-            standing.give_back(leader, log_end)
+        self.claim_state = None;
+        self.run_steps(leader, still_leads, |znodes| {
+            znodes.release(leader, delete_marker)
         })
         .await
         .map(drop)
     }
 
-    /// Gives the role back if one of `voters` has taken it and nothing was copied since: a leader before, which has died on the
-    /// way, or not heard yet that the cluster went back. What other quorums have claimed or copied is left alone.
+    /// Releases leadership for a rollback, given that ZooKeeper contains the log up to `log_end`.
+    /// `/migration` records the rollback until [`ControllerSession::release_stale`] deletes it.
     ///
     /// # Errors
     ///
-    /// As [`ControllerSession::release`].
-    pub async fn reclaim(
+    /// [`WriteError::RolledBack`] or [`WriteError::Fenced`] if `/migration` does not record `log_end`, and
+    /// the errors of [`ControllerSession::release`].
+    pub async fn roll_back(
         &mut self,
-        leader: Leader,
-        voters: &[NodeId],
-        forget: bool,
+        leader: QuorumLeader,
+        log_end: Option<OffsetAndEpoch>,
         still_leads: impl AsyncFn() -> bool,
     ) -> Result<(), WriteError> {
-        let standing = self.standing().await?;
-        match standing.is_stray(voters) || (forget && standing.is_given_back()) {
-            true => self.release(leader, forget, still_leads).await,
+        self.claim_state = None;
+        self.run_steps(leader, still_leads, |znodes| znodes.roll_back(leader, log_end))
+            .await
+            .map(drop)
+    }
+
+    /// Releases a claim held by one of `voters` if no copy is recorded. Such a claim is left by a previous
+    /// leader that crashed or missed the rollback. Claims and copies of other quorums are not touched.
+    ///
+    /// # Errors
+    ///
+    /// See [`ControllerSession::release`].
+    pub async fn release_stale(
+        &mut self,
+        leader: QuorumLeader,
+        voters: &[NodeId],
+        delete_marker: bool,
+        still_leads: impl AsyncFn() -> bool,
+    ) -> Result<(), WriteError> {
+        let znodes = self.read_znodes().await?;
+        match znodes.has_unused_claim(voters) || (delete_marker && znodes.is_rolled_back()) {
+            true => self.release(leader, delete_marker, still_leads).await,
             false => Ok(()),
         }
     }
 
-    /// Deletes znodes for good, in this order, each unit whole. Needs no claim, and ends if somebody takes the role meanwhile.
+    /// Deletes znodes permanently, in order and each transaction atomically. Needs no claim, and stops if
+    /// another controller claims leadership.
     ///
     /// # Errors
     ///
-    /// [`WriteError::Fenced`], [`WriteError::NoControllerEpoch`], [`WriteError::Mismatch`], [`WriteError::Refused`],
-    /// [`WriteError::Unsettled`] and [`WriteError::Unreachable`]. What is deleted by then stays so: read ZooKeeper again, and go on.
-    pub async fn remove(&mut self, units: &[Unit]) -> Result<(), WriteError> {
-        let guard = Guard::Holds(self.standing().await?.controller_epoch.version);
-        for units in pack(units) {
+    /// [`WriteError::Fenced`], [`WriteError::NoControllerEpoch`], [`WriteError::Mismatch`],
+    /// [`WriteError::Rejected`], [`WriteError::OutcomeUnknown`] and [`WriteError::Unreachable`]. Completed
+    /// deletions are not undone: read ZooKeeper again and continue.
+    pub async fn remove(&mut self, txns: &[ZkTransaction]) -> Result<(), WriteError> {
+        let guard = Guard::Check(self.read_znodes().await?.controller_epoch.version);
+        for txns in pack(txns) {
             let multi = Multi {
                 guard,
                 migration: None,
-                units,
+                txns,
             };
             match multi.send(&self.ensemble).await {
-                Answer::Applied => {}
-                Answer::Failed(refusal) | Answer::Rejected(refusal) => return Err(multi.error(refusal)),
-                Answer::Fenced | Answer::Overtaken => return Err(WriteError::Fenced),
-                Answer::Lost(problem) => return Err(WriteError::Unsettled { problem }),
+                MultiResult::Applied => {}
+                MultiResult::Failed(failure) | MultiResult::Rejected(failure) => {
+                    return Err(multi.error(failure));
+                }
+                MultiResult::Fenced | MultiResult::Overtaken => return Err(WriteError::Fenced),
+                MultiResult::Lost(problem) => return Err(WriteError::OutcomeUnknown { problem }),
             }
         }
         Ok(())
     }
 
-    /// Ends the session, so that the servers need not wait for it to expire. The role stays.
+    /// Closes the session, so that the servers need not wait for it to expire. The claim remains.
     pub async fn close(self) {
         self.ensemble.close().await;
     }
 
-    /// Writes what `next` says of what is there, until it has nothing more to say.
+    /// Reads the controller znodes and writes the step that `next` returns, until there is none.
     ///
-    /// Whoever was elected since `leader` may have taken the role and given it back. Had that been before the znodes were read,
-    /// `leader` would lead no more after it; and if it comes later, the write comes to nothing.
-    async fn pursue(
+    /// A later leader may have claimed and released leadership. If that happened before the read,
+    /// `still_leads` fails afterwards; if it happens later, the write is fenced.
+    async fn run_steps(
         &mut self,
-        leader: Leader,
+        leader: QuorumLeader,
         still_leads: impl AsyncFn() -> bool,
-        next: impl Fn(&Standing) -> Result<Option<Step>, WriteError>,
-    ) -> Result<Reached, WriteError> {
+        next: impl Fn(&ControllerZnodes) -> Result<Option<ClaimStep>, WriteError>,
+    ) -> Result<FinalState, WriteError> {
         let (mut renewed, mut attempts) = (None, Attempts::default());
         loop {
-            let standing = self.standing().await?;
-            let Some(step) = next(&standing)? else {
-                return Ok(Reached { standing, renewed });
+            let znodes = self.read_znodes().await?;
+            let Some(step) = next(&znodes)? else {
+                return Ok(FinalState { znodes, renewed });
             };
-            if !standing.is_held_by(leader) && !still_leads().await {
+            if !znodes.is_held_by(leader) && !still_leads().await {
                 return Err(WriteError::Deposed);
             }
             let multi = Multi {
                 guard: step.guard,
                 migration: step.migration,
-                units: std::slice::from_ref(&step.unit),
+                txns: std::slice::from_ref(&step.txn),
             };
             match multi.send(&self.ensemble).await {
-                Answer::Failed(refusal) | Answer::Rejected(refusal)
-                    if matches!(refusal.why, Why::Refused(_)) =>
+                MultiResult::Failed(failure) | MultiResult::Rejected(failure)
+                    if matches!(failure.cause, FailureCause::Rejected(_)) =>
                 {
-                    return Err(multi.error(refusal));
+                    return Err(multi.error(failure));
                 }
-                Answer::Applied => renewed = step.guard.written().or(renewed),
-                // It may be in, or somebody was faster: what is there now tells.
-                answer => attempts.failed(answer)?,
+                MultiResult::Applied => renewed = step.guard.new_version().or(renewed),
+                // The write may have been applied or lost a race. The next read shows which.
+                result => attempts.failed(result)?,
             }
         }
     }
 
-    /// Makes void whatever this leader has sent before and nobody has seen come in, and reads what did.
-    async fn renew(&mut self, leader: Leader, reached: Reached) -> Result<Hold, WriteError> {
-        let Reached {
-            mut standing,
+    /// Invalidates this leader's earlier unacknowledged writes, and reads the resulting state.
+    async fn renew(
+        &mut self,
+        leader: QuorumLeader,
+        final_state: FinalState,
+    ) -> Result<HeldClaim, WriteError> {
+        let FinalState {
+            mut znodes,
             mut renewed,
-        } = reached;
+        } = final_state;
         let mut attempts = Attempts::default();
         loop {
-            let Some(migration) = standing.migration.filter(|_| standing.is_of(leader)) else {
+            let Some(migration) = znodes.migration.filter(|_| znodes.is_fully_claimed_by(leader)) else {
                 return Err(WriteError::Fenced);
             };
-            let controller_epoch = standing.controller_epoch;
+            let controller_epoch = znodes.controller_epoch;
             if renewed == Some(controller_epoch.version) {
-                return Ok(Hold {
+                return Ok(HeldClaim {
                     leader,
                     controller_epoch,
                     migration,
                 });
             }
-            // The same epoch again: its version is all that changes.
+            // Rewrite the same epoch, which changes only the znode version.
             let multi = Multi {
-                guard: Guard::Writes(controller_epoch),
+                guard: Guard::Write(controller_epoch),
                 migration: None,
-                units: &[],
+                txns: &[],
             };
             match multi.send(&self.ensemble).await {
-                Answer::Applied => renewed = multi.guard.written(),
-                Answer::Failed(refusal) | Answer::Rejected(refusal) => return Err(multi.error(refusal)),
-                answer => attempts.failed(answer)?,
+                MultiResult::Applied => renewed = multi.guard.new_version(),
+                MultiResult::Failed(failure) | MultiResult::Rejected(failure) => {
+                    return Err(multi.error(failure));
+                }
+                result => attempts.failed(result)?,
             }
-            standing = self.standing().await?;
+            znodes = self.read_znodes().await?;
         }
     }
 }
 
-/// What is there once all steps are taken.
-struct Reached {
-    standing: Standing,
-    /// The version of `/controller_epoch` that one of them left: what was sent before and expects another comes to nothing.
+/// The state after the last step.
+struct FinalState {
+    znodes: ControllerZnodes,
+    /// The version of `/controller_epoch` written by one of the steps. It fences all writes sent earlier.
     renewed: Option<i32>,
 }
 
-/// Attempts that came to nothing, though servers answered in between.
+/// Counts attempts that failed although the servers were reachable in between.
 #[derive(Debug, Default)]
 struct Attempts(usize);
 
 impl Attempts {
     const MAX: usize = 5;
 
-    fn failed(&mut self, answer: Answer) -> Result<(), WriteError> {
+    fn failed(&mut self, result: MultiResult) -> Result<(), WriteError> {
         self.0 += 1;
         if self.0 < Attempts::MAX {
             return Ok(());
         }
-        let problem = match answer {
-            Answer::Lost(problem) => format!("requests go unanswered: {problem}"),
-            _ => "somebody else writes the same znodes all the time".to_owned(),
+        let problem = match result {
+            MultiResult::Lost(problem) => format!("requests get no response: {problem}"),
+            _ => "another client keeps writing the same znodes".to_owned(),
         };
-        Err(WriteError::Unsettled { problem })
+        Err(WriteError::OutcomeUnknown { problem })
     }
 }

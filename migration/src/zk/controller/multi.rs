@@ -1,40 +1,50 @@
-//! One request that writes, the only kind there is: it begins with what it expects of `/controller_epoch`.
+//! The only kind of write request: a multi that starts with a guard on `/controller_epoch`.
 
 use std::borrow::Cow;
 
-use super::answers::Answer;
-use super::ensemble::{Ensemble, Outcome, Refusal, Why, Write};
-use super::error::{Found, WriteError};
-use super::role::{CONTROLLER_EPOCH, Guard, MIGRATION, Read};
+use super::claim::{CONTROLLER_EPOCH, Guard, MIGRATION, Versioned};
+use super::ensemble::{Ensemble, FailureCause, MultiOp, MultiOutcome, WriteFailure};
+use super::error::{WriteError, ZnodeConflict};
+use super::results::MultiResult;
 use crate::legacy::MigrationZnode;
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
-/// Writes that come in together or not at all.
+/// Guarded writes that are applied atomically.
 #[derive(Clone, Copy)]
 pub(super) struct Multi<'a> {
     pub(super) guard: Guard,
-    /// What `/migration` will hold, and the version it must have.
-    pub(super) migration: Option<Read<MigrationZnode>>,
-    pub(super) units: &'a [Unit],
+    /// The new contents of `/migration` and its expected version.
+    pub(super) migration: Option<Versioned<MigrationZnode>>,
+    pub(super) txns: &'a [ZkTransaction],
 }
 
 impl Multi<'_> {
-    /// Sends it before this returns, so that several are sent in order; what is returned waits for the answer.
-    pub(super) fn send<'e, E: Ensemble>(&self, ensemble: &'e E) -> impl Future<Output = Answer> + use<'e, E> {
-        let is_signed = self.migration.is_some();
+    /// Sends the multi before returning, so that multis stay in order. The future awaits the response.
+    pub(super) fn send<'e, E: Ensemble>(
+        &self,
+        ensemble: &'e E,
+    ) -> impl Future<Output = MultiResult> + use<'e, E> {
+        let writes_marker = self.migration.is_some();
         let outcome = ensemble.send(&self.writes());
-        async move { answer(outcome.await, is_signed) }
+        async move { classify(outcome.await, writes_marker) }
     }
 
-    fn writes(&self) -> Vec<Write<'_>> {
-        let known = |version| if mutant!(WritesAnyVersion) { -1 } else { version };
+    fn writes(&self) -> Vec<MultiOp<'_>> {
+        let expected = |version| if mutant!(WritesAnyVersion) { -1 } else { version };
         let guard = match self.guard {
-            Guard::Holds(version) => Write::Check(CONTROLLER_EPOCH, known(version)),
-            Guard::Writes(Read { value, version }) => replace(CONTROLLER_EPOCH, version, value.to_string()),
+            Guard::Check(version) => MultiOp::Check(CONTROLLER_EPOCH, expected(version)),
+            Guard::Write(Versioned { value, version }) => {
+                replace(CONTROLLER_EPOCH, version, value.to_string())
+            }
         };
         let migration = self.migration;
-        let migration = migration.map(|read| replace(MIGRATION, known(read.version), read.value.encode()));
-        let planned = self.units.iter().flatten().map(Cow::Borrowed).map(Write::Planned);
+        let migration = migration.map(|read| replace(MIGRATION, expected(read.version), read.value.encode()));
+        let planned = self
+            .txns
+            .iter()
+            .flatten()
+            .map(Cow::Borrowed)
+            .map(MultiOp::Planned);
         [guard].into_iter().chain(migration).chain(planned).collect()
     }
 
@@ -42,37 +52,40 @@ impl Multi<'_> {
         1 + usize::from(self.migration.is_some())
     }
 
-    /// The error that a refusal of this multi is.
-    pub(super) fn error(&self, refusal: Refusal) -> WriteError {
-        let path = match refusal.write.checked_sub(self.guards()) {
-            Some(at) => self.units.iter().flatten().nth(at).map_or("", Operation::path),
-            None if refusal.write == 0 => CONTROLLER_EPOCH,
+    /// Converts a failure of this multi to an error with the failed path.
+    pub(super) fn error(&self, failure: WriteFailure) -> WriteError {
+        let path = match failure.index.checked_sub(self.guards()) {
+            Some(index) => self.txns.iter().flatten().nth(index).map_or("", ZnodeOp::path),
+            None if failure.index == 0 => CONTROLLER_EPOCH,
             None => MIGRATION,
         };
         let path = path.to_owned();
-        match refusal.why {
-            Why::Found(found) => WriteError::Mismatch { path, found },
-            Why::Refused(problem) => WriteError::Refused { path, problem },
+        match failure.cause {
+            FailureCause::Conflict(conflict) => WriteError::Mismatch { path, conflict },
+            FailureCause::Rejected(problem) => WriteError::Rejected { path, problem },
         }
     }
 }
 
-fn replace(path: &'static str, version: i32, payload: impl Into<Vec<u8>>) -> Write<'static> {
-    Write::Replace(path, version, Cow::Owned(payload.into()))
+fn replace(path: &'static str, version: i32, payload: impl Into<Vec<u8>>) -> MultiOp<'static> {
+    MultiOp::Replace(path, version, Cow::Owned(payload.into()))
 }
 
-fn answer(outcome: Outcome, is_signed: bool) -> Answer {
+fn classify(outcome: MultiOutcome, writes_marker: bool) -> MultiResult {
     match outcome {
-        Outcome::Applied => Answer::Applied,
-        Outcome::Refused(refusal) => {
-            let is_stale = matches!(refusal.why, Why::Found(Found::Version | Found::Nothing));
-            match refusal.write {
-                0 if is_stale => Answer::Fenced,
-                1 if is_stale && is_signed => Answer::Overtaken,
-                _ => Answer::Failed(refusal),
+        MultiOutcome::Applied => MultiResult::Applied,
+        MultiOutcome::Failed(failure) => {
+            let is_stale = matches!(
+                failure.cause,
+                FailureCause::Conflict(ZnodeConflict::BadVersion | ZnodeConflict::NoNode)
+            );
+            match failure.index {
+                0 if is_stale => MultiResult::Fenced,
+                1 if is_stale && writes_marker => MultiResult::Overtaken,
+                _ => MultiResult::Failed(failure),
             }
         }
-        Outcome::Untried(refusal) => Answer::Rejected(refusal),
-        Outcome::Lost(problem) => Answer::Lost(problem),
+        MultiOutcome::Rejected(failure) => MultiResult::Rejected(failure),
+        MultiOutcome::Lost(problem) => MultiResult::Lost(problem),
     }
 }

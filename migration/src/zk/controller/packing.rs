@@ -1,36 +1,36 @@
-//! Units packed into requests: many in each, since every request costs the ensemble a write to its disks, but none cut.
+//! Packs whole transactions into as few requests as possible, since each request costs a disk write.
 
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
-/// Writes of one request.
+/// Maximum number of operations per request.
 const OPERATIONS_MAX: usize = 1000;
-/// Bytes of one request. Servers break off a connection that brings more than 1 MiB (`jute.maxbuffer`).
+/// Maximum request size in bytes. Servers close the connection above 1 MiB (`jute.maxbuffer`).
 const BYTES_MAX: usize = 512 * 1024;
-/// What a write takes beside path and payload: headers, lengths, access control list.
+/// Bytes per operation in addition to its path and data: headers, lengths and the ACL.
 const OPERATION_BYTES: usize = 96;
 
-/// Groups of units, in order. A unit that is larger than a request should be is a group of its own.
-pub(super) fn pack(units: &[Unit]) -> Vec<&[Unit]> {
+/// Groups the transactions in order. One that exceeds the limits gets its own group.
+pub(super) fn pack(txns: &[ZkTransaction]) -> Vec<&[ZkTransaction]> {
     let (mut groups, mut start) = (Vec::new(), 0);
     let (mut operations, mut length) = (0, 0);
-    for (at, unit) in units.iter().enumerate() {
-        let unit_bytes = bytes(std::slice::from_ref(unit));
-        if at > start && (operations + unit.len() > OPERATIONS_MAX || length + unit_bytes > BYTES_MAX) {
-            groups.push(&units[start..at]);
-            (start, operations, length) = (at, 0, 0);
+    for (index, txn) in txns.iter().enumerate() {
+        let txn_bytes = bytes(std::slice::from_ref(txn));
+        if index > start && (operations + txn.len() > OPERATIONS_MAX || length + txn_bytes > BYTES_MAX) {
+            groups.push(&txns[start..index]);
+            (start, operations, length) = (index, 0, 0);
         }
-        operations += unit.len();
-        length += unit_bytes;
+        operations += txn.len();
+        length += txn_bytes;
     }
-    if start < units.len() {
-        groups.push(&units[start..]);
+    if start < txns.len() {
+        groups.push(&txns[start..]);
     }
     groups
 }
 
-/// About how long the request is, in bytes.
-pub(super) fn bytes(units: &[Unit]) -> usize {
-    let operations = units.iter().flatten();
+/// Returns the approximate request size in bytes.
+pub(super) fn bytes(txns: &[ZkTransaction]) -> usize {
+    let operations = txns.iter().flatten();
     operations
         .map(|operation| operation.path().len() + operation.data().len() + OPERATION_BYTES)
         .sum()
@@ -39,33 +39,33 @@ pub(super) fn bytes(units: &[Unit]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::znode::Operation;
+    use crate::znode::ZnodeOp;
 
-    fn unit(operations: usize, bytes: usize) -> Unit {
-        let operation = Operation::Set {
+    fn txn(operations: usize, bytes: usize) -> ZkTransaction {
+        let operation = ZnodeOp::Set {
             path: "/orders".to_owned(),
             data: vec![0; bytes],
         };
         vec![operation; operations]
     }
 
-    fn sizes(units: &[Unit]) -> Vec<usize> {
-        pack(units).into_iter().map(<[Unit]>::len).collect()
+    fn sizes(txns: &[ZkTransaction]) -> Vec<usize> {
+        pack(txns).into_iter().map(<[ZkTransaction]>::len).collect()
     }
 
     #[test]
-    fn small_units_share_a_request_up_to_a_thousand_writes() {
-        assert_eq!(sizes(&vec![unit(4, 10); 600]), [250, 250, 100]);
+    fn small_transactions_share_a_request_up_to_the_limit() {
+        assert_eq!(sizes(&vec![txn(4, 10); 600]), [250, 250, 100]);
         assert_eq!(sizes(&[]), [0; 0]);
     }
 
     #[test]
-    fn long_payloads_fill_a_request_sooner() {
-        assert_eq!(sizes(&vec![unit(1, 200_000); 5]), [2, 2, 1]);
+    fn large_data_fills_a_request_sooner() {
+        assert_eq!(sizes(&vec![txn(1, 200_000); 5]), [2, 2, 1]);
     }
 
     #[test]
-    fn a_unit_is_never_cut() {
-        assert_eq!(sizes(&[unit(1, 1), unit(5000, 1), unit(1, 1)]), [1, 1, 1]);
+    fn transaction_is_never_split() {
+        assert_eq!(sizes(&[txn(1, 1), txn(5000, 1), txn(1, 1)]), [1, 1, 1]);
     }
 }

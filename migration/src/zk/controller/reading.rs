@@ -1,17 +1,17 @@
-//! What the controller reads before it writes.
+//! The reads that precede the controller's writes.
 
 use super::ControllerSession;
-use super::ensemble::{Ensemble, Payload, Unread};
+use super::claim::{CONTROLLER, CONTROLLER_EPOCH, ControllerZnodes, MIGRATION, Versioned};
+use super::ensemble::{Ensemble, ReadFailure, VersionedData};
 use super::error::WriteError;
-use super::role::{CONTROLLER, CONTROLLER_EPOCH, MIGRATION, Read, Standing};
 use crate::finding::Finding;
 use crate::legacy::{ControllerZnode, MigrationZnode};
 use crate::znode::layout::TOP_LEVEL;
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
 impl<E: Ensemble> ControllerSession<E> {
-    /// Reads who has the role, from a server that knows all that was committed before.
-    pub(super) async fn standing(&mut self) -> Result<Standing, WriteError> {
+    /// Reads the controller znodes after a sync.
+    pub(super) async fn read_znodes(&mut self) -> Result<ControllerZnodes, WriteError> {
         loop {
             match self
                 .ensemble
@@ -19,16 +19,21 @@ impl<E: Ensemble> ControllerSession<E> {
                 .await
             {
                 Ok([epoch, controller, migration]) => return decode(epoch, controller, migration),
-                Err(Unread::Denied(path)) => {
-                    return Err(refused(path, "access is denied: log in as the brokers do"));
+                Err(ReadFailure::Denied(path)) => {
+                    return Err(rejected(
+                        path,
+                        "access is denied; authenticate with the brokers' credentials",
+                    ));
                 }
-                Err(Unread::Lost(problem)) => tracing::debug!(problem, "read again"),
+                Err(ReadFailure::Lost(problem)) => {
+                    tracing::debug!(problem, "Failed to read the controller znodes; retrying")
+                }
             }
             self.ensemble.recover().await?;
         }
     }
 
-    /// Creates what Kafka's controllers create at the top, as far as it is missing.
+    /// Creates the missing top-level znodes, as Kafka's controllers do.
     pub(super) async fn create_top_level(&mut self) -> Result<(), WriteError> {
         loop {
             let Some(missing) = self.ensemble.missing(&TOP_LEVEL).await else {
@@ -38,21 +43,25 @@ impl<E: Ensemble> ControllerSession<E> {
             if missing.is_empty() {
                 return Ok(());
             }
-            let create = |path: &str| Operation::Create {
+            let create = |path: &str| ZnodeOp::Create {
                 path: path.to_owned(),
                 data: Vec::new(),
             };
-            let unit: Unit = missing.into_iter().map(create).collect();
-            match self.apply(&[unit], None).await {
-                // A broker that starts creates them as well.
+            let txn: ZkTransaction = missing.into_iter().map(create).collect();
+            match self.apply(&[txn], None).await {
+                // A starting broker may have created them concurrently.
                 Err(WriteError::Mismatch { .. }) => {}
-                written => return written,
+                result => return result,
             }
         }
     }
 }
 
-fn decode(epoch: Payload, mut controller: Payload, mut migration: Payload) -> Result<Standing, WriteError> {
+fn decode(
+    epoch: VersionedData,
+    mut controller: VersionedData,
+    mut migration: VersionedData,
+) -> Result<ControllerZnodes, WriteError> {
     let (epoch, version) = epoch.ok_or(WriteError::NoControllerEpoch)?;
     let value = std::str::from_utf8(&epoch)
         .unwrap_or_default()
@@ -61,29 +70,29 @@ fn decode(epoch: Payload, mut controller: Payload, mut migration: Payload) -> Re
     let has_empty_controller = controller.take_if(|(data, _)| data.is_empty()).is_some();
     let has_empty_migration = migration.take_if(|(data, _)| data.is_empty()).is_some();
     let migration = migration
-        .map(|(data, version)| MigrationZnode::decode(&data).map(|value| Read { value, version }))
+        .map(|(data, version)| MigrationZnode::decode(&data).map(|value| Versioned { value, version }))
         .transpose();
-    Ok(Standing {
-        controller_epoch: Read {
-            value: value.map_err(|_| refused(CONTROLLER_EPOCH, "it holds no number"))?,
+    Ok(ControllerZnodes {
+        controller_epoch: Versioned {
+            value: value.map_err(|_| rejected(CONTROLLER_EPOCH, "the data is not a number"))?,
             version,
         },
         controller: controller
             .map(|(data, _)| ControllerZnode::decode(&data))
             .transpose()
-            .map_err(odd)?,
-        migration: migration.map_err(odd)?,
+            .map_err(malformed)?,
+        migration: migration.map_err(malformed)?,
         has_empty_controller,
         has_empty_migration,
     })
 }
 
-fn odd(finding: Finding) -> WriteError {
-    refused(&finding.path, &finding.problem)
+fn malformed(finding: Finding) -> WriteError {
+    rejected(&finding.path, &finding.problem)
 }
 
-fn refused(path: &str, problem: &str) -> WriteError {
-    WriteError::Refused {
+fn rejected(path: &str, problem: &str) -> WriteError {
+    WriteError::Rejected {
         path: path.to_owned(),
         problem: problem.to_owned(),
     }

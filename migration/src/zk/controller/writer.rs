@@ -1,54 +1,54 @@
-//! Units on their way into the ensemble, by a controller that has the role.
+//! Pipelines the transactions of a controller that holds the claim.
 
 use std::collections::VecDeque;
 
 use kraft_bridge_protocol::OffsetAndEpoch;
 
-use super::answers::{Answer, Tally};
+use super::claim::{Guard, QuorumLeader, Versioned};
 use super::error::WriteError;
 use super::multi::Multi;
 use super::packing::{bytes, pack};
-use super::role::{Guard, Leader, Read};
-use super::{Attempts, ControllerSession, Ensemble, Reached};
+use super::results::{MultiResult, Tally};
+use super::{Attempts, ControllerSession, Ensemble, FinalState};
 use crate::legacy::MigrationZnode;
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
-/// Multis that are under way at once.
-const IN_FLIGHT: usize = 8;
-/// Longest request that a server takes by default (`jute.maxbuffer`).
-const REQUEST_BYTES: usize = 1024 * 1024;
+/// Maximum number of multis in flight.
+const IN_FLIGHT_MAX: usize = 8;
+/// The servers' default maximum request size in bytes (`jute.maxbuffer`).
+const REQUEST_BYTES_MAX: usize = 1024 * 1024;
 
-/// The role as this controller left it.
+/// The claim, with the znode versions after this controller's last write.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Hold {
-    pub(super) leader: Leader,
-    pub(super) controller_epoch: Read<i32>,
-    pub(super) migration: Read<MigrationZnode>,
+pub(super) struct HeldClaim {
+    pub(super) leader: QuorumLeader,
+    pub(super) controller_epoch: Versioned<i32>,
+    pub(super) migration: Versioned<MigrationZnode>,
 }
 
-/// Units of one multi, and what `/migration` says when they are in.
-struct Parcel<'a> {
-    units: &'a [Unit],
+/// The transactions of one multi, and the contents of `/migration` after it.
+struct MultiBatch<'a> {
+    txns: &'a [ZkTransaction],
     progress: MigrationZnode,
 }
 
-impl Hold {
-    fn multi<'a>(&self, parcel: &Parcel<'a>, version: i32) -> Multi<'a> {
+impl HeldClaim {
+    fn multi<'a>(&self, batch: &MultiBatch<'a>, version: i32) -> Multi<'a> {
         Multi {
-            guard: Guard::Holds(self.controller_epoch.version),
-            migration: Some(Read {
-                value: parcel.progress,
+            guard: Guard::Check(self.controller_epoch.version),
+            migration: Some(Versioned {
+                value: batch.progress,
                 version,
             }),
-            units: parcel.units,
+            txns: batch.txns,
         }
     }
 
-    /// These are in, and counted by the version.
-    fn advance(&mut self, applied: &[Parcel<'_>]) {
-        for parcel in applied {
-            self.migration = Read {
-                value: parcel.progress,
+    /// Records applied batches. Each increments the version of `/migration`.
+    fn advance(&mut self, applied: &[MultiBatch<'_>]) {
+        for batch in applied {
+            self.migration = Versioned {
+                value: batch.progress,
                 version: self.migration.version + 1,
             };
         }
@@ -56,120 +56,126 @@ impl Hold {
 }
 
 impl<E: Ensemble> ControllerSession<E> {
-    pub(super) async fn deliver(
+    pub(super) async fn write_all(
         &mut self,
-        hold: &mut Hold,
-        units: &[Unit],
+        claim: &mut HeldClaim,
+        txns: &[ZkTransaction],
         log_end: Option<OffsetAndEpoch>,
-        are_in: &mut impl FnMut(&[Unit]),
+        on_applied: &mut impl FnMut(&[ZkTransaction]),
     ) -> Result<(), WriteError> {
-        let parcels = parcels(units, hold.migration.value, log_end);
-        let (mut left, mut attempts) = (parcels.as_slice(), Attempts::default());
-        while let Some(first) = left.first() {
-            let (applied, odd) = self.send(hold, left, are_in).await;
-            hold.advance(&left[..applied]);
-            left = &left[applied..];
-            if odd.is_empty() {
+        let batches = into_batches(txns, claim.migration.value, log_end);
+        let (mut remaining, mut attempts) = (batches.as_slice(), Attempts::default());
+        while let Some(first) = remaining.first() {
+            let (applied, unsettled) = self.send(claim, remaining, on_applied).await;
+            claim.advance(&remaining[..applied]);
+            remaining = &remaining[applied..];
+            if unsettled.is_empty() {
                 continue;
             }
-            let applied_too = self.settle(hold, left, &odd).await?;
-            left[..applied_too].iter().for_each(|parcel| are_in(parcel.units));
-            left = &left[applied_too..];
-            match odd.into_iter().nth(applied_too) {
-                Some(Answer::Failed(refusal) | Answer::Rejected(refusal)) => {
-                    return Err(hold.multi(&left[0], 0).error(refusal));
+            let also_applied = self.settle(claim, remaining, &unsettled).await?;
+            remaining[..also_applied]
+                .iter()
+                .for_each(|batch| on_applied(batch.txns));
+            remaining = &remaining[also_applied..];
+            match unsettled.into_iter().nth(also_applied) {
+                Some(MultiResult::Failed(failure) | MultiResult::Rejected(failure)) => {
+                    return Err(claim.multi(&remaining[0], 0).error(failure));
                 }
-                Some(answer) if applied + applied_too == 0 => attempts
-                    .failed(answer)
-                    .map_err(|error| too_long(first).unwrap_or(error))?,
+                Some(result) if applied + also_applied == 0 => attempts
+                    .failed(result)
+                    .map_err(|error| too_large_error(first).unwrap_or(error))?,
                 _ => attempts = Attempts::default(),
             }
         }
         Ok(())
     }
 
-    /// Sends one multi behind the other until all are in or something is odd: how many are in, and the answers from the
-    /// first odd one on.
+    /// Pipelines multis until all are applied or one is not. Returns the number applied and all results from
+    /// the first other one on.
     async fn send(
         &self,
-        hold: &Hold,
-        parcels: &[Parcel<'_>],
-        are_in: &mut impl FnMut(&[Unit]),
-    ) -> (usize, Vec<Answer>) {
-        let mut multis = parcels
+        claim: &HeldClaim,
+        batches: &[MultiBatch<'_>],
+        on_applied: &mut impl FnMut(&[ZkTransaction]),
+    ) -> (usize, Vec<MultiResult>) {
+        let mut multis = batches
             .iter()
-            .zip(hold.migration.version..)
-            .map(|(parcel, version)| hold.multi(parcel, version));
-        let (mut applied, mut odd, mut replies) = (0, Vec::new(), VecDeque::new());
+            .zip(claim.migration.version..)
+            .map(|(batch, version)| claim.multi(batch, version));
+        let (mut applied, mut unsettled, mut responses) = (0, Vec::new(), VecDeque::new());
         loop {
-            while odd.is_empty()
-                && replies.len() < IN_FLIGHT
+            while unsettled.is_empty()
+                && responses.len() < IN_FLIGHT_MAX
                 && let Some(multi) = multis.next()
             {
-                replies.push_back(multi.send(&self.ensemble));
+                responses.push_back(multi.send(&self.ensemble));
             }
-            let Some(reply) = replies.pop_front() else {
-                return (applied, odd);
+            let Some(response) = responses.pop_front() else {
+                return (applied, unsettled);
             };
-            match reply.await {
-                Answer::Applied if odd.is_empty() => {
-                    are_in(parcels[applied].units);
+            match response.await {
+                MultiResult::Applied if unsettled.is_empty() => {
+                    on_applied(batches[applied].txns);
                     applied += 1;
                 }
-                answer => odd.push(answer),
+                result => unsettled.push(result),
             }
         }
     }
 
-    /// Finds out how many of these are in, given their answers, and sees to it that no other comes in later.
+    /// Determines from the results how many batches were applied, and fences the rest.
     async fn settle(
         &mut self,
-        hold: &mut Hold,
-        parcels: &[Parcel<'_>],
-        answers: &[Answer],
+        claim: &mut HeldClaim,
+        batches: &[MultiBatch<'_>],
+        results: &[MultiResult],
     ) -> Result<usize, WriteError> {
-        if answers.iter().any(|answer| matches!(answer, Answer::Fenced)) {
+        if results.iter().any(|result| matches!(result, MultiResult::Fenced)) {
             return Err(WriteError::Fenced);
         }
-        let tally = Tally::of(answers);
+        let tally = Tally::new(results);
         if let Some(applied) = tally.settled() {
-            hold.advance(&parcels[..applied]);
+            claim.advance(&batches[..applied]);
             return Ok(applied);
         }
-        let before = hold.migration.version;
-        let reached = Reached {
-            standing: self.standing().await?,
+        let before = claim.migration.version;
+        let state = FinalState {
+            znodes: self.read_znodes().await?,
             renewed: None,
         };
-        *hold = self.renew(hold.leader, reached).await?;
-        let writes = hold.migration.version - before;
-        tracing::debug!(writes, ?answers, "read back what was written");
-        tally.read_back(writes).ok_or_else(|| WriteError::Unsettled {
-            problem: "somebody else has written /migration".to_owned(),
+        *claim = self.renew(claim.leader, state).await?;
+        let writes = claim.migration.version - before;
+        tracing::debug!(writes, ?results, "Read back /migration to count applied writes");
+        tally.read_back(writes).ok_or_else(|| WriteError::OutcomeUnknown {
+            problem: "another client wrote /migration".to_owned(),
         })
     }
 }
 
-fn parcels(units: &[Unit], progress: MigrationZnode, log_end: Option<OffsetAndEpoch>) -> Vec<Parcel<'_>> {
-    let mut parcels: Vec<Parcel<'_>> = pack(units)
+fn into_batches(
+    txns: &[ZkTransaction],
+    progress: MigrationZnode,
+    log_end: Option<OffsetAndEpoch>,
+) -> Vec<MultiBatch<'_>> {
+    let mut batches: Vec<MultiBatch<'_>> = pack(txns)
         .into_iter()
-        .map(|units| Parcel { units, progress })
+        .map(|txns| MultiBatch { txns, progress })
         .collect();
     if let Some(end) = log_end {
         let progress = progress.with_log_end(end);
-        match parcels.last_mut() {
+        match batches.last_mut() {
             Some(last) => last.progress = progress,
-            None => parcels.push(Parcel { units: &[], progress }),
+            None => batches.push(MultiBatch { txns: &[], progress }),
         }
     }
-    parcels
+    batches
 }
 
-/// What it means that nobody ever answers a request, if it is that long.
-fn too_long(parcel: &Parcel<'_>) -> Option<WriteError> {
-    let length = bytes(parcel.units);
-    (length > REQUEST_BYTES).then(|| WriteError::Refused {
-        path: parcel.units[0][0].path().to_owned(),
-        problem: format!("the servers do not take a request of {length} bytes: raise their jute.maxbuffer"),
+/// Returns the error for a batch that gets no response because it exceeds the servers' size limit.
+fn too_large_error(batch: &MultiBatch<'_>) -> Option<WriteError> {
+    let length = bytes(batch.txns);
+    (length > REQUEST_BYTES_MAX).then(|| WriteError::Rejected {
+        path: batch.txns[0][0].path().to_owned(),
+        problem: format!("the servers do not accept a request of {length} bytes; raise their jute.maxbuffer"),
     })
 }

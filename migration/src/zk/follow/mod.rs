@@ -1,14 +1,14 @@
-//! A live ensemble that stays open: read whole once, from then on only what has changed.
+//! Follows a live ensemble: reads the whole tree once, and after that only the changes.
 //!
 //! ```text
-//!  watch everything ─▶ walk ─▶ ┌─ sync ─▶ what others changed, and what is asked for ─▶ read again ─┐
-//!        ▲                     └────────────────────── each time ◀──────────────────────────────────┘
-//!        └── the connection was lost: watch anew, walk, deliver what is not as it was
+//!  watch the tree ─▶ walk ─▶ ┌─ sync ─▶ changed by others, or requested ─▶ read again ─┐
+//!        ▲                   └─────────────────────── repeat ◀─────────────────────────┘
+//!        └── connection lost: set a new watch, walk, deliver the differences
 //! ```
 //!
-//! The watch stands before the first walk begins, so nothing that changes afterwards is missed; what the walk saw in
-//! the middle of a change is read again. A watch does not outlive its connection, and what changes meanwhile is told to
-//! nobody: then everything is walked again. Servers before 3.6 know no such watch, and are walked each time.
+//! The watch is set before the first walk, so no later change is missed, and a znode that the walk saw in the
+//! middle of a change is read again. A watch ends with its connection and the events in between are lost, so
+//! the tree is then walked again. Servers before 3.6 have no recursive watch and are walked every time.
 
 mod unwatched;
 
@@ -19,45 +19,46 @@ use tokio::time::timeout;
 use zookeeper_client::{EventType, PersistentWatcher};
 
 use super::controller::CONTROLLER;
-use super::estimate::Estimate;
+use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
-use super::outline::{Change, Comparison, Fingerprint, Outline};
+use super::outline::{Fingerprint, Outline, PassComparison, ZnodeDelta};
 use super::own_writes::OwnWrites;
 use super::session::Session;
-use super::walk::{Answer, Seen, Step};
-use crate::capture::{CaptureError, Follow, Summary};
+use super::walk::{ReadResult, Visited, WalkStep};
+use crate::capture::{CaptureError, CaptureSummary, IncrementalCapture};
 use crate::legacy::ControllerZnode;
-use crate::znode::{SinkError, Stat, Unit, Znode, ZnodeSink, Zxid};
+use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeSink, Zxid};
 
-/// Follows the changes of an ensemble.
+/// A session that follows the changes of an ensemble.
 ///
-/// Its futures belong into a Tokio runtime with threads of its own, so that a slow sink does not let the session expire.
-pub struct Follower {
+/// Its futures need a multi-threaded Tokio runtime, so that a slow sink cannot expire the session.
+pub struct ZkFollower {
     options: ConnectOptions,
     session: Session,
-    /// Most znodes that are read in a second the first time, if that is bounded.
-    first_pace: Option<u32>,
-    /// Gone when the connection was lost, or if the servers know none.
+    /// Rate limit of the first read in znodes per second, if any.
+    initial_rate: Option<u32>,
+    /// `None` after a connection loss, or if the servers have no recursive watches.
     watch: Option<PersistentWatcher>,
-    /// What has changed before this watch was set, and was not looked at yet.
-    before_watch: Vec<Told>,
-    /// What the last walk saw.
+    /// Unprocessed events from before the current watch was set.
+    before_watch: Vec<WatchEvent>,
+    /// The outline of the last walk.
     outline: Outline,
-    /// Znodes read or written since, which the outline does not know as they are. Those that the sink knows to be gone
-    /// are left out: each notification that brokers ever got would be among them.
+    /// Znodes read or written since the last walk, for which the outline is stale. Those that the sink knows
+    /// to be deleted are omitted, or every notification znode would accumulate here.
     since_walk: Paths,
     own: OwnWrites,
-    /// Znodes to be read again the next time, changed or not.
-    in_doubt: BTreeSet<String>,
+    /// Znodes to read on the next catch-up even if they did not change.
+    force_read: BTreeSet<String>,
     counters: Counters,
 }
 
-/// Each write comes in here twice, and the next one waits for that: paths share most of their bytes, and are slow to compare.
+/// A hash set: each write is inserted twice on the write path, and paths with long common prefixes are slow
+/// to compare.
 #[expect(clippy::disallowed_types, reason = "they are sorted before they are read")]
 type Paths = std::collections::HashSet<String>;
 
-/// What has happened to a znode, and its path.
-type Told = (EventType, String);
+/// A watch event's type and path.
+type WatchEvent = (EventType, String);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Counters {
@@ -68,22 +69,22 @@ struct Counters {
 }
 
 impl Counters {
-    fn see(&mut self, stat: &Stat) {
-        self.newest = self.newest.max(stat.newest());
+    fn observe(&mut self, stat: &Stat) {
+        self.newest = self.newest.max(stat.last_zxid());
     }
 }
 
-impl Follower {
+impl ZkFollower {
     /// Opens a session.
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when no server can be reached, or none lets us in.
-    pub async fn open(options: ConnectOptions) -> Result<Follower, CaptureError> {
+    /// [`CaptureError`] if no server is reachable or authentication fails.
+    pub async fn open(options: ConnectOptions) -> Result<ZkFollower, CaptureError> {
         let session = Session::open(options.clone()).await?;
         let (outline, counters) = (Outline::default(), Counters::default());
-        Ok(Follower {
-            first_pace: options.znodes_per_second,
+        Ok(ZkFollower {
+            initial_rate: options.znodes_per_second,
             options,
             session,
             watch: None,
@@ -91,30 +92,33 @@ impl Follower {
             outline,
             since_walk: Paths::new(),
             own: OwnWrites::default(),
-            in_doubt: BTreeSet::new(),
+            force_read: BTreeSet::new(),
             counters,
         })
     }
 
-    /// Has [`Follower::read`] take its time: at most so many znodes in a second, so that others are served meanwhile. What
-    /// changes later is read as fast as can be, and so is everything if a controller of a quorum has the role of ZooKeeper's:
-    /// the brokers wait for what it does next.
+    /// Limits [`ZkFollower::read`] to `znodes_per_second`, so that other clients are not starved. Later
+    /// changes are read at full speed. So is the first read if a KRaft controller holds ZooKeeper controller
+    /// leadership, because the brokers are then waiting for it.
     ///
     /// # Errors
     ///
-    /// As [`Follower::read`].
-    pub async fn in_no_hurry(mut self, znodes_per_second: u32) -> Result<Follower, CaptureError> {
+    /// See [`ZkFollower::read`].
+    pub async fn with_initial_rate_limit(
+        mut self,
+        znodes_per_second: u32,
+    ) -> Result<ZkFollower, CaptureError> {
         if !self.is_led_by_quorum().await? {
-            self.first_pace = Some(znodes_per_second);
+            self.initial_rate = Some(znodes_per_second);
         }
         Ok(self)
     }
 
     async fn is_led_by_quorum(&mut self) -> Result<bool, CaptureError> {
-        let answers = self.session.read(&[CONTROLLER.to_owned()]).await?;
-        Ok(answers.iter().any(|answer| {
-            // What cannot be made out is found out once everything is read.
-            matches!(answer, Answer::Read { data, .. }
+        let results = self.session.read(&[CONTROLLER.to_owned()]).await?;
+        Ok(results.iter().any(|result| {
+            // A malformed znode is reported by the full read.
+            matches!(result, ReadResult::Read { data, .. }
                 if ControllerZnode::decode(data).is_ok_and(|controller| controller.kraft_epoch.is_some()))
         }))
     }
@@ -123,31 +127,31 @@ impl Follower {
     ///
     /// # Errors
     ///
-    /// [`CaptureError`] when the ensemble cannot be read to its end.
-    pub async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<Summary, CaptureError> {
-        self.session.pace(self.first_pace);
-        self.walk(Some(Estimate::default()), sink).await?;
-        self.session.pace(self.options.znodes_per_second);
+    /// [`CaptureError`] if the tree cannot be read completely.
+    pub async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
+        self.session.set_rate_limit(self.initial_rate);
+        self.walk(Some(SizeEstimator::default()), sink).await?;
+        self.session.set_rate_limit(self.options.znodes_per_second);
         self.catch_up(&BTreeSet::new(), sink).await
     }
 
-    /// Delivers what has changed since, and reads the znodes at `again` once more, changed or not.
+    /// Delivers the changes since the last call, and reads the paths in `reread` even if they did not change.
     ///
-    /// Afterwards `sink` knows every transaction that was committed before the call.
+    /// Afterwards `sink` reflects every transaction committed before the call.
     ///
     /// # Errors
     ///
-    /// As [`Follower::read`].
+    /// See [`ZkFollower::read`].
     pub async fn catch_up(
         &mut self,
-        again: &BTreeSet<String>,
+        reread: &BTreeSet<String>,
         sink: &mut dyn ZnodeSink,
-    ) -> Result<Summary, CaptureError> {
+    ) -> Result<CaptureSummary, CaptureError> {
         let before = self.counters.newest;
-        let again = &std::mem::take(&mut self.in_doubt) | again;
-        self.since_walk.extend(again.iter().cloned());
+        let reread = &std::mem::take(&mut self.force_read) | reread;
+        self.since_walk.extend(reread.iter().cloned());
         if self.session.sync().await? {
-            self.drain_watch(again, sink).await?;
+            self.drain_watch(reread, sink).await?;
         } else {
             self.watch = None;
         }
@@ -157,14 +161,14 @@ impl Follower {
         Ok(self.summary(before))
     }
 
-    /// Walks the whole tree under a new watch, and delivers what is not as the last walk saw it.
+    /// Sets a new watch, walks the whole tree, and delivers the differences from the last walk.
     async fn walk(
         &mut self,
-        estimate: Option<Estimate>,
+        estimate: Option<SizeEstimator>,
         sink: &mut dyn ZnodeSink,
     ) -> Result<(), CaptureError> {
         let mut pass = Pass {
-            comparison: Comparison::with(std::mem::take(&mut self.outline)),
+            comparison: PassComparison::new(std::mem::take(&mut self.outline)),
             counters: Counters {
                 newest: self.counters.newest,
                 reread: self.counters.reread,
@@ -172,17 +176,17 @@ impl Follower {
             },
             is_first: estimate.is_some(),
         };
-        // A watch of the same path and mode takes the place of the one before.
+        // A watch with the same path and mode replaces the previous one.
         self.watch = None;
         self.watch = self.session.watch_all().await?;
         self.before_watch.clear();
-        self.own.miss();
+        self.own.reset();
         self.session
-            .walk(estimate, sink, |step, sink| pass.take(step, sink))
+            .walk(estimate, sink, |step, sink| pass.handle(step, sink))
             .await?;
-        self.outline = pass.comparison.end(|path| sink.gone(path))?;
+        self.outline = pass.comparison.finish(|path| sink.deleted(path))?;
         self.counters = pass.counters;
-        // What came and went between two walks, neither of them saw.
+        // Neither walk saw a znode that was created and deleted between them.
         let mut paths: Vec<String> = std::mem::take(&mut self.since_walk).into_iter().collect();
         paths.sort_unstable();
         self.deliver(paths, sink).await
@@ -196,28 +200,31 @@ impl Follower {
         let Some(watch) = &mut self.watch else {
             return Ok(());
         };
-        let Some(mut told) = told(watch).await else {
+        let Some(mut events) = drain_events(watch).await else {
             self.watch = None;
             return Ok(());
         };
         let mut changes = std::mem::take(&mut self.before_watch);
-        changes.append(&mut told);
-        let mut others = self.own.others(changes.iter().map(|(_, path)| path.as_str()));
+        changes.append(&mut events);
+        let mut external = self
+            .own
+            .external_changes(changes.iter().map(|(_, path)| path.as_str()));
         for (event_type, path) in changes {
-            if !others.contains(&path) {
-                self.knows(event_type, path);
+            if !external.contains(&path) {
+                self.record_own_event(event_type, path);
             } else if event_type != EventType::NodeDataChanged {
-                // A recursive watch is silent about it, and only its stat knows the transaction of a deletion.
+                // A recursive watch has no event for the parent, but only its stat has the zxid of a
+                // deletion.
                 paths.insert(parent(&path).to_owned());
             }
         }
-        paths.append(&mut others);
+        paths.append(&mut external);
         self.since_walk.extend(paths.iter().cloned());
         self.deliver(paths.into_iter().collect(), sink).await
     }
 
-    /// Notes what the sink knows without having been told, and the outline does not.
-    fn knows(&mut self, change: EventType, path: String) {
+    /// Records an own write, which the sink already reflects but the outline does not.
+    fn record_own_event(&mut self, change: EventType, path: String) {
         if change == EventType::NodeDeleted {
             self.forget(&path);
         } else {
@@ -225,45 +232,45 @@ impl Follower {
         }
     }
 
-    /// The sink knows that it is gone. What has come in its place the next walk tells, by its version.
+    /// Stops tracking a znode that the sink knows is deleted. The next walk detects a replacement by version.
     fn forget(&mut self, path: &str) {
         if !self.outline.is_unreadable(path) {
             self.since_walk.remove(path);
         }
     }
 
-    /// Reads these znodes and tells `sink` what is there.
+    /// Reads these znodes and delivers the results to `sink`.
     async fn deliver(&mut self, paths: Vec<String>, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        let answers = self.session.read(&paths).await?;
-        for (path, answer) in paths.iter().zip(answers) {
+        let results = self.session.read(&paths).await?;
+        for (path, result) in paths.iter().zip(results) {
             self.counters.reread += 1;
-            match answer {
-                Answer::Read { data, stat, .. } => {
-                    self.counters.see(&stat);
+            match result {
+                ReadResult::Read { data, stat, .. } => {
+                    self.counters.observe(&stat);
                     sink.znode(&Znode {
                         path,
                         data: &data,
                         stat,
                     })?;
                 }
-                Answer::Missing => {
-                    sink.gone(path)?;
+                ReadResult::Missing => {
+                    sink.deleted(path)?;
                     self.forget(path);
                 }
-                Answer::Unreadable(reason) => sink.unreadable(path, &reason)?,
+                ReadResult::Unreadable(reason) => sink.unreadable(path, &reason)?,
             }
         }
         Ok(())
     }
 
-    fn summary(&self, before: Zxid) -> Summary {
+    fn summary(&self, before: Zxid) -> CaptureSummary {
         let Counters {
             znodes,
             data_bytes,
             reread,
             newest,
         } = self.counters;
-        Summary {
+        CaptureSummary {
             source: format!("zk://{}", self.options.servers),
             chroot: self.options.chroot.clone(),
             first_zxid: before,
@@ -275,46 +282,46 @@ impl Follower {
         }
     }
 
-    /// Ends the session, so that the servers need not wait for it to expire.
+    /// Closes the session, so that the servers need not wait for it to expire.
     pub async fn close(self) {
         drop(self.watch);
         self.session.close().await;
     }
 }
 
-impl Follow for Follower {
+impl IncrementalCapture for ZkFollower {
     async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        Follower::read(self, sink).await.map(drop)
+        ZkFollower::read(self, sink).await.map(drop)
     }
 
     async fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        Follower::catch_up(self, &BTreeSet::new(), sink).await.map(drop)
+        ZkFollower::catch_up(self, &BTreeSet::new(), sink).await.map(drop)
     }
 
-    fn wrote(&mut self, path: &str) {
-        self.own.wrote(path);
+    fn record_write(&mut self, path: &str) {
+        self.own.record(path);
         self.since_walk.insert(path.to_owned());
     }
 
-    async fn overlook<E>(
+    async fn write_unwatched<E>(
         &mut self,
-        units: &[Unit],
-        write: impl AsyncFnMut(&[Unit]) -> Result<(), E>,
+        txns: &[ZkTransaction],
+        write: impl AsyncFnMut(&[ZkTransaction]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.unwatched(units, write).await
+        self.unwatched(txns, write).await
     }
 
-    fn doubt(&mut self, path: &str) {
-        self.in_doubt.insert(path.to_owned());
+    fn invalidate(&mut self, path: &str) {
+        self.force_read.insert(path.to_owned());
     }
 
     async fn close(self) {
-        Follower::close(self).await;
+        ZkFollower::close(self).await;
     }
 }
 
-/// What the watch has told by now; nothing if it told of a lost connection, and so may not have told all.
-async fn told(watch: &mut PersistentWatcher) -> Option<Vec<Told>> {
+/// Returns the pending watch events, or `None` if the connection was lost and events may be missing.
+async fn drain_events(watch: &mut PersistentWatcher) -> Option<Vec<WatchEvent>> {
     let mut changes = Vec::new();
     while let Ok(change) = timeout(Duration::ZERO, watch.changed()).await {
         if change.event_type == EventType::Session {
@@ -332,22 +339,22 @@ fn parent(path: &str) -> &str {
     }
 }
 
-/// A walk under way.
+/// A walk in progress.
 struct Pass {
-    comparison: Comparison,
+    comparison: PassComparison,
     counters: Counters,
     is_first: bool,
 }
 
 impl Pass {
-    fn take(&mut self, step: &Step, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
+    fn handle(&mut self, step: &WalkStep, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
         let path = step.path.as_str();
-        match &step.what {
-            Seen::Znode { data, stat } => {
-                self.counters.see(stat);
+        match &step.result {
+            Visited::Znode { data, stat } => {
+                self.counters.observe(stat);
                 self.counters.znodes += 1;
                 self.counters.data_bytes += data.len() as u64;
-                if self.is_news(path, Fingerprint::of(stat), sink)? {
+                if self.is_changed(path, Fingerprint::from_stat(stat), sink)? {
                     sink.znode(&Znode {
                         path,
                         data,
@@ -355,26 +362,28 @@ impl Pass {
                     })?;
                 }
             }
-            Seen::Unreadable(reason) => {
-                if self.is_news(path, Fingerprint::UNREADABLE, sink)? {
+            Visited::Unreadable(reason) => {
+                if self.is_changed(path, Fingerprint::UNREADABLE, sink)? {
                     sink.unreadable(path, reason)?;
                 }
             }
-            // It went after its parent was read, and the sink may know it from an earlier walk.
-            Seen::Missing => sink.gone(path)?,
+            // Deleted after its parent was read. The sink may have it from an earlier walk.
+            Visited::Missing => sink.deleted(path)?,
         }
         Ok(())
     }
 
-    fn is_news(
+    fn is_changed(
         &mut self,
         path: &str,
-        seen: Fingerprint,
+        fingerprint: Fingerprint,
         sink: &mut dyn ZnodeSink,
     ) -> Result<bool, SinkError> {
-        let change = self.comparison.meet(path, seen, |path| sink.gone(path))?;
-        let is_news = change != Change::Same;
-        self.counters.reread += u64::from(is_news && !self.is_first);
-        Ok(is_news)
+        let change = self
+            .comparison
+            .advance(path, fingerprint, |path| sink.deleted(path))?;
+        let is_changed = change != ZnodeDelta::Same;
+        self.counters.reread += u64::from(is_changed && !self.is_first);
+        Ok(is_changed)
     }
 }

@@ -1,101 +1,105 @@
-//! Many writes of this process, made without the watch: a server takes longer to tell of a write than to make it.
+//! Suspends the watch during bulk writes, because a server takes longer to send a watch event than to apply a
+//! write.
 //!
 //! ```text
-//!  a request ─▶ stat of /migration ─▶ the watch goes ─▶ the writes ─▶ a new watch ─▶ a request ─▶ stat of /migration
+//!  empty multi ─▶ stat /migration ─▶ remove watch ─▶ writes ─▶ new watch ─▶ empty multi ─▶ stat /migration
 //! ```
 //!
-//! Each transaction of the ensemble has the next zxid, and each request of ours gives `/migration` the next version. If both have
-//! grown alike, nobody else has done anything in between. If not, or if anything fails, there is no watch afterwards: then the whole
-//! tree is walked, as after a lost connection.
+//! Every transaction in the ensemble increments the zxid, and every request of this process increments the
+//! version of `/migration`. If both grew by the same amount, no other client wrote in between. Otherwise, or
+//! on any failure, the watch stays unset and the whole tree is walked, as after a connection loss.
 
 use std::time::Duration;
 
 use tokio::time::timeout;
 use zookeeper_client::EventType;
 
-use super::{Follower, Told, told};
+use super::{WatchEvent, ZkFollower, drain_events};
 use crate::capture::CaptureError;
 use crate::zk::controller::MIGRATION;
-use crate::zk::walk::Answer;
-use crate::znode::{Operation, Stat, Unit};
+use crate::zk::walk::ReadResult;
+use crate::znode::{Stat, ZkTransaction, ZnodeOp};
 
-/// With more znodes than these for each write, what is spared is not worth the walk that it may come to.
+/// With more znodes per write than this, the saving is not worth the risk of a full walk.
 const ZNODES_PER_WRITE_MAX: u64 = 32;
-/// No write waits longer for the session that only reads.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// Maximum time that a write waits for the read session.
+const READ_TIMEOUT: Duration = Duration::from_millis(500);
 
-impl Follower {
-    /// See [`Follow::overlook`](crate::capture::Follow::overlook).
+impl ZkFollower {
+    /// See [`Follow::write_unwatched`](crate::capture::Follow::overlook).
     pub(super) async fn unwatched<E>(
         &mut self,
-        units: &[Unit],
-        mut write: impl AsyncFnMut(&[Unit]) -> Result<(), E>,
+        txns: &[ZkTransaction],
+        mut write: impl AsyncFnMut(&[ZkTransaction]) -> Result<(), E>,
     ) -> Result<(), E> {
-        let writes = units.iter().flatten();
+        let writes = txns.iter().flatten();
         if writes.clone().count() as u64 * ZNODES_PER_WRITE_MAX < self.counters.znodes {
-            return write(units).await;
+            return write(txns).await;
         }
-        // Else whatever others have done since the last request would count against these.
-        write(&[Unit::new()]).await?;
-        let before = soon(self.unwatch()).await;
-        write(units).await?;
+        // Without this request, other clients' writes since the previous one would count as concurrent.
+        write(&[ZkTransaction::new()]).await?;
+        let before = best_effort(self.unwatch()).await;
+        write(txns).await?;
         let Some(before) = before else { return Ok(()) };
-        let watch = soon(self.session.watch_all()).await;
-        write(&[Unit::new()]).await?;
-        let after = soon(self.progress()).await;
-        if after.is_some_and(|after| were_all_ours(&before, &after)) {
-            self.before_watch.extend(writes.map(as_told));
+        let watch = best_effort(self.session.watch_all()).await;
+        write(&[ZkTransaction::new()]).await?;
+        let after = best_effort(self.migration_stat()).await;
+        if after.is_some_and(|after| has_only_own_writes(&before, &after)) {
+            self.before_watch.extend(writes.map(to_event));
             self.watch = watch;
         }
         Ok(())
     }
 
-    /// Gives the watch up. Returns the stat of `/migration` if all that had changed until that was written has been told.
+    /// Removes the watch. Returns the stat of `/migration` if all events up to its last write were received.
     async fn unwatch(&mut self) -> Result<Option<Stat>, CaptureError> {
         let Some(mut watch) = self.watch.take() else {
             return Ok(None);
         };
-        let progress = self.progress().await?;
-        let Some(mut told) = told(&mut watch).await else {
+        let stat = self.migration_stat().await?;
+        let Some(mut events) = drain_events(&mut watch).await else {
             return Ok(None);
         };
-        self.before_watch.append(&mut told);
+        self.before_watch.append(&mut events);
         drop(watch);
-        // Requests are answered in order, so that the server knows by then.
+        // Requests are processed in order, so the server has removed the watch after the sync.
         let is_connected = self.session.sync().await?;
-        Ok(progress.filter(|_| is_connected))
+        Ok(stat.filter(|_| is_connected))
     }
 
-    /// The stat of `/migration` as it is now.
-    async fn progress(&mut self) -> Result<Option<Stat>, CaptureError> {
+    /// Returns the current stat of `/migration`.
+    async fn migration_stat(&mut self) -> Result<Option<Stat>, CaptureError> {
         let is_connected = self.session.sync().await?;
         Ok(match self.session.read(&[MIGRATION.to_owned()]).await?.pop() {
-            Some(Answer::Read { stat, .. }) if is_connected => Some(stat),
+            Some(ReadResult::Read { stat, .. }) if is_connected => Some(stat),
             _ => None,
         })
     }
 }
 
-/// What comes in time. A failure that lasts is met again by the walk, which tells of it.
-async fn soon<T>(asked: impl Future<Output = Result<Option<T>, CaptureError>>) -> Option<T> {
-    timeout(PATIENCE, asked).await.ok()?.unwrap_or_else(|error| {
-        tracing::debug!(%error, "ZooKeeper will be walked");
-        None
-    })
+/// Returns `None` on a timeout or error. A persistent error recurs in the walk, which reports it.
+async fn best_effort<T>(request: impl Future<Output = Result<Option<T>, CaptureError>>) -> Option<T> {
+    timeout(READ_TIMEOUT, request)
+        .await
+        .ok()?
+        .unwrap_or_else(|error| {
+            tracing::debug!(%error, "Cannot suspend the watch; ZooKeeper will be read in full");
+            None
+        })
 }
 
-/// Whether each transaction between two stats of `/migration` has written it.
-fn were_all_ours(before: &Stat, after: &Stat) -> bool {
+/// Returns true if every transaction between two stats of `/migration` wrote that znode.
+fn has_only_own_writes(before: &Stat, after: &Stat) -> bool {
     let requests = i64::from(after.version) - i64::from(before.version);
     after.czxid == before.czxid && after.mzxid.0.checked_sub(before.mzxid.0) == Some(requests)
 }
 
-/// What a watch would have told.
-fn as_told(operation: &Operation) -> Told {
+/// Returns the event that a watch would have reported.
+fn to_event(operation: &ZnodeOp) -> WatchEvent {
     let event = match operation {
-        Operation::Create { .. } | Operation::Notify { .. } => EventType::NodeCreated,
-        Operation::Set { .. } => EventType::NodeDataChanged,
-        Operation::Delete { .. } => EventType::NodeDeleted,
+        ZnodeOp::Create { .. } | ZnodeOp::Notify { .. } => EventType::NodeCreated,
+        ZnodeOp::Set { .. } => EventType::NodeDataChanged,
+        ZnodeOp::Delete { .. } => EventType::NodeDeleted,
     };
     (event, operation.path().to_owned())
 }

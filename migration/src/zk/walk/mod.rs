@@ -1,52 +1,52 @@
-//! In which order a live tree is read: many znodes in flight, delivered one by one in subtree order.
+//! Schedules the reads of a live tree: many znodes are in flight, and they are delivered in subtree order.
 //!
 //! ```text
-//!  waiting ─next_batch─▶ in flight ─answered─▶ arrived ─next_step─▶ delivered
-//!     ▲                     │ lost                │
-//!     │                     ▼                     │
-//!     │                  suspects (one at a time) │
-//!     └───────── the children of what arrived ◀───┘
+//!  waiting ─next_batch─▶ in flight ─handle_results─▶ arrived ─next_step─▶ delivered
+//!     ▲                     │ lost                      │
+//!     │                     ▼                           │
+//!     │                  suspects (one at a time)       │
+//!     └───────────── children of arrived znodes ◀───────┘
 //! ```
 //!
-//! What is read next is always the first in subtree order that nobody has asked for. So the reading runs ahead of
-//! the delivery by little more than what is in flight, whatever the shape of the tree: the memory holds the names of
-//! the siblings not yet read along the way down, and the few thousand znodes around it.
+//! The next read is always the first unrequested znode in subtree order. Reading is therefore ahead of
+//! delivery by little more than what is in flight, for any tree shape. Memory holds only the names of unread
+//! siblings along the current path and a few thousand znodes.
 //!
-//! A lost connection takes all batches in flight with it, and one of them may be its reason (an answer that the
-//! server, or something between, can't bring itself to send). So each is tried again alone, halved if it is lost
-//! again, and a single path that is lost [`LOSSES_MAX`] times while nothing else is in flight is unreadable.
+//! A connection loss fails all batches in flight, and one of them may be the cause (a response that the
+//! server or a proxy cannot send). Each batch is retried alone and halved if it is lost again. A single path
+//! that is lost [`LOSSES_MAX`] times with nothing else in flight is reported as unreadable.
 //!
-//! No input or output happens here: `live.rs` carries batches to the ensemble and answers back.
+//! This module does no I/O; the session sends the batches and returns the results.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::znode::Stat;
 
-/// How often a single path may cost the connection.
+/// Number of connection losses after which a single path is reported as unreadable.
 pub(crate) const LOSSES_MAX: u32 = 3;
 
-/// Paths of the first batch: nothing is known yet of how long the answers are.
+/// Number of paths in the first batch, before response sizes are known.
 const FIRST_BATCH_PATHS: usize = 32;
 
-/// What an answer takes per path beside payload and names.
-const ANSWER_OVERHEAD: usize = 100;
+/// Response bytes per path in addition to its data and child names.
+const RESULT_OVERHEAD_BYTES: usize = 100;
 
-/// How much may be asked for at once.
+/// Limits on the reads in flight.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// Batches in flight.
+    /// Maximum number of batches in flight.
     pub(crate) batches: usize,
-    /// Paths of a batch.
+    /// Maximum number of paths per batch.
     pub(crate) batch_paths: usize,
-    /// Bytes of a batch's paths.
+    /// Maximum total length of a batch's paths, in bytes.
     pub(crate) request_bytes: usize,
-    /// Bytes that the answer to a batch should not exceed, as far as can be foreseen.
-    pub(crate) answer_bytes: usize,
-    /// Bytes of payloads that may wait for their delivery before the reading stops running ahead.
-    pub(crate) held_bytes: usize,
+    /// Target maximum size of a batch's response, in bytes.
+    pub(crate) response_bytes: usize,
+    /// Bytes of undelivered data above which read-ahead pauses.
+    pub(crate) buffered_bytes: usize,
 }
 
-/// A znode's place: its rank among its siblings, and those of all above it. Compares in subtree order.
+/// The sibling ranks from the root down to a znode. Sorts in subtree order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Position(Vec<u32>);
 
@@ -56,7 +56,7 @@ impl Position {
     }
 }
 
-/// Paths that are asked for together.
+/// Paths that are requested together.
 #[derive(Debug)]
 pub(crate) struct Batch {
     positions: Vec<Position>,
@@ -66,84 +66,84 @@ pub(crate) struct Batch {
     losses: u32,
 }
 
-/// What the ensemble says of one path.
+/// The result of reading one path.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
-    /// It exists.
+pub(crate) enum ReadResult {
+    /// The znode exists.
     Read {
-        /// Payload, empty for none.
+        /// The data, possibly empty.
         data: Vec<u8>,
-        /// Its stat when the payload was read.
+        /// The stat when the data was read.
         stat: Stat,
-        /// Names of its children in any order.
+        /// The names of its children, in any order.
         children: Vec<String>,
     },
-    /// It doesn't, or not any more.
+    /// The znode does not exist.
     Missing,
-    /// It may not or cannot be read: why, and what to do.
+    /// The znode cannot be read. Contains the reason and the fix.
     Unreadable(String),
 }
 
-/// A batch's answers did not arrive; says what arrived instead.
+/// The error received instead of a batch's results.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Lost(pub(crate) String);
+pub(crate) struct BatchLost(pub(crate) String);
 
-/// The next thing to tell, in subtree order.
+/// The next znode to deliver, in subtree order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Step {
-    /// Absolute path below the chroot.
+pub(crate) struct WalkStep {
+    /// The absolute path under the chroot.
     pub(crate) path: String,
-    /// What stands there.
-    pub(crate) what: Seen,
+    /// The result for that path.
+    pub(crate) result: Visited,
 }
 
-/// What stands at a path; as [`Answer`], without children.
+/// The result for a path, like [`ReadResult`] but without children.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Seen {
-    /// A znode.
+pub(crate) enum Visited {
+    /// An existing znode.
     Znode {
-        /// Payload.
+        /// The znode's data.
         data: Vec<u8>,
-        /// Stat.
+        /// The znode's stat.
         stat: Stat,
     },
-    /// Nothing, although its parent named it a moment ago.
+    /// The znode was deleted after its parent was listed.
     Missing,
-    /// A znode that can't be read.
+    /// A znode that cannot be read.
     Unreadable(String),
 }
 
-/// Children of one parent that nobody has asked for yet.
+/// The children of one parent that have not been requested yet.
 #[derive(Debug)]
 struct Siblings {
     parent: Position,
-    /// Path of the parent with a slash at its end.
+    /// The parent's path with a trailing slash.
     prefix: String,
     next_rank: u32,
     names: std::vec::IntoIter<String>,
 }
 
-/// One walk through the tree.
+/// The state of one walk through the tree.
 #[derive(Debug)]
 pub(crate) struct Walk {
     limits: Limits,
-    /// A child of the root that is passed over with all below it.
+    /// A child of the root whose subtree is skipped.
     skipped_child: Option<&'static str>,
-    /// By the position of the next sibling.
+    /// Unrequested siblings, keyed by the position of the next one.
     waiting: BTreeMap<Position, Siblings>,
-    /// By the position of the first path.
+    /// Batches to retry alone, keyed by the position of their first path.
     suspects: BTreeMap<Position, Batch>,
-    /// Positions of the first paths.
+    /// The position of the first path of each batch in flight.
     in_flight: BTreeSet<Position>,
-    arrived: BTreeMap<Position, Step>,
-    held_bytes: usize,
+    arrived: BTreeMap<Position, WalkStep>,
+    buffered_bytes: usize,
     batch_paths: usize,
     /// Number of topics, once it is known.
     topics: Option<u64>,
 }
 
 impl Walk {
-    /// A walk from the root (`/`) through everything but `skipped_child` of the root.
+    /// Starts a walk at the root (`/`) that skips the root's `skipped_child`.
     pub(crate) fn new(limits: Limits, skipped_child: Option<&'static str>) -> Walk {
         let root = Batch {
             positions: vec![Position(Vec::new())],
@@ -158,19 +158,19 @@ impl Walk {
             suspects: BTreeMap::from([(Position(Vec::new()), root)]),
             in_flight: BTreeSet::new(),
             arrived: BTreeMap::new(),
-            held_bytes: 0,
+            buffered_bytes: 0,
             batch_paths: limits.batch_paths.min(FIRST_BATCH_PATHS),
             topics: None,
         }
     }
 
-    /// Number of topics, once it is known.
+    /// Returns the number of topics, once it is known.
     #[cfg(feature = "live")]
     pub(crate) fn topics(&self) -> Option<u64> {
         self.topics
     }
 
-    /// Whether everything has been delivered.
+    /// Returns true if all znodes have been delivered.
     pub(crate) fn is_done(&self) -> bool {
         self.waiting.is_empty()
             && self.suspects.is_empty()
@@ -178,7 +178,7 @@ impl Walk {
             && self.arrived.is_empty()
     }
 
-    /// What to ask for next, if anything may be asked for now.
+    /// Returns the next batch, or `None` if none may be sent now.
     pub(crate) fn next_batch(&mut self) -> Option<Batch> {
         if !self.suspects.is_empty() {
             if !self.in_flight.is_empty() {
@@ -188,7 +188,7 @@ impl Walk {
             self.in_flight.insert(first);
             return Some(batch);
         }
-        let is_ahead = !self.in_flight.is_empty() && self.held_bytes > self.limits.held_bytes;
+        let is_ahead = !self.in_flight.is_empty() && self.buffered_bytes > self.limits.buffered_bytes;
         if is_ahead || self.in_flight.len() >= self.limits.batches {
             return None;
         }
@@ -226,42 +226,48 @@ impl Walk {
         }
     }
 
-    /// Takes the answers to a batch, one for each of its paths.
-    pub(crate) fn answered(&mut self, batch: Batch, answers: Result<Vec<Answer>, Lost>) {
+    /// Handles the results of a batch, one per path.
+    pub(crate) fn handle_results(&mut self, batch: Batch, results: Result<Vec<ReadResult>, BatchLost>) {
         self.in_flight.remove(&batch.positions[0]);
-        match answers {
-            Ok(answers) if answers.len() == batch.paths.len() => {
-                self.adapt(&answers);
+        match results {
+            Ok(results) if results.len() == batch.paths.len() => {
+                self.adapt(&results);
                 let paths = batch.positions.into_iter().zip(batch.paths);
-                for ((position, path), answer) in paths.zip(answers) {
-                    self.arrive(position, path, answer);
+                for ((position, path), result) in paths.zip(results) {
+                    self.arrive(position, path, result);
                 }
             }
-            Ok(answers) => self.suspect(batch, &format!("{} answers came", answers.len())),
-            Err(Lost(problem)) => self.suspect(batch, &problem),
+            Ok(results) => self.suspect(batch, &format!("received {} results", results.len())),
+            Err(BatchLost(problem)) => self.suspect(batch, &problem),
         }
     }
 
-    /// Makes batches as long as their answers allow, going by the last one.
-    fn adapt(&mut self, answers: &[Answer]) {
-        let bytes: usize = answers.iter().map(answer_bytes).sum();
-        let average = bytes / answers.len().max(1);
+    /// Adjusts the batch size to the size of the last response.
+    fn adapt(&mut self, results: &[ReadResult]) {
+        let bytes: usize = results.iter().map(response_bytes).sum();
+        let average = bytes / results.len().max(1);
         self.batch_paths = (self.batch_paths * 2)
-            .min(self.limits.answer_bytes / average.max(1))
+            .min(self.limits.response_bytes / average.max(1))
             .clamp(1, self.limits.batch_paths);
     }
 
-    fn arrive(&mut self, position: Position, path: String, answer: Answer) {
-        let what = match answer {
-            Answer::Read { data, stat, children } => {
-                self.held_bytes += data.len();
+    fn arrive(&mut self, position: Position, path: String, read: ReadResult) {
+        let visited = match read {
+            ReadResult::Read { data, stat, children } => {
+                self.buffered_bytes += data.len();
                 self.wait_for_children(&position, &path, children);
-                Seen::Znode { data, stat }
+                Visited::Znode { data, stat }
             }
-            Answer::Missing => Seen::Missing,
-            Answer::Unreadable(reason) => Seen::Unreadable(reason),
+            ReadResult::Missing => Visited::Missing,
+            ReadResult::Unreadable(reason) => Visited::Unreadable(reason),
         };
-        self.arrived.insert(position, Step { path, what });
+        self.arrived.insert(
+            position,
+            WalkStep {
+                path,
+                result: visited,
+            },
+        );
     }
 
     fn wait_for_children(&mut self, position: &Position, path: &str, mut names: Vec<String>) {
@@ -284,7 +290,8 @@ impl Walk {
         });
     }
 
-    /// Has a lost batch tried again alone; what is lost alone is halved, and given up in the end.
+    /// Queues a lost batch to be retried alone. A batch lost alone is halved, and a single path finally
+    /// fails.
     fn suspect(&mut self, mut batch: Batch, problem: &str) {
         if batch.is_suspect && batch.paths.len() > 1 {
             let half = batch.paths.len() / 2;
@@ -298,7 +305,7 @@ impl Walk {
             batch.losses += 1;
             if batch.losses >= LOSSES_MAX {
                 for (position, path) in batch.positions.into_iter().zip(batch.paths) {
-                    self.arrive(position, path, Answer::Unreadable(lost_reason(problem)));
+                    self.arrive(position, path, ReadResult::Unreadable(lost_reason(problem)));
                 }
                 return;
             }
@@ -307,8 +314,8 @@ impl Walk {
         self.suspects.insert(batch.positions[0].clone(), batch);
     }
 
-    /// The next in subtree order, if it is known already.
-    pub(crate) fn next_step(&mut self) -> Option<Step> {
+    /// Returns the next znode in subtree order if it has arrived.
+    pub(crate) fn next_step(&mut self) -> Option<WalkStep> {
         let (position, _) = self.arrived.first_key_value()?;
         let open = [
             self.waiting.keys().next(),
@@ -319,29 +326,29 @@ impl Walk {
             return None;
         }
         let (_, step) = self.arrived.pop_first()?;
-        if let Seen::Znode { data, .. } = &step.what {
-            self.held_bytes -= data.len();
+        if let Visited::Znode { data, .. } = &step.result {
+            self.buffered_bytes -= data.len();
         }
         Some(step)
     }
 }
 
-fn answer_bytes(answer: &Answer) -> usize {
-    match answer {
-        Answer::Read { data, children, .. } => {
+fn response_bytes(result: &ReadResult) -> usize {
+    match result {
+        ReadResult::Read { data, children, .. } => {
             let names: usize = children.iter().map(|name| name.len() + 4).sum();
-            ANSWER_OVERHEAD + data.len() + names
+            RESULT_OVERHEAD_BYTES + data.len() + names
         }
-        Answer::Missing | Answer::Unreadable(_) => ANSWER_OVERHEAD,
+        ReadResult::Missing | ReadResult::Unreadable(_) => RESULT_OVERHEAD_BYTES,
     }
 }
 
-/// Why a path is unreadable that costs the connection each time.
+/// Returns the reason to report for a path that repeatedly causes a connection loss.
 pub(super) fn lost_reason(problem: &str) -> String {
     format!(
-        "the connection was lost {LOSSES_MAX} times while it alone was read ({problem}): payload or list of children \
-         is probably longer than what the servers, or a proxy before them, let pass. Raise jute.maxbuffer on every \
-         ZooKeeper server, or make the znode smaller; the servers' logs say more"
+        "the connection was lost {LOSSES_MAX} times while reading only this znode ({problem}); its data or \
+         child list is probably larger than the servers or a proxy allow. Raise jute.maxbuffer on every \
+         ZooKeeper server or shrink the znode; see the servers' logs for details"
     )
 }
 

@@ -8,11 +8,11 @@ const LIMITS: Limits = Limits {
     batches: 8,
     batch_paths: 512,
     request_bytes: 1 << 17,
-    answer_bytes: 1 << 20,
-    held_bytes: 1 << 20,
+    response_bytes: 1 << 20,
+    buffered_bytes: 1 << 20,
 };
 
-/// A tree as its paths, each with its payload.
+/// A tree as a map from path to data.
 type Tree = BTreeMap<String, Vec<u8>>;
 
 fn tree(paths: &[&str]) -> Tree {
@@ -26,7 +26,7 @@ fn tree(paths: &[&str]) -> Tree {
     tree
 }
 
-fn read(tree: &Tree, path: &str) -> Answer {
+fn read(tree: &Tree, path: &str) -> ReadResult {
     let prefix = if path == "/" {
         "/".to_owned()
     } else {
@@ -40,20 +40,20 @@ fn read(tree: &Tree, path: &str) -> Answer {
         .map(str::to_owned)
         .collect();
     match tree.get(path) {
-        Some(data) => Answer::Read {
+        Some(data) => ReadResult::Read {
             data: data.clone(),
             stat: Stat::default(),
             children,
         },
-        None => Answer::Missing,
+        None => ReadResult::Missing,
     }
 }
 
-fn answers(tree: &Tree, batch: &Batch) -> Vec<Answer> {
+fn read_batch(tree: &Tree, batch: &Batch) -> Vec<ReadResult> {
     batch.paths.iter().map(|path| read(tree, path)).collect()
 }
 
-/// The tree's paths in the order in which they must come.
+/// Returns the tree's paths in the expected delivery order.
 fn in_order(tree: &Tree) -> Vec<String> {
     let mut paths: Vec<String> = tree.keys().cloned().collect();
     paths.sort_by(|a, b| {
@@ -64,8 +64,12 @@ fn in_order(tree: &Tree) -> Vec<String> {
     paths
 }
 
-/// Walks, with the answer to any batch lost, or late, as `fate` says.
-fn walk(tree: &Tree, limits: Limits, mut fate: impl FnMut(&VecDeque<Batch>) -> (usize, bool)) -> Vec<Step> {
+/// Walks the tree. `schedule` picks the next batch to complete and whether its response is lost.
+fn walk(
+    tree: &Tree,
+    limits: Limits,
+    mut schedule: impl FnMut(&VecDeque<Batch>) -> (usize, bool),
+) -> Vec<WalkStep> {
     let mut walk = Walk::new(limits, Some("zookeeper"));
     let (mut in_flight, mut steps) = (VecDeque::new(), Vec::new());
     while !walk.is_done() {
@@ -74,15 +78,15 @@ fn walk(tree: &Tree, limits: Limits, mut fate: impl FnMut(&VecDeque<Batch>) -> (
         }
         assert!(in_flight.len() <= limits.batches);
         if !in_flight.is_empty() {
-            let (index, is_lost) = fate(&in_flight);
+            let (index, is_lost) = schedule(&in_flight);
             let batch = in_flight.remove(index).unwrap();
-            let answers = answers(tree, &batch);
-            walk.answered(
+            let results = read_batch(tree, &batch);
+            walk.handle_results(
                 batch,
                 if is_lost {
-                    Err(Lost("hung up".to_owned()))
+                    Err(BatchLost("connection closed".to_owned()))
                 } else {
-                    Ok(answers)
+                    Ok(results)
                 },
             );
         }
@@ -91,12 +95,12 @@ fn walk(tree: &Tree, limits: Limits, mut fate: impl FnMut(&VecDeque<Batch>) -> (
     steps
 }
 
-fn paths(steps: &[Step]) -> Vec<String> {
+fn paths(steps: &[WalkStep]) -> Vec<String> {
     steps.iter().map(|step| step.path.clone()).collect()
 }
 
 #[test]
-fn znodes_come_in_subtree_order_whatever_sorts_before_a_slash() {
+fn znodes_are_delivered_in_subtree_order() {
     let tree = tree(&["/a/b/c", "/a-/d", "/a.b", "/a!/e", "/a/b-c", "/consumers"]);
     let expected = [
         "/",
@@ -114,8 +118,8 @@ fn znodes_come_in_subtree_order_whatever_sorts_before_a_slash() {
     let steps = walk(&tree, LIMITS, |_| (0, false));
     assert_eq!(paths(&steps), expected);
     assert_eq!(
-        steps[3].what,
-        Seen::Znode {
+        steps[3].result,
+        Visited::Znode {
             data: b"/a/b/c".to_vec(),
             stat: Stat::default()
         }
@@ -123,14 +127,14 @@ fn znodes_come_in_subtree_order_whatever_sorts_before_a_slash() {
 }
 
 #[test]
-fn zookeepers_own_subtree_is_passed_over_at_the_root_alone() {
+fn zookeeper_subtree_is_skipped_only_at_root() {
     let tree = tree(&["/zookeeper/quota", "/a/zookeeper/quota"]);
     let steps = walk(&tree, LIMITS, |_| (0, false));
     assert_eq!(paths(&steps), ["/", "/a", "/a/zookeeper", "/a/zookeeper/quota"]);
 }
 
 #[test]
-fn a_znode_that_always_costs_the_connection_is_told_and_the_rest_is_read() {
+fn znode_that_breaks_connection_is_reported_unreadable() {
     let names: Vec<String> = (0..700).map(|name| format!("/topics/{name:03}")).collect();
     let tree = tree(&names.iter().map(String::as_str).collect::<Vec<_>>());
     let steps = walk(&tree, LIMITS, |in_flight| {
@@ -138,51 +142,51 @@ fn a_znode_that_always_costs_the_connection_is_told_and_the_rest_is_read() {
     });
     assert_eq!(paths(&steps), in_order(&tree));
     for step in &steps {
-        match &step.what {
-            Seen::Unreadable(reason) => {
+        match &step.result {
+            Visited::Unreadable(reason) => {
                 assert_eq!(step.path, "/topics/321");
                 assert!(
-                    reason.contains("jute.maxbuffer") && reason.contains("hung up"),
+                    reason.contains("jute.maxbuffer") && reason.contains("connection closed"),
                     "{reason}"
                 );
             }
-            what => assert!(matches!(what, Seen::Znode { .. }) && step.path != "/topics/321"),
+            other => assert!(matches!(other, Visited::Znode { .. }) && step.path != "/topics/321"),
         }
     }
 }
 
 #[test]
-fn an_ensemble_that_always_hangs_up_ends_the_walk() {
+fn walk_ends_if_every_batch_is_lost() {
     let steps = walk(&tree(&["/a"]), LIMITS, |_| (0, true));
     assert_eq!(steps.len(), 1);
-    assert!(matches!(steps[0].what, Seen::Unreadable(_)));
+    assert!(matches!(steps[0].result, Visited::Unreadable(_)));
 }
 
 #[test]
-fn a_path_that_vanished_is_told_as_missing() {
+fn deleted_path_is_reported_missing() {
     let tree = tree(&["/a/b"]);
     let mut walk = Walk::new(LIMITS, None);
     let root = walk.next_batch().unwrap();
-    let answers = answers(&tree, &root);
-    walk.answered(root, Ok(answers));
+    let results = read_batch(&tree, &root);
+    walk.handle_results(root, Ok(results));
     let children = walk.next_batch().unwrap();
-    walk.answered(children, Ok(vec![Answer::Missing]));
-    let steps: Vec<Step> = std::iter::from_fn(|| walk.next_step()).collect();
+    walk.handle_results(children, Ok(vec![ReadResult::Missing]));
+    let steps: Vec<WalkStep> = std::iter::from_fn(|| walk.next_step()).collect();
     assert_eq!(steps[1].path, "/a");
-    assert_eq!(steps[1].what, Seen::Missing);
+    assert_eq!(steps[1].result, Visited::Missing);
     assert!(walk.is_done());
 }
 
 #[test]
-fn long_answers_make_short_batches() {
+fn large_responses_shrink_batches() {
     let names: Vec<String> = (0..3000).map(|name| format!("/{name:04}")).collect();
     let mut tree = tree(&names.iter().map(String::as_str).collect::<Vec<_>>());
     tree.values_mut().for_each(|data| data.resize(100_000, 0));
     let mut longest_later = 0;
-    let mut answered = 0;
+    let mut completed = 0;
     walk(&tree, LIMITS, |in_flight| {
-        answered += 1;
-        if answered > 10 {
+        completed += 1;
+        if completed > 10 {
             longest_later = longest_later.max(in_flight[0].paths.len());
         }
         (0, false)
@@ -191,26 +195,26 @@ fn long_answers_make_short_batches() {
 }
 
 #[test]
-fn the_reading_stops_running_ahead_when_much_waits_for_delivery() {
+fn read_ahead_pauses_when_buffer_is_full() {
     let names: Vec<String> = (0..400).map(|name| format!("/{name:03}")).collect();
     let mut tree = tree(&names.iter().map(String::as_str).collect::<Vec<_>>());
     tree.values_mut().for_each(|data| data.resize(50_000, 0));
     let mut walk = Walk::new(LIMITS, None);
     let root = walk.next_batch().unwrap();
-    let read = answers(&tree, &root);
-    walk.answered(root, Ok(read));
-    // The first batch never comes back.
+    let read = read_batch(&tree, &root);
+    walk.handle_results(root, Ok(read));
+    // The first batch never completes.
     let first = walk.next_batch().unwrap();
     let mut others = 0;
     while let Some(batch) = walk.next_batch() {
-        let read = answers(&tree, &batch);
-        walk.answered(batch, Ok(read));
+        let read = read_batch(&tree, &batch);
+        walk.handle_results(batch, Ok(read));
         others += 1;
     }
     assert!(
-        walk.held_bytes <= 3 * LIMITS.held_bytes,
-        "{} held",
-        walk.held_bytes
+        walk.buffered_bytes <= 3 * LIMITS.buffered_bytes,
+        "{} bytes buffered",
+        walk.buffered_bytes
     );
     assert!(others > 0 && !first.paths.is_empty());
 }
@@ -232,18 +236,18 @@ fn any_tree() -> impl Strategy<Value = Tree> {
 
 proptest! {
     #[test]
-    fn any_tree_is_delivered_in_order_and_once_whatever_is_lost_or_late(
+    fn delivery_is_ordered_and_exact_despite_losses(
         tree in any_tree(),
         batches in 1_usize..5,
         batch_paths in 1_usize..7,
-        fates in prop::collection::vec((0_usize..8, prop::bool::weighted(0.3)), 0..200),
+        outcomes in prop::collection::vec((0_usize..8, prop::bool::weighted(0.3)), 0..200),
     ) {
         let limits = Limits { batches, batch_paths, ..LIMITS };
-        let mut fates = fates.into_iter();
+        let mut outcomes = outcomes.into_iter();
         // A single path is lost at most twice.
         let mut losses = BTreeMap::<String, u32>::new();
         let steps = walk(&tree, limits, |in_flight| {
-            let (index, is_lost) = fates.next().unwrap_or((0, false));
+            let (index, is_lost) = outcomes.next().unwrap_or((0, false));
             let batch = &in_flight[index % in_flight.len()];
             let lost_alone = losses.entry(batch.paths[0].clone()).or_default();
             let is_lost = is_lost && (batch.paths.len() > 1 || *lost_alone < LOSSES_MAX - 1);
@@ -254,7 +258,7 @@ proptest! {
         expected.retain(|path| path != "/zookeeper" && !path.starts_with("/zookeeper/"));
         prop_assert_eq!(paths(&steps), expected);
         for step in steps {
-            prop_assert_eq!(step.what, Seen::Znode { data: tree[&step.path].clone(), stat: Stat::default() });
+            prop_assert_eq!(step.result, Visited::Znode { data: tree[&step.path].clone(), stat: Stat::default() });
         }
     }
 }

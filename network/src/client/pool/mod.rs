@@ -1,15 +1,15 @@
-//! The connections of a node to the other nodes of its quorum.
+//! A controller's connections to the other members of its quorum.
 //!
 //! ```text
-//!  ask(peer, Fetch, FetchSnapshot) ─▶ line ─▶ Connection ─┐
-//!  ask(peer, any other request) ────▶ line ─▶ Connection ─┴─▶ peer
-//!                                        └── ConnectionLost
+//!  send(peer, Fetch, FetchSnapshot) ─▶ worker ─▶ connection ─┐
+//!  send(peer, any other request) ────▶ worker ─▶ connection ─┴─▶ peer
+//!                                         └── ConnectionLost
 //! ```
 //!
-//! A line is a task that opens its connection when it is first asked, keeps it open, and has one request on the way at
-//! a time, as the JVM's nodes do. A fetch that the leader parks must not hold up a vote, so each peer has two lines.
+//! A worker is a task that connects on first use, keeps the connection open and has one request in flight, as
+//! in Apache Kafka. Each peer has two workers, so that a fetch that the leader delays does not block a vote.
 //!
-//! Nothing is tried twice here: when, and whether, to ask again is for the caller to say.
+//! Nothing is retried here. The caller decides whether and when to retry.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,48 +21,48 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::connection::{Connection, Settings, within};
+use super::connection::{ClientConnection, ConnectionSettings, with_timeout};
 use crate::error::ConnectionError;
 use crate::tls::TlsError;
 
-/// Requests that wait in one line for the answer to another. A caller that has one on the way needs no room at all.
-const QUEUE_LENGTH: usize = 8;
-/// Losses that nobody has taken notice of.
-const LOSSES_MAX: usize = 64;
-/// A connection of no use for so long is closed before the other side does so: servers wait for ten minutes.
-const IDLE_MAX: Duration = Duration::from_mins(9);
-/// Longest that a connection takes to be opened: that of a JVM's clients. Where the first name server is down, each look-up
-/// takes longer than a request may.
-const OPENING_MAX: Duration = Duration::from_secs(30);
+/// Maximum number of requests queued behind the one in flight, per worker.
+const QUEUE_CAPACITY: usize = 8;
+/// Maximum number of unread [`ConnectionLost`] notifications.
+const DISCONNECTS_MAX: usize = 64;
+/// Idle time after which a connection is closed. Servers close theirs after ten minutes.
+const IDLE_TIMEOUT: Duration = Duration::from_mins(9);
+/// Connection setup timeout, as in the Java client. If the first DNS server is down, each lookup takes longer
+/// than the request timeout.
+const SETUP_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The peers of a node, each by where it listens.
-pub struct Peers {
-    settings: Arc<Settings>,
-    lines: Mutex<BTreeMap<(Endpoint, Lane), mpsc::Sender<Call>>>,
-    losses: mpsc::Sender<ConnectionLost>,
+/// A pool of connections, keyed by the peer's endpoint.
+pub struct PeerPool {
+    settings: Arc<ConnectionSettings>,
+    workers: Mutex<BTreeMap<(Endpoint, Lane), mpsc::Sender<Call>>>,
+    disconnects: mpsc::Sender<ConnectionLost>,
 }
 
-/// Which of a peer's two connections a request takes.
+/// Selects one of the two connections to a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lane {
-    /// Fetch and FetchSnapshot, which the peer may leave without an answer for a while.
+    /// Fetch and FetchSnapshot, whose responses the peer may delay.
     Fetch,
-    /// All that is answered at once.
-    Prompt,
+    /// All requests that get an immediate response.
+    Immediate,
 }
 
-/// A connection that stood was ended by the peer, or by the network.
+/// Notification that the peer or the network closed an established connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConnectionLost {
-    /// The peer.
+    /// The peer's endpoint.
     pub peer: Endpoint,
-    /// What it was used for. Only one that is in constant use says something of the peer by its end.
+    /// The connection's lane. Only the loss of a constantly used connection indicates a peer failure.
     pub lane: Lane,
-    /// What happened.
+    /// The cause.
     pub(crate) reason: String,
 }
 
-/// What a line is asked for, and the way back.
+/// A queued request and the channel for its response.
 struct Call {
     request: AnyRequest,
     reply: Reply,
@@ -70,112 +70,111 @@ struct Call {
 
 type Reply = oneshot::Sender<Result<AnyResponse, ConnectionError>>;
 
-impl Peers {
-    /// No connection yet; and where those that break are told, most of all while nothing is on the way. Must be called on a
-    /// tokio runtime if they are to be encrypted: stores that are replaced are read again there.
+impl PeerPool {
+    /// Creates an empty pool and a receiver that reports lost connections, including idle ones. With TLS,
+    /// must be called on a tokio runtime, which reloads changed stores.
     ///
     /// # Errors
     ///
-    /// [`TlsError`] when a key store or trust store is of no use.
-    pub fn new(config: &ClientConfig) -> Result<(Peers, mpsc::Receiver<ConnectionLost>), TlsError> {
-        Ok(Peers::with(Settings::renewed(config)?))
+    /// [`TlsError`] if a key store or trust store is invalid.
+    pub fn new(config: &ClientConfig) -> Result<(PeerPool, mpsc::Receiver<ConnectionLost>), TlsError> {
+        Ok(PeerPool::from_settings(ConnectionSettings::reloading(config)?))
     }
 
-    /// As [`Peers::new`], for brokers in ZooKeeper mode, whose losses are told by the requests that fail alone.
+    /// Like [`PeerPool::new`], for brokers in ZooKeeper mode. Lost connections only show as failed requests.
     ///
     /// # Errors
     ///
-    /// As [`Peers::new`].
-    pub fn brokers(config: &ClientConfig) -> Result<Peers, TlsError> {
-        let mut settings = Settings::renewed(config)?;
-        settings.wants_controllers = false;
-        Ok(Peers::with(settings).0)
+    /// Same as [`PeerPool::new`].
+    pub fn for_brokers(config: &ClientConfig) -> Result<PeerPool, TlsError> {
+        let mut settings = ConnectionSettings::reloading(config)?;
+        settings.requires_controller = false;
+        Ok(PeerPool::from_settings(settings).0)
     }
 
-    fn with(settings: Settings) -> (Peers, mpsc::Receiver<ConnectionLost>) {
-        let (losses, lost) = mpsc::channel(LOSSES_MAX);
-        let peers = Peers {
+    fn from_settings(settings: ConnectionSettings) -> (PeerPool, mpsc::Receiver<ConnectionLost>) {
+        let (disconnects, lost) = mpsc::channel(DISCONNECTS_MAX);
+        let pool = PeerPool {
             settings: Arc::new(settings),
-            lines: Mutex::default(),
-            losses,
+            workers: Mutex::default(),
+            disconnects,
         };
-        (peers, lost)
+        (pool, lost)
     }
 
-    /// Asks a peer, on the connection that stands or else on a new one, in the highest version that both know. Behind
-    /// other requests of the same lane, it waits for its turn.
+    /// Sends a request in the highest common version, connecting if necessary. Requests in the same lane are
+    /// sent in order.
     ///
-    /// Once there is a connection, the answer must come within the request timeout; to which a fetch adds the time that it
-    /// allows the peer to park it for. If the future is dropped after that, the connection is closed, since the answer might
-    /// be taken for that to the next request; one that is still being opened is there for the next request. Must be called
-    /// on a tokio runtime, which the connection belongs to.
+    /// The request timeout starts once there is a connection, and is extended by `max_wait_ms` for a fetch.
+    /// Dropping the future after that point closes the connection, since the response could be mistaken for
+    /// the next one. A connection that is still being opened is kept. Must be called on a tokio runtime,
+    /// which then owns the connection.
     ///
-    /// ApiVersions, whatever the request says, is answered by what the peer said when it was connected to: its APIs, the
-    /// levels of the features that it supports, and those that it knew to be finalized. A peer before 3.9 does not show
-    /// features whose lowest level is 0, such as `kraft.version`.
+    /// ApiVersions is served from the response received at connection time, regardless of the request's
+    /// contents. Peers before Kafka 3.9 omit features whose minimum level is 0, such as `kraft.version`.
     ///
     /// # Errors
     ///
-    /// [`ConnectionError::NoCommonVersion`] if the peer is too old for this request, or for what it says; it was not
-    /// sent then. Any other one means that it may or may not have been received.
-    pub async fn ask(&self, peer: &Endpoint, request: AnyRequest) -> Result<AnyResponse, ConnectionError> {
-        let (reply, answer) = oneshot::channel();
-        let line = self.line(peer, lane(&request));
-        // A line ends before its peers only when the runtime does.
-        let sent = line.send(Call { request, reply }).await;
-        sent.map_err(|_| ConnectionError::HungUp)?;
-        answer.await.unwrap_or(Err(ConnectionError::HungUp))
+    /// [`ConnectionError::NoCommonVersion`] if the peer is too old for the request or one of its fields. The
+    /// request was not sent in that case. After any other error, the peer may or may not have received it.
+    pub async fn send(&self, peer: &Endpoint, request: AnyRequest) -> Result<AnyResponse, ConnectionError> {
+        let (reply, response) = oneshot::channel();
+        let worker = self.worker(peer, lane(&request));
+        // A worker exits before the pool is dropped only if the runtime shuts down.
+        let sent = worker.send(Call { request, reply }).await;
+        sent.map_err(|_| ConnectionError::Closed)?;
+        response.await.unwrap_or(Err(ConnectionError::Closed))
     }
 
-    fn line(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {
-        let mut lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
-        lines
+    fn worker(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        workers
             .entry((peer.clone(), lane))
             .or_insert_with(|| {
-                let (calls, received) = mpsc::channel(QUEUE_LENGTH);
-                let line = Line {
+                let (calls, receiver) = mpsc::channel(QUEUE_CAPACITY);
+                let worker = PeerWorker {
                     peer: peer.clone(),
                     lane,
                     settings: Arc::clone(&self.settings),
-                    calls: received,
-                    losses: self.losses.clone(),
+                    calls: receiver,
+                    disconnects: self.disconnects.clone(),
                     connection: None,
                 };
-                tokio::spawn(line.run());
+                tokio::spawn(worker.run());
                 calls
             })
             .clone()
     }
 }
 
-/// One connection to a peer, whether or not it is open.
-struct Line {
+/// The task that owns one connection to a peer, which may be closed.
+struct PeerWorker {
     peer: Endpoint,
     lane: Lane,
-    settings: Arc<Settings>,
+    settings: Arc<ConnectionSettings>,
     calls: mpsc::Receiver<Call>,
-    losses: mpsc::Sender<ConnectionLost>,
-    connection: Option<Connection>,
+    disconnects: mpsc::Sender<ConnectionLost>,
+    connection: Option<ClientConnection>,
 }
 
-/// What a call leaves of the connection.
-enum Rest {
-    Good,
-    /// Its answers could be taken for those to other requests.
-    Useless,
-    /// It was ended by the other side, for this reason.
+/// State of the connection after a call.
+enum ConnectionState {
+    Usable,
+    /// A late response could be mistaken for that of another request.
+    Unusable,
+    /// Closed by the peer, with the reason.
     Lost(String),
 }
 
-impl Line {
-    /// Serves one call after the other, to the end of the peers.
+impl PeerWorker {
+    /// Serves calls one at a time until the pool is dropped.
     async fn run(mut self) {
         loop {
             let call = tokio::select! {
-                // A connection that is broken already is of no use to the next call.
+                // Detect a broken connection before using it for the next call.
                 biased;
-                rest = idle(self.connection.as_mut()) => {
-                    self.keep(rest);
+                state = idle(self.connection.as_mut()) => {
+                    self.update_state(state);
                     continue;
                 }
                 call = self.calls.recv() => call,
@@ -191,7 +190,7 @@ impl Line {
         if reply.is_closed() {
             return;
         }
-        let limit = self.settings.request_timeout + parked(&request);
+        let limit = self.settings.request_timeout + max_wait(&request);
         let connection = match self.open().await {
             Ok(connection) if !reply.is_closed() => connection,
             Ok(_) => return,
@@ -199,83 +198,88 @@ impl Line {
         };
         let work = async {
             match &request {
-                AnyRequest::ApiVersions(_) => Ok(AnyResponse::ApiVersions(connection.spoken().clone())),
-                request => connection.ask_any(request).await,
+                AnyRequest::ApiVersions(_) => Ok(AnyResponse::ApiVersions(connection.api_versions().clone())),
+                request => connection.send_any(request).await,
             }
         };
-        let rest = answer(reply, within(limit, work)).await;
-        self.keep(rest);
+        let state = complete(reply, with_timeout(limit, work)).await;
+        self.update_state(state);
     }
 
-    /// The connection that stands, or else a new one.
-    async fn open(&mut self) -> Result<&mut Connection, ConnectionError> {
+    /// Returns the open connection, or opens a new one.
+    async fn open(&mut self) -> Result<&mut ClientConnection, ConnectionError> {
         let connection = match self.connection.take() {
-            Some(connection) if !connection.is_to_be_renewed() => connection,
-            _ => timeout(OPENING_MAX, Connection::open(&self.peer, &self.settings))
+            Some(connection) if !connection.is_expiring() => connection,
+            _ => timeout(SETUP_TIMEOUT, ClientConnection::open(&self.peer, &self.settings))
                 .await
-                .unwrap_or(Err(ConnectionError::NotOpened(OPENING_MAX)))?,
+                .unwrap_or(Err(ConnectionError::SetupTimeout(SETUP_TIMEOUT)))?,
         };
         Ok(self.connection.insert(connection))
     }
 
-    fn keep(&mut self, rest: Rest) {
-        let connection = match rest {
-            Rest::Good => return,
-            Rest::Useless | Rest::Lost(_) => self.connection.take(),
+    fn update_state(&mut self, state: ConnectionState) {
+        let connection = match state {
+            ConnectionState::Usable => return,
+            ConnectionState::Unusable | ConnectionState::Lost(_) => self.connection.take(),
         };
-        // What was never opened is not lost: the caller knows that nobody answers.
-        if let (Rest::Lost(reason), Some(_)) = (rest, connection) {
-            tracing::debug!(peer = %self.peer, lane = ?self.lane, reason, "connection lost");
+        // A failed connect is not a lost connection: the caller already got that error.
+        if let (ConnectionState::Lost(reason), Some(_)) = (state, connection) {
+            tracing::debug!(peer = %self.peer, lane = ?self.lane, reason, "Connection to peer lost");
             let lost = ConnectionLost {
                 peer: self.peer.clone(),
                 lane: self.lane,
                 reason,
             };
-            // Whoever does not listen learns of it by the next request.
-            drop(self.losses.try_send(lost));
+            // If the channel is full or closed, the caller finds out on the next request.
+            drop(self.disconnects.try_send(lost));
         }
     }
 }
 
-/// Waits for the end of a connection that nothing is asked on; for ever if there is none.
-async fn idle(connection: Option<&mut Connection>) -> Rest {
+/// Waits until an idle connection closes or times out. Never completes without a connection.
+async fn idle(connection: Option<&mut ClientConnection>) -> ConnectionState {
     match connection {
         None => std::future::pending().await,
-        Some(connection) => timeout(IDLE_MAX, connection.broken())
+        Some(connection) => timeout(IDLE_TIMEOUT, connection.closed())
             .await
-            .map_or(Rest::Useless, |error| rest(&error)),
+            .map_or(ConnectionState::Unusable, |error| state_after(&error)),
     }
 }
 
-/// Does the work and replies, unless nobody waits for it any more.
-async fn answer(mut reply: Reply, work: impl Future<Output = Result<AnyResponse, ConnectionError>>) -> Rest {
-    let answer = tokio::select! {
+/// Runs `work` and sends the result, unless the caller has stopped waiting.
+async fn complete(
+    mut reply: Reply,
+    work: impl Future<Output = Result<AnyResponse, ConnectionError>>,
+) -> ConnectionState {
+    let response = tokio::select! {
         biased;
-        () = reply.closed() => return Rest::Useless,
-        answer = work => answer,
+        () = reply.closed() => return ConnectionState::Unusable,
+        response = work => response,
     };
-    let rest = answer.as_ref().map_or_else(rest, |_| Rest::Good);
-    drop(reply.send(answer));
-    rest
+    let state = response
+        .as_ref()
+        .map_or_else(state_after, |_| ConnectionState::Usable);
+    drop(reply.send(response));
+    state
 }
 
-fn rest(error: &ConnectionError) -> Rest {
+fn state_after(error: &ConnectionError) -> ConnectionState {
     match error {
-        error if error.was_not_sent() => Rest::Good,
-        error if error.is_loss() => Rest::Lost(error.to_string()),
-        _ => Rest::Useless,
+        error if error.was_not_sent() => ConnectionState::Usable,
+        error if error.is_disconnect() => ConnectionState::Lost(error.to_string()),
+        _ => ConnectionState::Unusable,
     }
 }
 
 fn lane(request: &AnyRequest) -> Lane {
     match request {
         AnyRequest::Fetch(_) | AnyRequest::FetchSnapshot(_) => Lane::Fetch,
-        _ => Lane::Prompt,
+        _ => Lane::Immediate,
     }
 }
 
-/// How long the peer may leave a request without an answer.
-fn parked(request: &AnyRequest) -> Duration {
+/// Returns how long the peer may delay its response.
+fn max_wait(request: &AnyRequest) -> Duration {
     match request {
         AnyRequest::Fetch(fetch) => {
             u64::try_from(fetch.max_wait_ms).map_or(Duration::ZERO, Duration::from_millis)

@@ -1,9 +1,9 @@
-//! Peers that the tests play themselves, word by word.
+//! Tests of the connection pool against scripted peers.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_bridge_config::{ClientConfig, Login, Mechanism};
+use kraft_bridge_config::{ClientConfig, SaslCredentials, SaslMechanism};
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
@@ -19,40 +19,40 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::{ConnectionError, ConnectionLost, Lane, Peers};
+use super::{ConnectionError, ConnectionLost, Lane, PeerPool};
 use crate::stream::read_frame;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// For what comes at once, if it comes.
-const SOON: Duration = Duration::from_secs(30);
-/// For what should not come.
-const A_WHILE: Duration = Duration::from_millis(50);
+/// Timeout for events that are expected immediately.
+const EVENT_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long to wait for events that must not happen.
+const QUIET_PERIOD: Duration = Duration::from_millis(50);
 
-/// The node, a peer of it, and what the node is told of lost connections.
-struct Pair {
-    peers: Arc<Peers>,
+/// A connection pool, its disconnect notifications and a scripted peer.
+struct Fixture {
+    peers: Arc<PeerPool>,
     lost: mpsc::Receiver<ConnectionLost>,
     listener: TcpListener,
     peer: Endpoint,
 }
 
-type Asked = JoinHandle<Result<AnyResponse, ConnectionError>>;
+type PendingResponse = JoinHandle<Result<AnyResponse, ConnectionError>>;
 
-impl Pair {
-    async fn new() -> Pair {
-        Pair::with(None).await
+impl Fixture {
+    async fn new() -> Fixture {
+        Fixture::with_credentials(None).await
     }
 
-    async fn with(login: Option<Login>) -> Pair {
+    async fn with_credentials(credentials: Option<SaslCredentials>) -> Fixture {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let config = ClientConfig {
             client_id: "raft-client-7".to_owned(),
             request_timeout: TIMEOUT,
-            login,
+            credentials,
             ..ClientConfig::default()
         };
-        let (peers, lost) = Peers::new(&config).unwrap();
-        Pair {
+        let (peers, lost) = PeerPool::new(&config).unwrap();
+        Fixture {
             peers: Arc::new(peers),
             lost,
             peer: Endpoint {
@@ -63,86 +63,97 @@ impl Pair {
         }
     }
 
-    fn ask(&self, request: AnyRequest) -> Asked {
+    fn send(&self, request: AnyRequest) -> PendingResponse {
         let (peers, peer) = (Arc::clone(&self.peers), self.peer.clone());
-        tokio::spawn(async move { peers.ask(&peer, request).await })
+        tokio::spawn(async move { peers.send(&peer, request).await })
     }
 
-    /// As the peer: takes a connection, and says what it speaks.
+    /// Accepts a connection as the peer and responds to ApiVersions.
     async fn accept(&self) -> Socket {
-        let mut socket = self.accept_silently().await;
-        let (header, request) = socket.hear().await;
+        let mut socket = self.accept_raw().await;
+        let (header, request) = socket.receive().await;
         assert!(matches!(request, AnyRequest::ApiVersions(_)), "{request:?}");
         assert_eq!(header.api_version, 4);
-        let versions = speaking(|api| api.kafka_3_9.clone());
-        socket.say(&header, &AnyResponse::ApiVersions(versions)).await;
+        let versions = api_versions(|api| api.kafka_3_9.clone());
+        socket.respond(&header, &AnyResponse::ApiVersions(versions)).await;
         socket
     }
 
-    /// As [`Pair::accept`], from a node whose login then counts for so long.
-    async fn accept_login(&self, lifetime: Duration) -> Socket {
+    /// Like [`Fixture::accept`], then authenticates the client with the given session lifetime.
+    async fn accept_authenticated(&self, lifetime: Duration) -> Socket {
         let mut socket = self.accept().await;
-        let (header, _) = socket.hear().await;
-        let greeting = AnyResponse::SaslHandshake(SaslHandshakeResponse::default());
-        socket.say(&header, &greeting).await;
-        let (header, _) = socket.hear().await;
-        let welcome = AnyResponse::SaslAuthenticate(SaslAuthenticateResponse {
+        let (header, _) = socket.receive().await;
+        let handshake = AnyResponse::SaslHandshake(SaslHandshakeResponse::default());
+        socket.respond(&header, &handshake).await;
+        let (header, _) = socket.receive().await;
+        let authenticated = AnyResponse::SaslAuthenticate(SaslAuthenticateResponse {
             session_lifetime_ms: i64::try_from(lifetime.as_millis()).unwrap(),
             ..Default::default()
         });
-        socket.say(&header, &welcome).await;
+        socket.respond(&header, &authenticated).await;
         socket
     }
 
-    async fn accept_silently(&self) -> Socket {
-        Socket(timeout(SOON, self.listener.accept()).await.unwrap().unwrap().0)
+    async fn accept_raw(&self) -> Socket {
+        Socket(
+            timeout(EVENT_TIMEOUT, self.listener.accept())
+                .await
+                .unwrap()
+                .unwrap()
+                .0,
+        )
     }
 
-    async fn nobody_connects(&self) {
-        timeout(A_WHILE, self.listener.accept()).await.unwrap_err();
+    async fn assert_no_connection(&self) {
+        timeout(QUIET_PERIOD, self.listener.accept()).await.unwrap_err();
     }
 }
 
-/// The peer's side of a connection.
+/// The peer's end of a connection.
 struct Socket(TcpStream);
 
 impl Socket {
-    async fn hear(&mut self) -> (RequestHeader, AnyRequest) {
-        let content = timeout(SOON, read_frame(&mut self.0)).await.unwrap().unwrap();
-        let mut reader = Reader::of_frame(&content);
+    async fn receive(&mut self) -> (RequestHeader, AnyRequest) {
+        let payload = timeout(EVENT_TIMEOUT, read_frame(&mut self.0))
+            .await
+            .unwrap()
+            .unwrap();
+        let mut reader = Reader::for_frame(&payload);
         let header = RequestHeader::decode(&mut reader).unwrap();
         let request = AnyRequest::decode(&header, &mut reader).unwrap();
         (header, request)
     }
 
-    async fn say(&mut self, to: &RequestHeader, response: &AnyResponse) {
-        let frame = response.frame(to.api_version, to.correlation_id).unwrap();
+    async fn respond(&mut self, request_header: &RequestHeader, response: &AnyResponse) {
+        let frame = response
+            .frame(request_header.api_version, request_header.correlation_id)
+            .unwrap();
         self.0.write_all(&frame).await.unwrap();
     }
 
-    /// Hears what is asked, and sees the answer arrive.
-    async fn answer(&mut self, asked: Asked) {
-        let (header, request) = self.hear().await;
+    /// Receives a DescribeQuorum request, responds, and checks that the caller gets the response.
+    async fn serve_describe(&mut self, pending: PendingResponse) {
+        let (header, request) = self.receive().await;
         assert_eq!(request, describe());
-        self.say(&header, &described()).await;
-        assert_eq!(asked.await.unwrap().unwrap(), described());
+        self.respond(&header, &describe_response()).await;
+        assert_eq!(pending.await.unwrap().unwrap(), describe_response());
     }
 
-    async fn hears_nothing(&mut self) {
-        timeout(A_WHILE, read_frame(&mut self.0))
+    async fn assert_no_request(&mut self) {
+        timeout(QUIET_PERIOD, read_frame(&mut self.0))
             .await
             .map(drop)
             .unwrap_err();
     }
 
-    async fn is_hung_up(&mut self) {
-        let end = timeout(SOON, read_frame(&mut self.0)).await.unwrap();
-        assert!(matches!(end, Err(ConnectionError::HungUp)), "{end:?}");
+    async fn assert_closed(&mut self) {
+        let end = timeout(EVENT_TIMEOUT, read_frame(&mut self.0)).await.unwrap();
+        assert!(matches!(end, Err(ConnectionError::Closed)), "{end:?}");
     }
 }
 
-/// What a peer says of itself that speaks these versions of what is known here.
-fn speaking(versions: impl Fn(&Api) -> Option<std::ops::RangeInclusive<i16>>) -> ApiVersionsResponse {
+/// Builds an ApiVersions response with the given version range for each API.
+fn api_versions(versions: impl Fn(&Api) -> Option<std::ops::RangeInclusive<i16>>) -> ApiVersionsResponse {
     let api_keys = APIS.iter().filter_map(|api| {
         let versions = versions(api)?;
         Some(ApiVersion {
@@ -168,7 +179,7 @@ fn describe() -> AnyRequest {
     AnyRequest::DescribeQuorum(DescribeQuorumRequest::default())
 }
 
-fn described() -> AnyResponse {
+fn describe_response() -> AnyResponse {
     AnyResponse::DescribeQuorum(DescribeQuorumResponse::default())
 }
 
@@ -179,7 +190,7 @@ fn fetch(max_wait: Duration) -> AnyRequest {
     })
 }
 
-fn fetched() -> AnyResponse {
+fn fetch_response() -> AnyResponse {
     AnyResponse::Fetch(FetchResponse::default())
 }
 
@@ -198,52 +209,52 @@ fn vote(pre_vote: bool) -> AnyRequest {
 }
 
 #[tokio::test]
-async fn requests_go_out_one_after_the_other_in_the_highest_version_that_both_know() {
-    let pair = Pair::new().await;
-    let asked = [pair.ask(describe()), pair.ask(describe())];
-    let mut socket = pair.accept().await;
-    for _ in &asked {
-        let (header, request) = socket.hear().await;
+async fn requests_are_sent_in_order_in_highest_common_version() {
+    let fixture = Fixture::new().await;
+    let pending = [fixture.send(describe()), fixture.send(describe())];
+    let mut socket = fixture.accept().await;
+    for _ in &pending {
+        let (header, request) = socket.receive().await;
         assert_eq!((request, header.api_version), (describe(), 2));
         assert_eq!(header.client_id.as_deref(), Some("raft-client-7"));
-        socket.hears_nothing().await;
-        socket.say(&header, &described()).await;
+        socket.assert_no_request().await;
+        socket.respond(&header, &describe_response()).await;
     }
-    for asked in asked {
-        assert_eq!(asked.await.unwrap().unwrap(), described());
+    for pending in pending {
+        assert_eq!(pending.await.unwrap().unwrap(), describe_response());
     }
-    pair.nobody_connects().await;
+    fixture.assert_no_connection().await;
 }
 
 #[tokio::test]
-async fn a_fetch_that_is_parked_does_not_hold_up_a_vote() {
-    let pair = Pair::new().await;
-    let fetching = pair.ask(fetch(SOON));
-    let mut parked = pair.accept().await;
-    let (fetch, _) = parked.hear().await;
+async fn delayed_fetch_does_not_block_a_vote() {
+    let fixture = Fixture::new().await;
+    let pending_fetch = fixture.send(fetch(EVENT_TIMEOUT));
+    let mut fetch_socket = fixture.accept().await;
+    let (fetch, _) = fetch_socket.receive().await;
 
-    let voting = pair.ask(vote(false));
-    let mut prompt = pair.accept().await;
-    let (header, _) = prompt.hear().await;
+    let pending_vote = fixture.send(vote(false));
+    let mut vote_socket = fixture.accept().await;
+    let (header, _) = vote_socket.receive().await;
     let granted = AnyResponse::Vote(VoteResponse::default());
-    prompt.say(&header, &granted).await;
-    assert_eq!(voting.await.unwrap().unwrap(), granted);
+    vote_socket.respond(&header, &granted).await;
+    assert_eq!(pending_vote.await.unwrap().unwrap(), granted);
 
-    parked.say(&fetch, &fetched()).await;
-    assert_eq!(fetching.await.unwrap().unwrap(), fetched());
+    fetch_socket.respond(&fetch, &fetch_response()).await;
+    assert_eq!(pending_fetch.await.unwrap().unwrap(), fetch_response());
 }
 
 #[tokio::test]
-async fn a_fetch_may_be_parked_for_as_long_as_it_says_and_no_longer() {
-    let pair = Pair::new().await;
-    let patient = pair.ask(fetch(SOON));
-    let mut socket = pair.accept().await;
-    let (header, _) = socket.hear().await;
+async fn fetch_timeout_is_extended_by_max_wait() {
+    let fixture = Fixture::new().await;
+    let long_poll = fixture.send(fetch(EVENT_TIMEOUT));
+    let mut socket = fixture.accept().await;
+    let (header, _) = socket.receive().await;
     sleep(TIMEOUT * 2).await;
-    socket.say(&header, &fetched()).await;
-    patient.await.unwrap().unwrap();
+    socket.respond(&header, &fetch_response()).await;
+    long_poll.await.unwrap().unwrap();
 
-    let error = pair.ask(fetch(TIMEOUT / 2)).await.unwrap().unwrap_err();
+    let error = fixture.send(fetch(TIMEOUT / 2)).await.unwrap().unwrap_err();
     assert!(
         matches!(error, ConnectionError::Timeout(limit) if limit == TIMEOUT * 3 / 2),
         "{error}"
@@ -251,109 +262,115 @@ async fn a_fetch_may_be_parked_for_as_long_as_it_says_and_no_longer() {
 }
 
 #[tokio::test]
-async fn what_is_not_answered_in_time_or_not_waited_for_costs_the_connection_and_is_no_loss() {
-    let mut pair = Pair::new().await;
-    let late = pair.ask(describe());
-    let mut first = pair.accept().await;
-    first.hear().await;
+async fn timeout_or_cancel_closes_connection_without_notification() {
+    let mut fixture = Fixture::new().await;
+    let late = fixture.send(describe());
+    let mut first = fixture.accept().await;
+    first.receive().await;
     let error = late.await.unwrap().unwrap_err();
     assert!(matches!(error, ConnectionError::Timeout(_)), "{error}");
-    first.is_hung_up().await;
+    first.assert_closed().await;
 
-    let given_up = pair.ask(describe());
-    let mut second = pair.accept().await;
-    second.hear().await;
-    given_up.abort();
-    second.is_hung_up().await;
+    let cancelled = fixture.send(describe());
+    let mut second = fixture.accept().await;
+    second.receive().await;
+    cancelled.abort();
+    second.assert_closed().await;
 
-    let asked = pair.ask(describe());
-    let mut third = pair.accept().await;
-    let (header, _) = third.hear().await;
-    third.say(&header, &described()).await;
-    asked.await.unwrap().unwrap();
-    pair.lost.try_recv().unwrap_err();
+    let pending = fixture.send(describe());
+    let mut third = fixture.accept().await;
+    let (header, _) = third.receive().await;
+    third.respond(&header, &describe_response()).await;
+    pending.await.unwrap().unwrap();
+    fixture.lost.try_recv().unwrap_err();
 }
 
 #[tokio::test]
-async fn a_login_is_made_anew_before_it_ends_and_the_peer_hangs_up_on_a_request() {
-    let pair = Pair::with(Some(Login {
-        mechanism: Mechanism::Plain,
+async fn client_reconnects_before_sasl_session_expires() {
+    let fixture = Fixture::with_credentials(Some(SaslCredentials {
+        mechanism: SaslMechanism::Plain,
         user: "controller".to_owned(),
         password: Secret("hush".to_owned()),
     }))
     .await;
-    let asked = pair.ask(describe());
-    let mut first = pair.accept_login(A_WHILE).await;
-    first.answer(asked).await;
-    sleep(A_WHILE).await;
+    let pending = fixture.send(describe());
+    let mut first = fixture.accept_authenticated(QUIET_PERIOD).await;
+    first.serve_describe(pending).await;
+    sleep(QUIET_PERIOD).await;
 
-    let asked = pair.ask(describe());
-    let mut second = pair.accept_login(SOON).await;
-    second.answer(asked).await;
-    second.answer(pair.ask(describe())).await;
-    pair.nobody_connects().await;
+    let pending = fixture.send(describe());
+    let mut second = fixture.accept_authenticated(EVENT_TIMEOUT).await;
+    second.serve_describe(pending).await;
+    second.serve_describe(fixture.send(describe())).await;
+    fixture.assert_no_connection().await;
 }
 
 #[tokio::test]
-async fn a_connection_that_takes_longer_to_open_than_a_request_may_is_there_for_the_next() {
-    let pair = Pair::new().await;
-    let given_up = pair.ask(describe());
-    let mut socket = pair.accept_silently().await;
-    let (header, _) = socket.hear().await;
-    given_up.abort();
-    let given_up = pair.ask(describe());
+async fn slow_connection_setup_is_reused_by_next_request() {
+    let fixture = Fixture::new().await;
+    let cancelled = fixture.send(describe());
+    let mut socket = fixture.accept_raw().await;
+    let (header, _) = socket.receive().await;
+    cancelled.abort();
+    let cancelled = fixture.send(describe());
     sleep(TIMEOUT * 2).await;
-    given_up.abort();
-    let asked = pair.ask(describe());
+    cancelled.abort();
+    let pending = fixture.send(describe());
 
-    let versions = speaking(|api| api.kafka_3_9.clone());
-    socket.say(&header, &AnyResponse::ApiVersions(versions)).await;
-    socket.answer(asked).await;
-    socket.hears_nothing().await;
-    pair.nobody_connects().await;
+    let versions = api_versions(|api| api.kafka_3_9.clone());
+    socket.respond(&header, &AnyResponse::ApiVersions(versions)).await;
+    socket.serve_describe(pending).await;
+    socket.assert_no_request().await;
+    fixture.assert_no_connection().await;
 }
 
 #[tokio::test]
-async fn a_connection_that_breaks_is_told_at_once_whether_or_not_something_is_on_the_way() {
-    let mut pair = Pair::new().await;
+async fn disconnect_is_reported_when_idle_or_in_flight() {
+    let mut fixture = Fixture::new().await;
     let expected = ConnectionLost {
-        peer: pair.peer.clone(),
+        peer: fixture.peer.clone(),
         lane: Lane::Fetch,
-        reason: ConnectionError::HungUp.to_string(),
+        reason: ConnectionError::Closed.to_string(),
     };
-    let asked = pair.ask(fetch(TIMEOUT));
-    let mut socket = pair.accept().await;
-    let (header, _) = socket.hear().await;
-    socket.say(&header, &fetched()).await;
-    asked.await.unwrap().unwrap();
+    let pending = fixture.send(fetch(TIMEOUT));
+    let mut socket = fixture.accept().await;
+    let (header, _) = socket.receive().await;
+    socket.respond(&header, &fetch_response()).await;
+    pending.await.unwrap().unwrap();
     drop(socket);
     assert_eq!(
-        timeout(SOON, pair.lost.recv()).await.unwrap().as_ref(),
+        timeout(EVENT_TIMEOUT, fixture.lost.recv())
+            .await
+            .unwrap()
+            .as_ref(),
         Some(&expected)
     );
 
-    let asked = pair.ask(fetch(SOON));
-    let mut socket = pair.accept().await;
-    socket.hear().await;
+    let pending = fixture.send(fetch(EVENT_TIMEOUT));
+    let mut socket = fixture.accept().await;
+    socket.receive().await;
     drop(socket);
     assert!(matches!(
-        asked.await.unwrap().unwrap_err(),
-        ConnectionError::HungUp
+        pending.await.unwrap().unwrap_err(),
+        ConnectionError::Closed
     ));
     assert_eq!(
-        timeout(SOON, pair.lost.recv()).await.unwrap().as_ref(),
+        timeout(EVENT_TIMEOUT, fixture.lost.recv())
+            .await
+            .unwrap()
+            .as_ref(),
         Some(&expected)
     );
 }
 
 #[tokio::test]
-async fn a_connection_that_never_stood_is_not_lost() {
-    let mut pair = Pair::new().await;
-    let asked = pair.ask(describe());
-    drop(pair.accept_silently().await);
+async fn failed_connect_is_not_reported_as_lost() {
+    let mut fixture = Fixture::new().await;
+    let pending = fixture.send(describe());
+    drop(fixture.accept_raw().await);
     assert!(matches!(
-        asked.await.unwrap().unwrap_err(),
-        ConnectionError::HungUp
+        pending.await.unwrap().unwrap_err(),
+        ConnectionError::Closed
     ));
 
     let port = TcpListener::bind("127.0.0.1:0")
@@ -362,63 +379,63 @@ async fn a_connection_that_never_stood_is_not_lost() {
         .local_addr()
         .unwrap()
         .port();
-    pair.peer.port = port;
-    let error = pair.ask(describe()).await.unwrap().unwrap_err();
+    fixture.peer.port = port;
+    let error = fixture.send(describe()).await.unwrap().unwrap_err();
     assert!(matches!(error, ConnectionError::Connect(_)), "{error}");
-    pair.lost.try_recv().unwrap_err();
+    fixture.lost.try_recv().unwrap_err();
 }
 
 #[tokio::test]
-async fn a_pre_vote_is_not_sent_to_a_peer_that_would_take_it_for_a_vote() {
-    let pair = Pair::new().await;
-    let refused = pair.ask(vote(true));
-    let mut socket = pair.accept().await;
-    let error = refused.await.unwrap().unwrap_err();
+async fn pre_vote_is_not_sent_to_peer_without_support() {
+    let fixture = Fixture::new().await;
+    let rejected = fixture.send(vote(true));
+    let mut socket = fixture.accept().await;
+    let error = rejected.await.unwrap().unwrap_err();
     assert!(
         matches!(
             &error,
-            ConnectionError::NoCommonVersion { api: "Vote", theirs, lacks: Some("pre_vote") } if theirs == "0 to 1"
+            ConnectionError::NoCommonVersion { api: "Vote", server_versions: theirs, missing_field: Some("pre_vote") } if theirs == "0 to 1"
         ),
         "{error}"
     );
 
-    let asked = pair.ask(vote(false));
-    let (header, _) = socket.hear().await;
+    let pending = fixture.send(vote(false));
+    let (header, _) = socket.receive().await;
     assert_eq!(header.api_version, 1, "on the same connection");
     socket
-        .say(&header, &AnyResponse::Vote(VoteResponse::default()))
+        .respond(&header, &AnyResponse::Vote(VoteResponse::default()))
         .await;
-    asked.await.unwrap().unwrap();
+    pending.await.unwrap().unwrap();
 }
 
 #[tokio::test]
-async fn a_peer_that_is_too_new_or_too_old_for_a_request_is_told_from_one_that_fails() {
-    let pair = Pair::new().await;
-    let asked = pair.ask(describe());
-    let mut socket = pair.accept_silently().await;
-    let (header, _) = socket.hear().await;
-    let next = speaking(|api| match api.name {
+async fn incompatible_peer_yields_no_common_version_error() {
+    let fixture = Fixture::new().await;
+    let pending = fixture.send(describe());
+    let mut socket = fixture.accept_raw().await;
+    let (header, _) = socket.receive().await;
+    let next = api_versions(|api| match api.name {
         "DescribeQuorum" => Some(3..=4),
         _ => api.known.clone(),
     });
-    socket.say(&header, &AnyResponse::ApiVersions(next)).await;
-    let error = asked.await.unwrap().unwrap_err();
+    socket.respond(&header, &AnyResponse::ApiVersions(next)).await;
+    let error = pending.await.unwrap().unwrap_err();
     assert_eq!(
         error.to_string(),
-        "speaks DescribeQuorum in versions 3 to 4, of which none is known here"
+        "supports DescribeQuorum versions 3 to 4, none of which is supported by kraft-bridge"
     );
 }
 
 #[tokio::test]
-async fn a_peer_of_before_3_9_is_asked_again_for_its_versions_in_one_that_it_knows() {
-    let pair = Pair::new().await;
+async fn api_versions_falls_back_for_peer_before_3_9() {
+    let fixture = Fixture::new().await;
     let versions = AnyRequest::ApiVersions(ApiVersionsRequest::default());
-    let asked = pair.ask(versions.clone());
-    let mut socket = pair.accept_silently().await;
-    let (header, _) = socket.hear().await;
+    let pending = fixture.send(versions.clone());
+    let mut socket = fixture.accept_raw().await;
+    let (header, _) = socket.receive().await;
     let unsupported = ApiVersionsResponse {
         error_code: ErrorCode::UnsupportedVersion,
-        api_keys: speaking(|api| (api.name == "ApiVersions").then_some(0..=3)).api_keys,
+        api_keys: api_versions(|api| (api.name == "ApiVersions").then_some(0..=3)).api_keys,
         ..Default::default()
     };
     let in_version_0 = RequestHeader {
@@ -426,16 +443,16 @@ async fn a_peer_of_before_3_9_is_asked_again_for_its_versions_in_one_that_it_kno
         ..header
     };
     socket
-        .say(&in_version_0, &AnyResponse::ApiVersions(unsupported))
+        .respond(&in_version_0, &AnyResponse::ApiVersions(unsupported))
         .await;
 
-    let (header, _) = socket.hear().await;
+    let (header, _) = socket.receive().await;
     assert_eq!(header.api_version, 3);
-    let old = AnyResponse::ApiVersions(speaking(|api| api.kafka_3_9.clone()));
-    socket.say(&header, &old).await;
-    assert_eq!(asked.await.unwrap().unwrap(), old);
+    let old = AnyResponse::ApiVersions(api_versions(|api| api.kafka_3_9.clone()));
+    socket.respond(&header, &old).await;
+    assert_eq!(pending.await.unwrap().unwrap(), old);
 
-    let again = pair.ask(versions).await.unwrap().unwrap();
-    assert_eq!(again, old, "without another word");
-    socket.hears_nothing().await;
+    let again = fixture.send(versions).await.unwrap().unwrap();
+    assert_eq!(again, old, "without another request");
+    socket.assert_no_request().await;
 }

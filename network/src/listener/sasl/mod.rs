@@ -1,63 +1,66 @@
-//! A caller's login: SASL by user and password, in Kafka's frames (KIP-43, KIP-152).
+//! Server-side SASL authentication with a user name and password (KIP-43, KIP-152).
 //!
 //! ```text
-//!  SaslHandshake 0 ─▶ mechanism ─▶ words in bare frames
-//!  SaslHandshake 1 ─▶ mechanism ─▶ words in SaslAuthenticate
+//!  SaslHandshake v0 ─▶ mechanism ─▶ SASL messages in raw frames
+//!  SaslHandshake v1 ─▶ mechanism ─▶ SASL messages in SaslAuthenticate
 //! ```
 
 mod salt;
 mod scram;
 
-use kraft_bridge_config::{Mechanism, SaslConfig};
+use kraft_bridge_config::{SaslConfig, SaslMechanism};
 use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_protocol::rpc::{ErrorCode, SaslHandshakeRequest, SaslHandshakeResponse};
-pub(super) use scram::Proof;
-use scram::Scram;
+pub(super) use scram::ProvisionalCredential;
+use scram::ScramExchange;
 use sha2::{Digest, Sha256};
 
-use super::Handler;
-use super::request_context::Who;
+use super::RequestHandler;
+use super::request_context::ClientIdentity;
 
-/// How far a caller has come with its login.
-pub(super) struct Login {
-    mechanism: Option<Mechanism>,
-    scram: Option<Scram>,
-    /// Whether words come in frames of their own, without a header.
-    pub(super) is_bare: bool,
+/// The state of one client's SASL exchange.
+pub(super) struct SaslServer {
+    mechanism: Option<SaslMechanism>,
+    scram: Option<ScramExchange>,
+    /// Whether SASL messages arrive in raw frames, without a request header.
+    pub(super) uses_raw_frames: bool,
 }
 
-/// What a caller's word led to.
-pub(super) enum Progress {
-    /// This is to be said, and the caller's next word awaited.
-    GoOn(Vec<u8>),
-    /// This is to be said, and the caller has shown who it is.
-    Done { word: Vec<u8>, who: Who },
-    /// The caller is not let in; why, for the log.
-    Refused(String),
+/// The outcome of processing a client's SASL message.
+pub(super) enum SaslStep {
+    /// Send this challenge and wait for the next message.
+    Continue(Vec<u8>),
+    /// Authentication succeeded. Send this final message.
+    Done {
+        message: Vec<u8>,
+        identity: ClientIdentity,
+    },
+    /// Authentication failed, with the reason for the log.
+    Failed(String),
 }
 
-impl Login {
-    pub(super) fn new() -> Login {
-        Login {
+impl SaslServer {
+    pub(super) fn new() -> SaslServer {
+        SaslServer {
             mechanism: None,
             scram: None,
-            is_bare: false,
+            uses_raw_frames: false,
         }
     }
 
-    /// Whether a mechanism is agreed on.
+    /// Returns whether a mechanism has been negotiated.
     pub(super) fn has_mechanism(&self) -> bool {
         self.mechanism.is_some()
     }
 
-    /// What the caller is told, who must be told the same whatever was wrong.
-    pub(super) fn refusal(&self) -> String {
-        let name = self.mechanism.map_or("any mechanism", Mechanism::name);
-        format!("the login by {name} is refused: wrong user or password")
+    /// Returns the error message for the client, which is the same for every cause.
+    pub(super) fn failure_message(&self) -> String {
+        let name = self.mechanism.map_or("unknown", SaslMechanism::name);
+        format!("Authentication failed with SASL mechanism {name}: invalid username or password")
     }
 
-    /// Agrees on a mechanism, or not.
-    pub(super) fn shake_hands(
+    /// Negotiates the mechanism.
+    pub(super) fn handshake(
         &mut self,
         request: &SaslHandshakeRequest,
         version: i16,
@@ -71,56 +74,63 @@ impl Login {
         self.mechanism = mechanisms
             .copied()
             .find(|known| known.name() == request.mechanism);
-        self.is_bare = version == 0;
+        self.uses_raw_frames = version == 0;
         if self.mechanism.is_none() {
             response.error_code = ErrorCode::UnsupportedSaslMechanism;
         }
         response
     }
 
-    /// Takes a word of the caller's.
-    pub(super) fn take(&mut self, word: &[u8], sasl: &SaslConfig, handler: &impl Handler) -> Progress {
+    /// Processes a SASL message from the client.
+    pub(super) fn step(
+        &mut self,
+        message: &[u8],
+        sasl: &SaslConfig,
+        handler: &impl RequestHandler,
+    ) -> SaslStep {
         let hash = match self.mechanism {
-            None => return Progress::Refused("it has named no mechanism".to_owned()),
-            Some(Mechanism::Plain) => return plain(word, sasl),
-            Some(Mechanism::ScramSha256) => ScramMechanism::Sha256,
-            Some(Mechanism::ScramSha512) => ScramMechanism::Sha512,
+            None => return SaslStep::Failed("no mechanism was negotiated".to_owned()),
+            Some(SaslMechanism::Plain) => return plain(message, sasl),
+            Some(SaslMechanism::ScramSha256) => ScramMechanism::Sha256,
+            Some(SaslMechanism::ScramSha512) => ScramMechanism::Sha512,
         };
-        let progress = match self.scram.take() {
-            Some(scram) => scram.finish(word).map(|(word, who)| Progress::Done { word, who }),
-            None => Scram::begin(word, hash, handler).map(|(word, scram)| {
+        let result = match self.scram.take() {
+            Some(scram) => scram
+                .finish(message)
+                .map(|(message, identity)| SaslStep::Done { message, identity }),
+            None => ScramExchange::begin(message, hash, handler).map(|(message, scram)| {
                 self.scram = Some(scram);
-                Progress::GoOn(word)
+                SaslStep::Continue(message)
             }),
         };
-        progress.unwrap_or_else(Progress::Refused)
+        result.unwrap_or_else(SaslStep::Failed)
     }
 }
 
-/// `[whom to act for] NUL user NUL password` (RFC 4616), compared byte by byte as Kafka does.
-fn plain(word: &[u8], sasl: &SaslConfig) -> Progress {
-    let parts: Vec<&[u8]> = word.split(|byte| *byte == 0).collect();
-    let [other, user, password] = parts[..] else {
-        return Progress::Refused("its word is none of PLAIN's".to_owned());
+/// Verifies `[authzid] NUL user NUL password` (RFC 4616), comparing bytes as Kafka does.
+fn plain(message: &[u8], sasl: &SaslConfig) -> SaslStep {
+    let parts: Vec<&[u8]> = message.split(|byte| *byte == 0).collect();
+    let [authzid, user, password] = parts[..] else {
+        return SaslStep::Failed("malformed PLAIN message".to_owned());
     };
     let known = std::str::from_utf8(user)
         .ok()
         .and_then(|user| sasl.plain_users.get_key_value(user));
     match known {
-        _ if !other.is_empty() && other != user => {
-            Progress::Refused("it wants to act for another".to_owned())
+        _ if !authzid.is_empty() && authzid != user => {
+            SaslStep::Failed("the authorization ID does not match the user name".to_owned())
         }
-        Some((user, secret)) if !password.is_empty() && is_same(secret.0.as_bytes(), password) => {
-            Progress::Done {
-                word: Vec::new(),
-                who: Who::user(user),
+        Some((user, secret)) if !password.is_empty() && passwords_match(secret.0.as_bytes(), password) => {
+            SaslStep::Done {
+                message: Vec::new(),
+                identity: ClientIdentity::for_user(user),
             }
         }
-        _ => Progress::Refused("its user or password is wrong".to_owned()),
+        _ => SaslStep::Failed("invalid user name or password".to_owned()),
     }
 }
 
-/// Compares hashes, so that the time it takes says nothing of where passwords differ.
-fn is_same(password: &[u8], said: &[u8]) -> bool {
-    Sha256::digest(password) == Sha256::digest(said)
+/// Compares hashes, so that the timing does not reveal where the passwords differ.
+fn passwords_match(password: &[u8], provided: &[u8]) -> bool {
+    Sha256::digest(password) == Sha256::digest(provided)
 }

@@ -1,14 +1,15 @@
-//! One login by SCRAM (RFC 5802), without channel binding, as Kafka's clients do it.
+//! The server side of a SCRAM exchange (RFC 5802), without channel binding, like Kafka's clients.
 //!
 //! ```text
-//!  n,,n=alice,r=NONCE ─▶              client first
-//!                     ◀─ r=…,s=…,i=…  salt and rounds of the credential
-//!  c=biws,r=…,p=…     ─▶              client final, with a proof
-//!                     ◀─ v=…          the server's own proof
+//!  n,,n=alice,r=NONCE ─▶              client-first
+//!                     ◀─ r=…,s=…,i=…  server-first: salt and iterations
+//!  c=biws,r=…,p=…     ─▶              client-final: client proof
+//!                     ◀─ v=…          server-final: server signature
 //! ```
 //!
-//! Whoever logs in by a delegation token says so behind the nonce (`tokenauth=true`): its name is the token's id, its
-//! password the token's secret in Base64 (KIP-48). No SCRAM of others signs what stands there, hence this one.
+//! For delegation tokens, the client adds the extension `tokenauth=true` after the nonce. The user name is
+//! then the token ID, and the password is the token's HMAC in Base64 (KIP-48). SCRAM is implemented here
+//! because existing libraries do not include extensions in the signature.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -23,173 +24,176 @@ use pbkdf2::pbkdf2_hmac;
 use sha2::{Digest, Sha256, Sha512};
 
 use super::salt;
-use crate::listener::handler::{Handler, LoginToken};
-use crate::listener::request_context::Who;
+use crate::listener::handler::{RequestHandler, TokenCredential};
+use crate::listener::request_context::ClientIdentity;
 
-/// Rounds of a token's credential, and of one that there is not: the fewest that Kafka's clients take.
-const ROUNDS: u32 = 4096;
-/// Bytes of chance in a nonce.
-pub(super) const CHANCE_BYTES: usize = 24;
-/// How many credentials of tokens are kept.
+/// Iteration count for tokens and unknown users: the minimum that Kafka's clients accept.
+const ITERATIONS: u32 = 4096;
+/// Number of random bytes in a nonce.
+pub(super) const RANDOM_BYTES: usize = 24;
+/// Maximum number of cached token credentials.
 const TOKENS_MAX: usize = 10_000;
 
-/// Credentials of tokens by their secrets, for all listeners of this process. Each is worked out once: whoever knows a token's
-/// name, and no more, must not have thousands of rounds done each time that it knocks.
+/// Process-wide cache of token credentials by secret. Each is derived once, so that unauthenticated clients
+/// cannot cause repeated key derivations.
 static TOKENS: Mutex<BTreeMap<(ScramMechanism, Vec<u8>), ScramCredential>> = Mutex::new(BTreeMap::new());
 
-/// A login that waits for the client's proof.
-pub(super) struct Scram {
+/// A SCRAM exchange that is waiting for the client-final message.
+pub(super) struct ScramExchange {
     mechanism: ScramMechanism,
-    /// Channel binding and authorization, as the client's last word must repeat them, in Base64.
+    /// The GS2 header in Base64, which the client-final message must repeat.
     binding: String,
-    /// Both sides' nonces.
+    /// The combined client and server nonce.
     nonce: String,
-    /// The client's first word, from its name on, and the server's.
-    words: String,
-    /// What the proof is checked with, and who is let in; `None` if nobody is.
-    expected: Option<(ScramCredential, Who)>,
+    /// The start of the `AuthMessage`: client-first-bare and server-first.
+    auth_message: String,
+    /// The credential and the identity that it grants, or `None` for an unknown name.
+    expected: Option<(ScramCredential, ClientIdentity)>,
 }
 
-/// What somebody has logged in by, which may be there no more.
+/// The credential that a client authenticated with, kept for revalidation.
 #[derive(Clone, Debug)]
-pub(crate) struct Proof {
+pub(crate) struct ProvisionalCredential {
     mechanism: ScramMechanism,
     name: String,
     is_token: bool,
     stored_key: Blob,
 }
 
-impl Proof {
-    /// Who is let in by it now.
-    pub(crate) fn lets_in(&self, handler: &impl Handler) -> Option<Who> {
-        let salt = salt::of_name(self.mechanism, &self.name).ok()?;
-        let (credential, who) = expected(self.mechanism, &self.name, self.is_token, &salt, handler)?;
-        (credential.stored_key == self.stored_key).then_some(who)
+impl ProvisionalCredential {
+    /// Returns the client's current identity, or `None` if the credential was changed or deleted.
+    pub(crate) fn revalidate(&self, handler: &impl RequestHandler) -> Option<ClientIdentity> {
+        let salt = salt::for_name(self.mechanism, &self.name).ok()?;
+        let (credential, identity) =
+            lookup_credential(self.mechanism, &self.name, self.is_token, &salt, handler)?;
+        (credential.stored_key == self.stored_key).then_some(identity)
     }
 }
 
-/// What is to be known by whoever logs in by this name, and who that is then.
-fn expected(
+/// Looks up the credential for a user name or token ID, and the identity that it grants.
+fn lookup_credential(
     mechanism: ScramMechanism,
     name: &str,
     is_token: bool,
     salt: &[u8],
-    handler: &impl Handler,
-) -> Option<(ScramCredential, Who)> {
+    handler: &impl RequestHandler,
+) -> Option<(ScramCredential, ClientIdentity)> {
     match is_token {
         true => handler
-            .login_token(name)
-            .map(|token| of_token(mechanism, token, salt)),
+            .token_credential(name)
+            .map(|token| token_credential(mechanism, token, salt)),
         false => handler
             .scram_credential(mechanism, name)
-            .map(|credential| (credential, Who::user(name))),
+            .map(|credential| (credential, ClientIdentity::for_user(name))),
     }
 }
 
-impl Scram {
-    /// Takes the client's first word; returns the server's with what is to come.
+impl ScramExchange {
+    /// Processes the client-first message. Returns the server-first message and the exchange.
     ///
     /// # Errors
     ///
-    /// What is wrong, for the log.
+    /// Returns the reason for the log.
     pub(super) fn begin(
-        word: &[u8],
+        message: &[u8],
         mechanism: ScramMechanism,
-        handler: &impl Handler,
-    ) -> Result<(Vec<u8>, Scram), String> {
-        let first = First::read(word).ok_or("its word is none of SCRAM's")?;
-        if first.other.is_some_and(|other| other != first.name) {
-            return Err("it wants to act for another".to_owned());
+        handler: &impl RequestHandler,
+    ) -> Result<(Vec<u8>, ScramExchange), String> {
+        let first = ClientFirst::parse(message).ok_or("malformed SCRAM client-first message")?;
+        if first.authzid.is_some_and(|authzid| authzid != first.name) {
+            return Err("the authorization ID does not match the user name".to_owned());
         }
-        let salt = salt::of_name(mechanism, &first.name)?;
-        let is_early = !handler.has_caught_up();
-        let mut expected = expected(mechanism, &first.name, first.is_token, &salt, handler);
-        if let Some((credential, who)) = expected.as_mut().filter(|_| is_early) {
-            who.early = Some(Proof {
+        let salt = salt::for_name(mechanism, &first.name)?;
+        let is_provisional = !handler.has_caught_up();
+        let mut expected = lookup_credential(mechanism, &first.name, first.is_token, &salt, handler);
+        if let Some((credential, identity)) = expected.as_mut().filter(|_| is_provisional) {
+            identity.provisional = Some(ProvisionalCredential {
                 mechanism,
                 name: first.name.clone(),
                 is_token: first.is_token,
                 stored_key: credential.stored_key.clone(),
             });
         }
-        let (salt, rounds) = match &expected {
+        let (salt, iterations) = match &expected {
             Some((credential, _)) => (BASE64_STANDARD.encode(&credential.salt.0), credential.iterations),
-            // Who there is not is told like everybody else, and refused when everybody is.
-            None => (BASE64_STANDARD.encode(salt), ROUNDS.cast_signed()),
+            // An unknown user gets a plausible challenge and fails at the same step as a wrong password.
+            None => (BASE64_STANDARD.encode(salt), ITERATIONS.cast_signed()),
         };
-        let nonce = format!("{}{}", first.nonce, BASE64_STANDARD.encode(chance()?));
-        let answer = format!("r={nonce},s={salt},i={rounds}");
-        let scram = Scram {
+        let nonce = format!("{}{}", first.nonce, BASE64_STANDARD.encode(random_bytes()?));
+        let server_first = format!("r={nonce},s={salt},i={iterations}");
+        let scram = ScramExchange {
             mechanism,
             binding: BASE64_STANDARD.encode(first.binding),
             nonce,
-            words: format!("{},{answer}", first.bare),
+            auth_message: format!("{},{server_first}", first.bare),
             expected,
         };
-        Ok((answer.into_bytes(), scram))
+        Ok((server_first.into_bytes(), scram))
     }
 
-    /// Takes the client's last word; returns the server's, and who the client is.
+    /// Processes the client-final message. Returns the server-final message and the client's identity.
     ///
     /// # Errors
     ///
-    /// What is wrong, for the log.
-    pub(super) fn finish(self, word: &[u8]) -> Result<(Vec<u8>, Who), String> {
-        let last = Last::read(word).ok_or("its word is none of SCRAM's")?;
+    /// Returns the reason for the log.
+    pub(super) fn finish(self, message: &[u8]) -> Result<(Vec<u8>, ClientIdentity), String> {
+        let last = ClientFinal::parse(message).ok_or("malformed SCRAM client-final message")?;
         if last.binding != self.binding || last.nonce != self.nonce {
-            return Err("its word answers none of ours".to_owned());
+            return Err(
+                "the nonce or channel binding in the SCRAM client-final message does not match".to_owned(),
+            );
         }
-        let (credential, who) = self.expected.ok_or("there is no such user, or token")?;
-        let words = format!("{},{}", self.words, last.unproved);
-        let signature = sign(self.mechanism, &credential.stored_key.0, &words);
+        let (credential, identity) = self.expected.ok_or("unknown user or delegation token")?;
+        let auth_message = format!("{},{}", self.auth_message, last.without_proof);
+        let signature = sign(self.mechanism, &credential.stored_key.0, &auth_message);
         let key: Vec<u8> = signature.iter().zip(&last.proof).map(|(a, b)| a ^ b).collect();
-        // What is compared is a hash of what was sent: the time that it takes says nothing of the key.
+        // This compares a hash of the client's input, so the timing reveals nothing about the key.
         if last.proof.len() != signature.len() || digest(self.mechanism, &key) != credential.stored_key.0 {
-            return Err("its password is wrong".to_owned());
+            return Err("invalid password".to_owned());
         }
-        let proof = BASE64_STANDARD.encode(sign(self.mechanism, &credential.server_key.0, &words));
-        Ok((format!("v={proof}").into_bytes(), who))
+        let proof = BASE64_STANDARD.encode(sign(self.mechanism, &credential.server_key.0, &auth_message));
+        Ok((format!("v={proof}").into_bytes(), identity))
     }
 }
 
-/// The client's first word.
-struct First<'a> {
-    /// What says that there is no channel binding, and whom to act for.
+/// The client-first message.
+struct ClientFirst<'a> {
+    /// The GS2 header: the channel binding flag and the authorization ID.
     binding: &'a str,
-    /// The rest.
+    /// The message without the GS2 header.
     bare: &'a str,
-    /// Whom to act for, if it says so.
-    other: Option<String>,
+    /// The authorization ID, if any.
+    authzid: Option<String>,
     name: String,
     nonce: &'a str,
     is_token: bool,
 }
 
-impl<'a> First<'a> {
-    fn read(word: &'a [u8]) -> Option<First<'a>> {
-        let word = std::str::from_utf8(word).ok()?;
-        let mut parts = word.splitn(3, ',');
+impl<'a> ClientFirst<'a> {
+    fn parse(message: &'a [u8]) -> Option<ClientFirst<'a>> {
+        let message = std::str::from_utf8(message).ok()?;
+        let mut parts = message.splitn(3, ',');
         if parts.next()? != "n" {
             return None;
         }
-        let other = match parts.next()? {
+        let authzid = match parts.next()? {
             "" => None,
-            other => Some(unescaped(other.strip_prefix("a=")?)?),
+            authzid => Some(unescape(authzid.strip_prefix("a=")?)?),
         };
         let bare = parts.next()?;
         let mut parts = bare.split(',');
-        let name = unescaped(parts.next()?.strip_prefix("n=")?)?;
+        let name = unescape(parts.next()?.strip_prefix("n=")?)?;
         let nonce = parts.next()?.strip_prefix("r=")?;
         let extensions: Option<Vec<(&str, &str)>> = parts.map(|part| part.split_once('=')).collect();
         let is_token = extensions?
             .iter()
             .any(|(key, value)| *key == "tokenauth" && value.eq_ignore_ascii_case("true"));
-        let is_sound =
+        let is_valid =
             !name.is_empty() && !nonce.is_empty() && nonce.bytes().all(|byte| byte.is_ascii_graphic());
-        is_sound.then_some(First {
-            binding: &word[..word.len() - bare.len()],
+        is_valid.then_some(ClientFirst {
+            binding: &message[..message.len() - bare.len()],
             bare,
-            other,
+            authzid,
             name,
             nonce,
             is_token,
@@ -197,84 +201,88 @@ impl<'a> First<'a> {
     }
 }
 
-/// The client's last word.
-struct Last<'a> {
-    /// In Base64.
+/// The client-final message.
+struct ClientFinal<'a> {
+    /// The GS2 header in Base64.
     binding: &'a str,
     nonce: &'a str,
-    /// All but the proof.
-    unproved: &'a str,
+    /// The message without the proof.
+    without_proof: &'a str,
     proof: Vec<u8>,
 }
 
-impl<'a> Last<'a> {
-    fn read(word: &'a [u8]) -> Option<Last<'a>> {
-        let word = std::str::from_utf8(word).ok()?;
-        let (unproved, proof) = word.rsplit_once(",p=")?;
-        let mut parts = unproved.split(',');
-        Some(Last {
+impl<'a> ClientFinal<'a> {
+    fn parse(message: &'a [u8]) -> Option<ClientFinal<'a>> {
+        let message = std::str::from_utf8(message).ok()?;
+        let (without_proof, proof) = message.rsplit_once(",p=")?;
+        let mut parts = without_proof.split(',');
+        Some(ClientFinal {
             binding: parts.next()?.strip_prefix("c=")?,
             nonce: parts.next()?.strip_prefix("r=")?,
-            unproved,
+            without_proof,
             proof: BASE64_STANDARD.decode(proof).ok()?,
         })
     }
 }
 
-/// The credential of a token, and who it lets in.
-fn of_token(mechanism: ScramMechanism, token: LoginToken, salt: &[u8]) -> (ScramCredential, Who) {
-    let known = || TOKENS.lock().unwrap_or_else(PoisonError::into_inner);
+/// Returns a token's SCRAM credential and the identity that it grants.
+fn token_credential(
+    mechanism: ScramMechanism,
+    token: TokenCredential,
+    salt: &[u8],
+) -> (ScramCredential, ClientIdentity) {
+    let cache = || TOKENS.lock().unwrap_or_else(PoisonError::into_inner);
     let key = (mechanism, token.secret.0);
-    let found = known().get(&key).cloned();
+    let found = cache().get(&key).cloned();
     let credential = found.unwrap_or_else(|| {
-        let credential = worked_out(mechanism, &key.1, salt);
-        let mut known = known();
-        if known.len() >= TOKENS_MAX {
-            known.clear();
+        let credential = derive_credential(mechanism, &key.1, salt);
+        let mut cache = cache();
+        if cache.len() >= TOKENS_MAX {
+            cache.clear();
         }
-        known.insert(key, credential.clone());
+        cache.insert(key, credential.clone());
         credential
     });
-    let who = Who {
+    let identity = ClientIdentity {
         principal: token.owner,
-        is_by_token: true,
-        until: Some(token.expires),
-        early: None,
+        is_token: true,
+        expires_at: Some(token.expires),
+        provisional: None,
     };
-    (credential, who)
+    (credential, identity)
 }
 
-/// The credential of a token's secret, which in Base64 is its password.
-fn worked_out(mechanism: ScramMechanism, secret: &[u8], salt: &[u8]) -> ScramCredential {
-    let salted = salted(mechanism, BASE64_STANDARD.encode(secret).as_bytes(), salt);
+/// Derives the SCRAM credential for a token. The password is the secret in Base64.
+fn derive_credential(mechanism: ScramMechanism, secret: &[u8], salt: &[u8]) -> ScramCredential {
+    let salted = salted_password(mechanism, BASE64_STANDARD.encode(secret).as_bytes(), salt);
     ScramCredential {
         mechanism,
         salt: Blob(salt.to_vec()),
         stored_key: Blob(digest(mechanism, &sign(mechanism, &salted, "Client Key"))),
         server_key: Blob(sign(mechanism, &salted, "Server Key")),
-        iterations: ROUNDS.cast_signed(),
+        iterations: ITERATIONS.cast_signed(),
         ..Default::default()
     }
 }
 
-fn salted(mechanism: ScramMechanism, password: &[u8], salt: &[u8]) -> Vec<u8> {
+fn salted_password(mechanism: ScramMechanism, password: &[u8], salt: &[u8]) -> Vec<u8> {
     let mut salted = digest(mechanism, b"");
     match mechanism {
-        ScramMechanism::Sha256 => pbkdf2_hmac::<Sha256>(password, salt, ROUNDS, &mut salted),
-        ScramMechanism::Sha512 => pbkdf2_hmac::<Sha512>(password, salt, ROUNDS, &mut salted),
+        ScramMechanism::Sha256 => pbkdf2_hmac::<Sha256>(password, salt, ITERATIONS, &mut salted),
+        ScramMechanism::Sha512 => pbkdf2_hmac::<Sha512>(password, salt, ITERATIONS, &mut salted),
     }
     salted
 }
 
-fn sign(mechanism: ScramMechanism, key: &[u8], words: &str) -> Vec<u8> {
-    fn with<M: Mac + hmac::digest::KeyInit>(key: &[u8], words: &str) -> Vec<u8> {
-        let mut mac = <M as Mac>::new_from_slice(key).expect("a key of any length will do");
-        mac.update(words.as_bytes());
+fn sign(mechanism: ScramMechanism, key: &[u8], auth_message: &str) -> Vec<u8> {
+    fn sign_with<M: Mac + hmac::digest::KeyInit>(key: &[u8], auth_message: &str) -> Vec<u8> {
+        let mut mac = <M as Mac>::new_from_slice(key).expect("HMAC accepts keys of any length");
+        mac.update(auth_message.as_bytes());
         mac.finalize().into_bytes().to_vec()
     }
     match mechanism {
-        ScramMechanism::Sha256 => with::<Hmac<Sha256>>(key, words),
-        ScramMechanism::Sha512 => with::<Hmac<Sha512>>(key, words),
+        ScramMechanism::Sha256 => sign_with::<Hmac<Sha256>>(key, auth_message),
+        ScramMechanism::Sha512 => sign_with::<Hmac<Sha512>>(key, auth_message),
     }
 }
 
@@ -285,15 +293,15 @@ fn digest(mechanism: ScramMechanism, bytes: &[u8]) -> Vec<u8> {
     }
 }
 
-/// Bytes that nobody can tell beforehand.
-pub(super) fn chance() -> Result<[u8; CHANCE_BYTES], String> {
-    let mut bytes = [0; CHANCE_BYTES];
-    getrandom::fill(&mut bytes).map_err(|error| format!("the system gives no random bytes: {error}"))?;
+/// Returns cryptographically secure random bytes.
+pub(super) fn random_bytes() -> Result<[u8; RANDOM_BYTES], String> {
+    let mut bytes = [0; RANDOM_BYTES];
+    getrandom::fill(&mut bytes).map_err(|error| format!("failed to get random bytes: {error}"))?;
     Ok(bytes)
 }
 
-/// A user's name as it is, where `,` and `=` are written `=2C` and `=3D`; `None` if another `=` is in it.
-fn unescaped(name: &str) -> Option<String> {
+/// Decodes `=2C` and `=3D` in a user name to `,` and `=`. Returns `None` for any other `=`.
+fn unescape(name: &str) -> Option<String> {
     let mut parts = name.split('=');
     let mut out = parts.next()?.to_owned();
     for part in parts {
@@ -314,10 +322,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::listener::tests::Answers;
+    use crate::listener::tests::StubHandler;
 
     #[test]
-    fn a_name_is_as_it_was_before_it_was_escaped() {
+    fn user_name_is_unescaped() {
         for (escaped, name) in [
             ("alice", Some("alice")),
             ("a=2Cb=3D", Some("a,b=")),
@@ -325,34 +333,39 @@ mod tests {
             ("a=2c", None),
             ("a=", None),
         ] {
-            assert_eq!(unescaped(escaped).as_deref(), name);
+            assert_eq!(unescape(escaped).as_deref(), name);
         }
     }
 
-    /// What is told to who begins to log in.
-    fn told(name: &str) -> String {
-        let word = format!("n,,n={name},r=abc");
-        let (told, _) = Scram::begin(word.as_bytes(), ScramMechanism::Sha256, &Answers::default()).unwrap();
-        String::from_utf8(told).unwrap()
+    /// Returns the server-first message for a user name.
+    fn server_first(name: &str) -> String {
+        let message = format!("n,,n={name},r=abc");
+        let (response, _) = ScramExchange::begin(
+            message.as_bytes(),
+            ScramMechanism::Sha256,
+            &StubHandler::default(),
+        )
+        .unwrap();
+        String::from_utf8(response).unwrap()
     }
 
     #[test]
-    fn a_token_s_credential_is_worked_out_once_however_often_somebody_knocks() {
+    fn token_credential_is_cached() {
         let credential = |salt| {
-            let token = LoginToken {
+            let token = TokenCredential {
                 owner: "User:alice".to_owned(),
                 secret: Blob(b"known to this test alone".to_vec()),
                 expires: Timestamp(0),
             };
-            of_token(ScramMechanism::Sha256, token, salt).0
+            token_credential(ScramMechanism::Sha256, token, salt).0
         };
-        // Worked out anew, it would have the other salt.
+        // A second derivation would use the other salt.
         assert_eq!(credential(b"first"), credential(b"second"));
     }
 
     #[test]
-    fn nobody_learns_by_asking_twice_who_there_is() {
-        let salt = |name| told(name).split(',').nth(1).map(str::to_owned);
+    fn salt_does_not_reveal_whether_a_user_exists() {
+        let salt = |name| server_first(name).split(',').nth(1).map(str::to_owned);
         for name in ["scram=2Cuser=3D1", "nobody"] {
             assert_eq!(salt(name), salt(name), "{name}");
         }
@@ -361,12 +374,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_words_are_taken_or_refused(
+        fn arbitrary_messages_never_authenticate(
             first in "(n|y|p=x|[a-z]?),(a=b?)?,(n=(scram=2Cuser=3D1)?|[nm=]{0,3}),r=?[!-z]{0,4}(,[xa=]{0,4})?|.{0,12}",
             second in "c=(biws|[A-Z=]{0,4})?,r=?[!-z]{0,8}(,x?=?)?,p=?[A-Za-z=]{0,100}|.{0,12}",
         ) {
-            let begun = Scram::begin(first.as_bytes(), ScramMechanism::Sha512, &Answers::default());
-            if let Ok((_, scram)) = begun {
+            let started = ScramExchange::begin(first.as_bytes(), ScramMechanism::Sha512, &StubHandler::default());
+            if let Ok((_, scram)) = started {
                 prop_assert!(scram.finish(second.as_bytes()).is_err());
             }
         }

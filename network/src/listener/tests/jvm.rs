@@ -1,4 +1,4 @@
-//! Kafka's own tools as callers.
+//! Tests with Apache Kafka's command-line tools as clients.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -9,43 +9,43 @@ use kraft_bridge_harness::{Call, Tool, Tools};
 use tokio::task::block_in_place;
 
 use super::{
-    Answers, STORE_PASSWORD, Server, TOKEN, TOKEN_OWNER, TOKEN_SECRET, config, server_stores, store,
+    STORE_PASSWORD, SocketServer, StubHandler, TOKEN, TOKEN_OWNER, TOKEN_SECRET, config, server_stores, store,
 };
 
-const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\nlistener.name.controller.plain.sasl.jaas.config=\
-                     org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"alice-password\";\n";
+const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\nlistener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required user_alice=\"alice-password\";\n";
 
-/// A listener, and a client's properties for it.
+/// A listener configuration and the matching client properties.
 struct Case {
     security: &'static str,
-    of_server: String,
-    of_client: String,
+    server_keys: String,
+    client_keys: String,
 }
 
 impl Case {
-    fn new(security: &'static str, of_server: impl Into<String>, of_client: impl Into<String>) -> Case {
+    fn new(security: &'static str, server_keys: impl Into<String>, client_keys: impl Into<String>) -> Case {
         Case {
             security,
-            of_server: of_server.into(),
-            of_client: of_client.into(),
+            server_keys: server_keys.into(),
+            client_keys: client_keys.into(),
         }
     }
 
-    /// The listener, and where it is followed by the file with the properties.
-    async fn open(&self, file: &Path) -> (Server, String) {
-        let handler = Arc::new(Answers::default());
-        let listener = config(self.security, &self.of_server);
-        let server = Server::bind(listener, Arc::clone(&handler)).await.unwrap();
+    /// Opens the listener and writes the client properties. Returns the server and `ADDRESS FILE`.
+    async fn open(&self, file: &Path) -> (SocketServer, String) {
+        let handler = Arc::new(StubHandler::default());
+        let listener = config(self.security, &self.server_keys);
+        let server = SocketServer::bind(listener, Arc::clone(&handler)).await.unwrap();
         handler.port.set(server.address().port()).unwrap();
-        let properties = format!("security.protocol={}\n{}", self.security, self.of_client);
+        let properties = format!("security.protocol={}\n{}", self.security, self.client_keys);
         std::fs::write(file, properties).unwrap();
         let arguments = format!("{} {}", server.address(), file.display());
         (server, arguments)
     }
 }
 
-/// Asks for the cluster's id, which is the caller's name here.
-fn ask(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>> {
+/// Requests the cluster ID, which the stub handler sets to the client's principal.
+fn cluster_ids(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>> {
     let option = if version == "3.9.2" {
         "--config"
     } else {
@@ -59,12 +59,12 @@ fn ask(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>> {
             Call::new(Tool::Cluster, &arguments)
         })
         .collect();
-    block_in_place(|| Tools::of(version)?.run(&calls))
+    block_in_place(|| Tools::new(version)?.run(&calls))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn kafkas_tools_log_in_by_every_security_protocol() {
-    let scram = |mechanism| login(mechanism, "scram,user=1", "scram-password");
+async fn kafka_tools_authenticate_with_every_protocol() {
+    let scram = |mechanism| sasl_properties(mechanism, "scram,user=1", "scram-password");
     let cases = [
         Case::new("PLAINTEXT", "", ""),
         Case::new(
@@ -72,7 +72,11 @@ async fn kafkas_tools_log_in_by_every_security_protocol() {
             server_stores() + "ssl.client.auth=required",
             client_stores(),
         ),
-        Case::new("SASL_PLAINTEXT", PLAIN, login("PLAIN", "alice", "alice-password")),
+        Case::new(
+            "SASL_PLAINTEXT",
+            PLAIN,
+            sasl_properties("PLAIN", "alice", "alice-password"),
+        ),
         Case::new(
             "SASL_PLAINTEXT",
             "sasl.enabled.mechanisms=SCRAM-SHA-256",
@@ -83,13 +87,13 @@ async fn kafkas_tools_log_in_by_every_security_protocol() {
             server_stores() + "sasl.enabled.mechanisms=SCRAM-SHA-512",
             client_stores() + &scram("SCRAM-SHA-512"),
         ),
-        by_token("SCRAM-SHA-256", TOKEN_SECRET),
-        by_token("SCRAM-SHA-512", TOKEN_SECRET),
+        token_case("SCRAM-SHA-256", TOKEN_SECRET),
+        token_case("SCRAM-SHA-512", TOKEN_SECRET),
     ];
     let dir = tempfile::tempdir().unwrap();
     let (mut servers, mut targets) = (Vec::new(), Vec::new());
-    for (at, case) in cases.iter().enumerate() {
-        let (server, target) = case.open(&dir.path().join(at.to_string())).await;
+    for (index, case) in cases.iter().enumerate() {
+        let (server, target) = case.open(&dir.path().join(index.to_string())).await;
         servers.push(server);
         targets.push(target);
     }
@@ -104,34 +108,39 @@ async fn kafkas_tools_log_in_by_every_security_protocol() {
     ];
     for version in ["3.9.2", "4.3.1"] {
         let expected = principals.map(|principal| format!("Cluster ID: {principal}\n"));
-        assert_eq!(ask(version, &targets).unwrap(), expected, "{version}");
+        assert_eq!(cluster_ids(version, &targets).unwrap(), expected, "{version}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn kafkas_tools_say_why_a_login_is_refused() {
-    let by_password = Case::new("SASL_PLAINTEXT", PLAIN, login("PLAIN", "alice", "wrong"));
+async fn kafka_tools_show_the_authentication_error() {
+    let password_case = Case::new(
+        "SASL_PLAINTEXT",
+        PLAIN,
+        sasl_properties("PLAIN", "alice", "wrong"),
+    );
     for (mechanism, case) in [
-        ("PLAIN", by_password),
-        ("SCRAM-SHA-512", by_token("SCRAM-SHA-512", b"another secret")),
+        ("PLAIN", password_case),
+        ("SCRAM-SHA-512", token_case("SCRAM-SHA-512", b"another secret")),
     ] {
         let dir = tempfile::tempdir().unwrap();
         let (_server, target) = case.open(&dir.path().join("client.properties")).await;
-        let error = format!("{:?}", ask("4.3.1", &[target]).unwrap_err());
+        let error = format!("{:?}", cluster_ids("4.3.1", &[target]).unwrap_err());
         let expected = format!(
-            "SaslAuthenticationException: the login by {mechanism} is refused: wrong user or password"
+            "SaslAuthenticationException: Authentication failed with SASL mechanism {mechanism}: invalid \
+             username or password"
         );
         assert!(error.contains(&expected), "{error}");
     }
 }
 
-/// A login by delegation token.
-fn by_token(mechanism: &str, secret: &[u8]) -> Case {
-    let login = login(mechanism, TOKEN, &BASE64_STANDARD.encode(secret));
+/// Returns a case that authenticates with a delegation token.
+fn token_case(mechanism: &str, secret: &[u8]) -> Case {
+    let properties = sasl_properties(mechanism, TOKEN, &BASE64_STANDARD.encode(secret));
     Case::new(
         "SASL_PLAINTEXT",
         format!("sasl.enabled.mechanisms={mechanism}"),
-        login.replace(';', " tokenauth=\"true\";"),
+        properties.replace(';', " tokenauth=\"true\";"),
     )
 }
 
@@ -144,12 +153,13 @@ fn client_stores() -> String {
     )
 }
 
-fn login(mechanism: &str, user: &str, password: &str) -> String {
+fn sasl_properties(mechanism: &str, user: &str, password: &str) -> String {
     let module = match mechanism {
         "PLAIN" => "org.apache.kafka.common.security.plain.PlainLoginModule",
         _ => "org.apache.kafka.common.security.scram.ScramLoginModule",
     };
     format!(
-        "sasl.mechanism={mechanism}\nsasl.jaas.config={module} required username=\"{user}\" password=\"{password}\";\n"
+        "sasl.mechanism={mechanism}\nsasl.jaas.config={module} required username=\"{user}\" \
+         password=\"{password}\";\n"
     )
 }

@@ -1,11 +1,11 @@
-//! Listeners with a handler that answers little, and callers of every kind.
+//! Listener tests, with a stub handler and various clients.
 
-mod apart;
 mod client;
-mod forged;
 mod jvm;
-mod logins;
+mod misbehaving;
 mod requests;
+mod sasl;
+mod subprocess;
 mod tls;
 
 use std::collections::BTreeMap;
@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 use std::time::Duration;
 
-use client::Client;
-use kraft_bridge_config::{KafkaConfig, Limits, ListenerConfig, Properties};
+use client::TestClient;
+use kraft_bridge_config::{KafkaConfig, ListenerConfig, ListenerLimits, Properties};
 use kraft_bridge_harness::keystore;
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::ScramCredential;
@@ -30,23 +30,23 @@ use sha2::{Digest, Sha256, Sha512};
 use tempfile::TempDir;
 use tokio::sync::watch;
 
-use super::{Caller, Features, Handler, LoginToken, Server};
+use super::{FeatureInfo, RequestContext, RequestHandler, SocketServer, TokenCredential};
 
 const STORE_PASSWORD: &str = "store-password";
 const SCRAM_ITERATIONS: u32 = 4096;
-/// Id of a delegation token.
+/// ID of the test delegation token.
 const TOKEN: &str = "a-token";
 const TOKEN_OWNER: &str = "User:owner";
 const TOKEN_SECRET: &[u8] = b"a token's secret";
 
-/// Key stores of a server and of somebody else, and trust stores for either.
+/// Key stores named `server` and `other`, and a trust store for each.
 static STORES: LazyLock<TempDir> = LazyLock::new(|| {
     let dir = tempfile::tempdir().unwrap();
     for name in ["server", "other"] {
         let store = dir.path().join(format!("{name}.p12"));
-        keystore::make(&store, STORE_PASSWORD).unwrap();
+        keystore::create(&store, STORE_PASSWORD).unwrap();
         let trust = dir.path().join(format!("trusts-{name}.p12"));
-        keystore::trust(&trust, &store, STORE_PASSWORD).unwrap();
+        keystore::create_truststore(&trust, &store, STORE_PASSWORD).unwrap();
     }
     dir
 });
@@ -55,23 +55,23 @@ fn store(name: &str) -> String {
     STORES.path().join(name).display().to_string()
 }
 
-/// The configuration of a controller with one listener, `CONTROLLER`, and these keys beside those that it must have.
-fn node(security: &str, more: &str) -> KafkaConfig {
+/// Returns the configuration of a controller with one listener, `CONTROLLER`, and the given extra keys.
+fn node(security: &str, extra: &str) -> KafkaConfig {
     let text = format!(
         "node.id=1\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n\
          controller.quorum.voters=1@127.0.0.1:9093\nlisteners=CONTROLLER://127.0.0.1:0\n\
-         listener.security.protocol.map=CONTROLLER:{security}\n{more}\n"
+         listener.security.protocol.map=CONTROLLER:{security}\n{extra}\n"
     );
     let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
     KafkaConfig::decode(properties).unwrap()
 }
 
-/// The configuration of its listener.
-fn config(security: &str, more: &str) -> ListenerConfig {
-    node(security, more).controller_listeners().unwrap().remove(0)
+/// Returns that controller's listener configuration.
+fn config(security: &str, extra: &str) -> ListenerConfig {
+    node(security, extra).controller_listeners().unwrap().remove(0)
 }
 
-/// `ssl.*` of the server.
+/// Returns the server's `ssl.*` keys.
 fn server_stores() -> String {
     format!(
         "ssl.keystore.location={}\nssl.keystore.type=PKCS12\nssl.keystore.password={STORE_PASSWORD}\n\
@@ -81,48 +81,50 @@ fn server_stores() -> String {
     )
 }
 
-fn with_limits(mut config: ListenerConfig, change: impl FnOnce(&mut Limits)) -> ListenerConfig {
+fn with_limits(mut config: ListenerConfig, change: impl FnOnce(&mut ListenerLimits)) -> ListenerConfig {
     change(&mut config.limits);
     config
 }
 
-async fn open(config: ListenerConfig) -> Server {
-    Server::bind(config, Arc::new(Answers::default())).await.unwrap()
-}
-
-/// Waits for something that comes soon or never.
-async fn soon<T>(what: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(60), what)
+async fn open(config: ListenerConfig) -> SocketServer {
+    SocketServer::bind(config, Arc::new(StubHandler::default()))
         .await
-        .expect("it should have come by now")
+        .unwrap()
 }
 
-/// Waits until a new caller is let in.
-async fn somebody_is_let_in(server: &Server) {
-    soon(async {
+/// Awaits a future that should complete immediately, and panics on timeout.
+async fn with_timeout<T>(future: impl Future<Output = T>) -> T {
+    tokio::time::timeout(Duration::from_secs(60), future)
+        .await
+        .expect("the future completes in time")
+}
+
+/// Waits until the server accepts a new client.
+async fn wait_until_accepting(server: &SocketServer) {
+    with_timeout(async {
         let address = server.address();
-        while Client::connect(address).await.principal().await.is_none() {}
+        while TestClient::connect(address).await.principal().await.is_none() {}
     })
     .await;
 }
 
-/// Names its caller to who asks for the cluster, and parks fetches forever.
-pub(super) struct Answers {
+/// A handler that returns the client's principal as the cluster ID and never responds to fetches.
+pub(super) struct StubHandler {
     authorizer: Option<Arc<Authorizer>>,
     credentials: Mutex<BTreeMap<(ScramMechanism, String), ScramCredential>>,
     has_caught_up: AtomicBool,
-    /// When the token [`TOKEN`] of [`TOKEN_OWNER`] ends.
+    /// Expiry time of the token [`TOKEN`].
     token_expires: Timestamp,
-    /// How many fetches are parked.
-    parked: watch::Sender<usize>,
-    /// Where the listener is, once that is known.
+    /// Number of pending fetches.
+    pending_fetches: watch::Sender<usize>,
+    /// The listener's port, once it is bound.
     port: OnceLock<u16>,
 }
 
-impl Default for Answers {
-    fn default() -> Answers {
+impl Default for StubHandler {
+    fn default() -> StubHandler {
         let user = "scram,user=1";
-        Answers {
+        StubHandler {
             authorizer: None,
             has_caught_up: AtomicBool::new(true),
             credentials: Mutex::new(BTreeMap::from([
@@ -136,7 +138,7 @@ impl Default for Answers {
                 ),
             ])),
             token_expires: Timestamp(i64::MAX),
-            parked: watch::Sender::new(0),
+            pending_fetches: watch::Sender::new(0),
             port: OnceLock::new(),
         }
     }
@@ -165,32 +167,32 @@ macro_rules! credential {
 credential!(sha_256, Sha256, ScramMechanism::Sha256);
 credential!(sha_512, Sha512, ScramMechanism::Sha512);
 
-/// Counts a fetch as parked until it is dropped.
-struct Parked<'a>(&'a watch::Sender<usize>);
+/// Counts a fetch as pending until it is dropped.
+struct PendingFetch<'a>(&'a watch::Sender<usize>);
 
-impl<'a> Parked<'a> {
-    fn new(count: &'a watch::Sender<usize>) -> Parked<'a> {
+impl<'a> PendingFetch<'a> {
+    fn new(count: &'a watch::Sender<usize>) -> PendingFetch<'a> {
         count.send_modify(|count| *count += 1);
-        Parked(count)
+        PendingFetch(count)
     }
 }
 
-impl Drop for Parked<'_> {
+impl Drop for PendingFetch<'_> {
     fn drop(&mut self) {
         self.0.send_modify(|count| *count -= 1);
     }
 }
 
-impl Handler for Answers {
+impl RequestHandler for StubHandler {
     fn apis(&self) -> Vec<ApiVersion> {
         [1, 19, 55, 60]
             .iter()
-            .filter_map(|key| Api::of(*key)?.versions())
+            .filter_map(|key| Api::from_key(*key)?.versions())
             .collect()
     }
 
-    fn features(&self) -> Features {
-        Features {
+    fn features(&self) -> FeatureInfo {
+        FeatureInfo {
             supported: vec![
                 SupportedFeature::new("kraft.version", 0, 1),
                 SupportedFeature::new("metadata.version", 7, 30),
@@ -213,38 +215,38 @@ impl Handler for Answers {
         credentials.get(&(mechanism, user.to_owned())).cloned()
     }
 
-    fn login_token(&self, token_id: &str) -> Option<LoginToken> {
-        (token_id == TOKEN).then(|| LoginToken {
+    fn token_credential(&self, token_id: &str) -> Option<TokenCredential> {
+        (token_id == TOKEN).then(|| TokenCredential {
             owner: TOKEN_OWNER.to_owned(),
             secret: Blob(TOKEN_SECRET.to_vec()),
             expires: self.token_expires,
         })
     }
 
-    async fn handle(&self, caller: &Caller, _version: i16, request: AnyRequest) -> AnyResponse {
+    async fn handle(&self, context: &RequestContext, _version: i16, request: AnyRequest) -> AnyResponse {
         match request {
             AnyRequest::DescribeCluster(request) => AnyResponse::DescribeCluster(DescribeClusterResponse {
                 endpoint_type: request.endpoint_type,
-                cluster_id: caller.principal.clone(),
+                cluster_id: context.principal.clone(),
                 error_message: Some(format!(
                     "{} {:?} {}",
-                    caller.listener, caller.client_id, caller.is_authenticated
+                    context.listener, context.client_id, context.is_authenticated
                 )),
                 controller_id: Some(NodeId(1)),
                 brokers: vec![DescribedNode {
                     broker_id: NodeId(1),
-                    host: caller.address.ip().to_string(),
+                    host: context.address.ip().to_string(),
                     port: self.port.get().copied().map_or(0, i32::from),
                     ..Default::default()
                 }],
                 ..Default::default()
             }),
             AnyRequest::Fetch(_) => {
-                let _parked = Parked::new(&self.parked);
+                let _pending = PendingFetch::new(&self.pending_fetches);
                 std::future::pending().await
             }
-            AnyRequest::CreateTopics(_) => panic!("the handler of the tests has no answer to this"),
-            request => kraft_bridge_protocol::rpc::with_error(
+            AnyRequest::CreateTopics(_) => panic!("the stub handler panics on CreateTopics"),
+            request => kraft_bridge_protocol::rpc::error_response(
                 &request,
                 kraft_bridge_protocol::rpc::ErrorCode::NotController,
             ),

@@ -1,4 +1,4 @@
-//! What is answered, in which order, and to whom.
+//! Tests of request handling, ordering and authorization.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
@@ -14,13 +14,13 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use super::client::frame;
-use super::{Answers, Client, Server, config, node, open, soon};
+use super::{SocketServer, StubHandler, TestClient, config, node, open, with_timeout};
 
 fn plaintext() -> ListenerConfig {
     config("PLAINTEXT", "")
 }
 
-fn ask_for_versions() -> ApiVersionsRequest {
+fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest {
         client_software_name: "kraft-bridge".to_owned(),
         client_software_version: "1".to_owned(),
@@ -29,16 +29,16 @@ fn ask_for_versions() -> ApiVersionsRequest {
 }
 
 #[tokio::test]
-async fn a_caller_that_shows_nothing_is_anonymous() {
+async fn plaintext_client_is_anonymous() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
-    let response = client.ask(&DescribeClusterRequest::default(), 1).await.unwrap();
+    let mut client = TestClient::connect(server.address()).await;
+    let response = client.call(&DescribeClusterRequest::default(), 1).await.unwrap();
     assert_eq!(response.cluster_id, "User:ANONYMOUS");
     assert_eq!(response.error_message.unwrap(), "CONTROLLER Some(\"test\") false");
 }
 
 #[tokio::test]
-async fn a_listener_is_reached_by_every_address_of_its_host() {
+async fn listener_binds_every_address_of_its_host() {
     let loopback = [
         IpAddr::from(Ipv4Addr::LOCALHOST),
         IpAddr::from(Ipv6Addr::LOCALHOST),
@@ -56,57 +56,57 @@ async fn a_listener_is_reached_by_every_address_of_its_host() {
         };
         let server = open(listener).await;
         for address in addresses {
-            let mut client = Client::connect((address, server.address().port()).into()).await;
+            let mut client = TestClient::connect((address, server.address().port()).into()).await;
             assert!(client.principal().await.is_some(), "{host:?}: {address}");
         }
     }
 }
 
 #[tokio::test]
-async fn an_address_that_is_taken_is_named() {
+async fn bind_error_names_the_address() {
     let server = open(plaintext()).await;
     let listener = ListenerConfig {
         port: server.address().port(),
         ..plaintext()
     };
-    let second = Server::bind(listener, Arc::new(Answers::default())).await;
-    let expected = format!("listener CONTROLLER: can't listen on {}: ", server.address());
+    let second = SocketServer::bind(listener, Arc::new(StubHandler::default())).await;
+    let expected = format!("listener CONTROLLER: failed to bind {}: ", server.address());
     let error = second.unwrap_err().to_string();
     assert!(error.starts_with(&expected), "{error}");
 }
 
 #[tokio::test]
-async fn a_listener_tells_what_its_handler_and_itself_answer() {
+async fn api_versions_lists_handler_and_listener_apis() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
-    let response = client.ask(&ask_for_versions(), 4).await.unwrap();
+    let mut client = TestClient::connect(server.address()).await;
+    let response = client.call(&api_versions_request(), 4).await.unwrap();
     let keys: Vec<i16> = response.api_keys.iter().map(|api| api.api_key).collect();
     assert_eq!(keys, [1, 17, 18, 19, 36, 55, 60]);
     assert_eq!(response.supported_features.len(), 2);
 }
 
 #[tokio::test]
-async fn a_newer_request_for_versions_is_answered_in_version_0_and_may_be_repeated() {
+async fn unsupported_api_versions_gets_v0_error_and_can_retry() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
-    let mut newer = frame(&ask_for_versions(), 4);
+    let mut client = TestClient::connect(server.address()).await;
+    let mut newer = frame(&api_versions_request(), 4);
     newer[6..8].copy_from_slice(&9i16.to_be_bytes());
     client.send(&newer).await;
-    let content = client.receive().await.unwrap();
-    let response = decode_response::<ApiVersionsRequest>(&content.into(), 0, 77).unwrap();
+    let payload = client.receive().await.unwrap();
+    let response = decode_response::<ApiVersionsRequest>(&payload.into(), 0, 77).unwrap();
     assert_eq!(response.error_code, ErrorCode::UnsupportedVersion);
     assert_eq!(response.api_keys.len(), 1);
 
     let response = client
-        .ask(&ask_for_versions(), response.api_keys[0].max_version)
+        .call(&api_versions_request(), response.api_keys[0].max_version)
         .await;
     assert_eq!(response.unwrap().error_code, ErrorCode::None);
 }
 
 #[tokio::test]
-async fn requests_sent_at_once_are_answered_in_their_order() {
+async fn pipelined_requests_are_served_in_order() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
+    let mut client = TestClient::connect(server.address()).await;
     let both = [
         frame(&DescribeQuorumRequest::default(), 1),
         frame(&DescribeClusterRequest::default(), 1),
@@ -121,37 +121,41 @@ async fn requests_sent_at_once_are_answered_in_their_order() {
 }
 
 #[tokio::test]
-async fn a_fetch_does_not_outlive_its_connection() {
-    let handler = Arc::new(Answers::default());
-    let mut parked = handler.parked.subscribe();
-    let server = Server::bind(plaintext(), handler).await.unwrap();
+async fn disconnect_cancels_a_pending_fetch() {
+    let handler = Arc::new(StubHandler::default());
+    let mut pending_fetches = handler.pending_fetches.subscribe();
+    let server = SocketServer::bind(plaintext(), handler).await.unwrap();
     for pipelined in [false, true] {
-        let mut client = Client::connect(server.address()).await;
+        let mut client = TestClient::connect(server.address()).await;
         client.send(&frame(&FetchRequest::default(), 17)).await;
         if pipelined {
             client.send(&frame(&FetchRequest::default(), 17)).await;
         }
-        soon(parked.wait_for(|count| *count == 1)).await.unwrap();
+        with_timeout(pending_fetches.wait_for(|count| *count == 1))
+            .await
+            .unwrap();
         drop(client);
-        soon(parked.wait_for(|count| *count == 0)).await.unwrap();
+        with_timeout(pending_fetches.wait_for(|count| *count == 0))
+            .await
+            .unwrap();
     }
 }
 
 #[tokio::test]
-async fn a_listener_that_is_dropped_ends_its_connections() {
+async fn dropping_the_listener_closes_its_connections() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
+    let mut client = TestClient::connect(server.address()).await;
     assert!(client.principal().await.is_some());
     drop(server);
     assert_eq!(client.receive().await, None);
 }
 
 #[tokio::test]
-async fn what_is_not_served_ends_the_connection() {
+async fn unsupported_api_or_version_closes_the_connection() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
-    assert_eq!(client.ask(&VoteRequest::default(), 1).await, None);
-    let mut client = Client::connect(server.address()).await;
+    let mut client = TestClient::connect(server.address()).await;
+    assert_eq!(client.call(&VoteRequest::default(), 1).await, None);
+    let mut client = TestClient::connect(server.address()).await;
     let mut newer = frame(&DescribeClusterRequest::default(), 1);
     newer[6..8].copy_from_slice(&9i16.to_be_bytes());
     client.send(&newer).await;
@@ -159,18 +163,21 @@ async fn what_is_not_served_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn there_is_nothing_to_log_in_to_where_no_login_is_asked_for() {
+async fn sasl_on_plaintext_listener_is_illegal_state() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
-    let response = client.shake_hands("PLAIN", 1).await.unwrap();
+    let mut client = TestClient::connect(server.address()).await;
+    let response = client.sasl_handshake("PLAIN", 1).await.unwrap();
     assert_eq!(response.error_code, ErrorCode::IllegalSaslState);
-    let response = client.say(b"\0alice\0alice-password", 2).await.unwrap();
+    let response = client
+        .sasl_authenticate(b"\0alice\0alice-password", 2)
+        .await
+        .unwrap();
     assert_eq!(response.error_code, ErrorCode::IllegalSaslState);
     assert_eq!(client.principal().await.unwrap(), "User:ANONYMOUS");
 }
 
 #[tokio::test]
-async fn who_may_not_is_told_so_and_may_go_on() {
+async fn denied_request_keeps_the_connection_open() {
     let keys = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:admin";
     let authorizer = node("PLAINTEXT", keys).authorizer().unwrap().unwrap();
     let acl = Acl {
@@ -186,64 +193,66 @@ async fn who_may_not_is_told_so_and_may_go_on() {
     };
     for (authorizer, expected) in [
         (authorizer.without_acls(), ErrorCode::ClusterAuthorizationFailed),
-        // Who may alter may describe.
+        // Alter implies Describe.
         (
             authorizer.authorizer(AclIndex::from_iter([(pattern, acl)])),
             ErrorCode::NotController,
         ),
     ] {
-        let handler = Answers {
+        let handler = StubHandler {
             authorizer: Some(Arc::new(authorizer)),
-            ..Answers::default()
+            ..StubHandler::default()
         };
-        let server = Server::bind(plaintext(), Arc::new(handler)).await.unwrap();
-        let mut client = Client::connect(server.address()).await;
+        let server = SocketServer::bind(plaintext(), Arc::new(handler)).await.unwrap();
+        let mut client = TestClient::connect(server.address()).await;
         for _ in 0..2 {
-            let response = client.ask(&DescribeQuorumRequest::default(), 2).await.unwrap();
+            let response = client.call(&DescribeQuorumRequest::default(), 2).await.unwrap();
             assert_eq!(response.error_code, expected);
         }
-        let response = client.ask(&FetchRequest::default(), 17).await.unwrap();
+        let response = client.call(&FetchRequest::default(), 17).await.unwrap();
         assert_eq!(response.error_code, ErrorCode::ClusterAuthorizationFailed);
-        assert!(client.ask(&ask_for_versions(), 3).await.is_some());
+        assert!(client.call(&api_versions_request(), 3).await.is_some());
     }
 }
 
 #[tokio::test]
-async fn while_the_node_starts_super_users_are_answered_and_others_wait_for_the_acls() {
+async fn only_super_users_are_served_before_acls_load() {
     for super_user in ["User:ANONYMOUS", "User:admin"] {
         let keys = format!(
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users={super_user}"
         );
         let authorizer = node("PLAINTEXT", &keys).authorizer().unwrap().unwrap();
-        let handler = Arc::new(Answers {
+        let handler = Arc::new(StubHandler {
             authorizer: Some(Arc::new(authorizer.without_acls())),
             has_caught_up: AtomicBool::new(false),
-            ..Answers::default()
+            ..StubHandler::default()
         });
-        let server = Server::bind(plaintext(), Arc::clone(&handler)).await.unwrap();
-        let ask = async || {
-            let mut client = Client::connect(server.address()).await;
-            let response = client.ask(&DescribeQuorumRequest::default(), 2).await;
+        let server = SocketServer::bind(plaintext(), Arc::clone(&handler))
+            .await
+            .unwrap();
+        let send = async || {
+            let mut client = TestClient::connect(server.address()).await;
+            let response = client.call(&DescribeQuorumRequest::default(), 2).await;
             response.map(|response| response.error_code)
         };
-        // What stock nodes take for the end is never said while nobody knows.
+        // No denial is sent before the ACLs are loaded, since Apache Kafka nodes treat it as fatal.
         let early = (super_user == "User:ANONYMOUS").then_some(ErrorCode::NotController);
-        assert_eq!(ask().await, early);
+        assert_eq!(send().await, early);
 
-        let (answer, ()) = tokio::join!(ask(), async {
+        let (error_code, ()) = tokio::join!(send(), async {
             tokio::task::yield_now().await;
             handler.has_caught_up.store(true, Ordering::Relaxed);
         });
-        assert_eq!(answer, early.or(Some(ErrorCode::ClusterAuthorizationFailed)));
+        assert_eq!(error_code, early.or(Some(ErrorCode::ClusterAuthorizationFailed)));
     }
 }
 
 #[tokio::test]
-async fn a_failing_handler_ends_one_connection_and_not_the_listener() {
+async fn handler_panic_closes_only_its_connection() {
     let server = open(plaintext()).await;
-    let mut client = Client::connect(server.address()).await;
-    // The handler of the tests has no answer to this.
-    assert_eq!(client.ask(&CreateTopicsRequest::default(), 7).await, None);
-    let mut client = Client::connect(server.address()).await;
+    let mut client = TestClient::connect(server.address()).await;
+    // The stub handler panics on this request.
+    assert_eq!(client.call(&CreateTopicsRequest::default(), 7).await, None);
+    let mut client = TestClient::connect(server.address()).await;
     assert!(client.principal().await.is_some());
 }

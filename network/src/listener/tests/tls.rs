@@ -1,4 +1,4 @@
-//! Connections by TLS.
+//! Tests of TLS listeners.
 
 use std::path::Path;
 
@@ -8,14 +8,14 @@ use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::server::ParsedCertificate;
 
-use super::{Client, STORE_PASSWORD, config, open, server_stores, store};
-use crate::listener::error::Closed;
+use super::{STORE_PASSWORD, TestClient, config, open, server_stores, store};
+use crate::listener::error::CloseReason;
 
-fn listener(security: &str, more: &str) -> ListenerConfig {
-    config(security, &format!("{}{more}", server_stores()))
+fn listener(security: &str, extra: &str) -> ListenerConfig {
+    config(security, &format!("{}{extra}", server_stores()))
 }
 
-/// What a client is configured with that trusts the server, and shows the certificate in this store.
+/// Returns client settings that trust the server and present the certificate from the given key store.
 fn client_tls(identity: Option<&str>) -> ClientTls {
     let mut text = format!(
         "security.protocol=SSL\nssl.truststore.location={}\nssl.truststore.type=PKCS12\n\
@@ -32,42 +32,42 @@ fn client_tls(identity: Option<&str>) -> ClientTls {
     ClientConfig::decode(&properties).unwrap().tls.unwrap()
 }
 
-/// Who a client is to the listener; `None` if it is sent away.
+/// Returns the client's principal on the listener, or `None` if the client is rejected.
 async fn principal(listener: ListenerConfig, identity: Option<&str>) -> Option<String> {
     let server = open(listener).await;
-    let mut client = Client::connect_tls(server.address(), &client_tls(identity))
+    let mut client = TestClient::connect_tls(server.address(), &client_tls(identity))
         .await
         .ok()?;
-    // In TLS 1.3, a client hears only after the handshake that its certificate is not taken.
+    // In TLS 1.3, the client learns of a rejected certificate only after the handshake.
     client.principal().await
 }
 
 #[tokio::test]
-async fn a_certificate_is_asked_for_as_configured() {
+async fn client_auth_modes_are_enforced() {
     let subject = || Some("User:CN=broker".to_owned());
     let anonymous = || Some("User:ANONYMOUS".to_owned());
-    for (client_auth, of_nobody, of_other, of_stranger) in [
+    for (client_auth, no_cert, trusted_cert, untrusted_cert) in [
         ("none", anonymous(), anonymous(), anonymous()),
         ("requested", anonymous(), subject(), None),
         ("required", None, subject(), None),
     ] {
         let listener = || listener("SSL", &format!("ssl.client.auth={client_auth}"));
-        assert_eq!(principal(listener(), None).await, of_nobody, "{client_auth}");
+        assert_eq!(principal(listener(), None).await, no_cert, "{client_auth}");
         assert_eq!(
             principal(listener(), Some("other.p12")).await,
-            of_other,
+            trusted_cert,
             "{client_auth}"
         );
         assert_eq!(
             principal(listener(), Some("server.p12")).await,
-            of_stranger,
+            untrusted_cert,
             "{client_auth}"
         );
     }
 }
 
 #[tokio::test]
-async fn a_certificate_s_subject_is_called_as_the_rules_say() {
+async fn principal_mapping_rules_are_applied() {
     for (rule, name) in [
         ("RULE:^CN=(.*)$/$1/U,DEFAULT", Some("User:BROKER")),
         ("RULE:^CN=admin$/admin/", None),
@@ -79,7 +79,7 @@ async fn a_certificate_s_subject_is_called_as_the_rules_say() {
 }
 
 #[tokio::test]
-async fn both_versions_of_tls_are_spoken() {
+async fn tls_1_2_and_1_3_are_supported() {
     for version in ["TLSv1.2", "TLSv1.3"] {
         let listener = listener(
             "SSL",
@@ -93,23 +93,22 @@ async fn both_versions_of_tls_are_spoken() {
 }
 
 #[tokio::test]
-async fn a_login_by_password_counts_more_than_a_certificate() {
-    let more = "ssl.client.auth=required\nsasl.enabled.mechanisms=PLAIN\n\
-                listener.name.controller.plain.sasl.jaas.config=\
-                org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"alice-password\";";
-    let of_listener = more.replace("ssl.client.auth", "listener.name.controller.ssl.client.auth");
-    for (more, identity, is_let_in) in [
-        (more, None, true),
-        (&of_listener, None, false),
-        (&of_listener, Some("other.p12"), true),
+async fn sasl_principal_overrides_the_certificate() {
+    let extra = "ssl.client.auth=required\nsasl.enabled.mechanisms=PLAIN\nlistener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required user_alice=\"alice-password\";";
+    let prefixed = extra.replace("ssl.client.auth", "listener.name.controller.ssl.client.auth");
+    for (extra, identity, is_accepted) in [
+        (extra, None, true),
+        (&prefixed, None, false),
+        (&prefixed, Some("other.p12"), true),
     ] {
-        let server = open(listener("SASL_SSL", more)).await;
-        let client = Client::connect_tls(server.address(), &client_tls(identity)).await;
+        let server = open(listener("SASL_SSL", extra)).await;
+        let client = TestClient::connect_tls(server.address(), &client_tls(identity)).await;
         let mut client = client.unwrap();
         let request = ApiVersionsRequest::default();
-        assert_eq!(client.ask(&request, 0).await.is_some(), is_let_in);
-        if is_let_in {
-            let error = client.log_in("PLAIN", "alice", "alice-password").await;
+        assert_eq!(client.call(&request, 0).await.is_some(), is_accepted);
+        if is_accepted {
+            let error = client.authenticate("PLAIN", "alice", "alice-password").await;
             assert_eq!(error, ErrorCode::None);
             assert_eq!(client.principal().await.unwrap(), "User:alice");
         }
@@ -117,33 +116,34 @@ async fn a_login_by_password_counts_more_than_a_certificate() {
 }
 
 #[tokio::test]
-async fn clear_text_is_sent_away() {
+async fn plaintext_client_is_disconnected() {
     let server = open(listener("SSL", "")).await;
-    let mut client = Client::connect(server.address()).await;
+    let mut client = TestClient::connect(server.address()).await;
     client.send(b"GET / HTTP/1.1\r\n\r\n").await;
-    client.wait_for_the_end().await;
+    client.wait_for_close().await;
 }
 
-/// A certificate as Kafka's documentation had it made until 2.5.
-const OF_VERSION_1: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/tls/version-1.pem");
+/// An X.509 version 1 certificate, created as the Kafka documentation described until 2.5.
+const VERSION_1_PEM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/tls/version-1.pem");
 
 #[tokio::test]
-async fn a_store_with_a_certificate_of_version_1_is_refused_with_a_remedy() {
-    let store = format!("ssl.keystore.location={OF_VERSION_1}\nssl.keystore.type=PEM");
-    let handler = std::sync::Arc::new(super::Answers::default());
-    let error = super::Server::bind(config("SSL", &store), handler)
+async fn version_1_key_store_is_rejected_with_a_fix() {
+    let store = format!("ssl.keystore.location={VERSION_1_PEM}\nssl.keystore.type=PEM");
+    let handler = std::sync::Arc::new(super::StubHandler::default());
+    let error = super::SocketServer::bind(config("SSL", &store), handler)
         .await
         .unwrap_err()
         .to_string();
-    let expected = format!("{OF_VERSION_1}: TLS can't use it: the certificate is of X.509 version 1");
+    let expected =
+        format!("{VERSION_1_PEM}: cannot be used for TLS: X.509 version 1 certificates are not supported");
     assert!(error.contains(&expected) && error.contains("-extfile"), "{error}");
 }
 
 #[test]
-fn who_shows_a_certificate_of_version_1_is_not_told_to_look_for_an_authority() {
-    let certificate = CertificateDer::from_pem_file(OF_VERSION_1).unwrap();
+fn version_1_client_error_does_not_blame_trust_store() {
+    let certificate = CertificateDer::from_pem_file(VERSION_1_PEM).unwrap();
     let error = ParsedCertificate::try_from(&certificate).err().unwrap();
-    let reason = Closed::Tls(error).to_string();
+    let reason = CloseReason::Tls(error).to_string();
     assert!(
         reason.contains("X.509 version 1") && !reason.contains("truststore"),
         "{reason}"
@@ -151,14 +151,14 @@ fn who_shows_a_certificate_of_version_1_is_not_told_to_look_for_an_authority() {
 }
 
 #[tokio::test]
-async fn a_store_that_is_of_no_use_is_named() {
+async fn invalid_store_error_names_the_file() {
     let text = server_stores().replace(
         "ssl.keystore.password=store-password",
         "ssl.keystore.password=wrong",
     );
     let config = config("SSL", &text);
-    let handler = std::sync::Arc::new(super::Answers::default());
-    let error = super::Server::bind(config, handler)
+    let handler = std::sync::Arc::new(super::StubHandler::default());
+    let error = super::SocketServer::bind(config, handler)
         .await
         .unwrap_err()
         .to_string();

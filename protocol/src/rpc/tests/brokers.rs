@@ -1,11 +1,11 @@
-//! What brokers and controllers say to the active controller of themselves and of their partitions.
+//! Tests for the requests that brokers and controllers send to the active controller.
 
 use super::*;
 use crate::{LeaderEpoch, PartitionEpoch, ProducerId};
 
 #[test]
-fn a_description_of_the_cluster_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn describe_cluster_matches_kafka() {
+    assert_matches_kafka(
         |version| DescribeClusterRequest {
             include_cluster_authorized_operations: version < 2,
             endpoint_type: endpoint_type(version),
@@ -15,7 +15,7 @@ fn a_description_of_the_cluster_is_kafkas_byte_for_byte() {
         |version| DescribeClusterResponse {
             throttle_time_ms: 1,
             error_code: ErrorCode::MismatchedEndpointType,
-            error_message: no(),
+            error_message: error_message(),
             endpoint_type: endpoint_type(version),
             cluster_id: "c".to_owned(),
             controller_id: Some(NodeId(1)),
@@ -49,8 +49,8 @@ fn endpoint_type(version: i16) -> i8 {
 }
 
 #[test]
-fn registrations_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn registrations_match_kafka() {
+    assert_matches_kafka(
         |_| ControllerRegistrationRequest {
             controller_id: NodeId(1),
             incarnation_id: DIRECTORY,
@@ -62,17 +62,17 @@ fn registrations_are_kafkas_byte_for_byte() {
         |_| ControllerRegistrationResponse {
             throttle_time_ms: 1,
             error_code: ErrorCode::NotController,
-            error_message: no(),
+            error_message: error_message(),
             ..Default::default()
         },
     );
-    are_kafkas(broker_registration, |_| BrokerRegistrationResponse {
+    assert_matches_kafka(broker_registration, |_| BrokerRegistrationResponse {
         throttle_time_ms: 1,
         error_code: ErrorCode::DuplicateBrokerRegistration,
         broker_epoch: BrokerEpoch(41),
         ..Default::default()
     });
-    are_kafkas(
+    assert_matches_kafka(
         |_| UnregisterBrokerRequest {
             broker_id: NodeId(7),
             ..Default::default()
@@ -80,7 +80,7 @@ fn registrations_are_kafkas_byte_for_byte() {
         |_| UnregisterBrokerResponse {
             throttle_time_ms: 1,
             error_code: ErrorCode::BrokerIdNotRegistered,
-            error_message: no(),
+            error_message: error_message(),
             ..Default::default()
         },
     );
@@ -121,8 +121,8 @@ fn feature(name: &str, min_version: i16, max_version: i16) -> Vec<SupportedFeatu
 }
 
 #[test]
-fn a_heartbeat_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn broker_heartbeat_matches_kafka() {
+    assert_matches_kafka(
         |version| BrokerHeartbeatRequest {
             broker_id: NodeId(7),
             broker_epoch: BrokerEpoch(41),
@@ -143,8 +143,8 @@ fn a_heartbeat_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn a_request_within_a_request_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn envelope_matches_kafka() {
+    assert_matches_kafka(
         |_| EnvelopeRequest {
             request_data: Blob(vec![1, 2, 3]),
             request_principal: Some(Blob(b"p".to_vec())),
@@ -160,8 +160,8 @@ fn a_request_within_a_request_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn a_block_of_producer_ids_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn allocate_producer_ids_matches_kafka() {
+    assert_matches_kafka(
         |_| AllocateProducerIdsRequest {
             broker_id: NodeId(7),
             broker_epoch: BrokerEpoch(41),
@@ -178,8 +178,8 @@ fn a_block_of_producer_ids_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn a_change_of_in_sync_replicas_is_kafkas_byte_for_byte() {
-    are_kafkas(alter_partition, |_| AlterPartitionResponse {
+fn alter_partition_matches_kafka() {
+    assert_matches_kafka(alter_partition, |_| AlterPartitionResponse {
         throttle_time_ms: 1,
         error_code: ErrorCode::StaleBrokerEpoch,
         topics: vec![AlterPartitionTopicResponse {
@@ -231,20 +231,20 @@ fn alter_partition(version: i16) -> AlterPartitionRequest {
 }
 
 #[test]
-fn a_broker_may_change_the_in_sync_replicas_of_all_its_partitions_at_once() {
+fn alter_partition_with_20000_partitions_decodes() {
     let mut request = alter_partition(3);
     let partition = request.topics[0].partitions[0].clone();
     request.topics[0].partitions = vec![partition; 20_000];
-    let frame = request_frame(&request, 3, CORRELATION, None).unwrap();
-    let mut reader = Reader::of_frame(&frame[4..]);
+    let frame = request_frame(&request, 3, CORRELATION_ID, None).unwrap();
+    let mut reader = Reader::for_frame(&frame[4..]);
     let header = RequestHeader::decode(&mut reader).unwrap();
     let decoded = AnyRequest::decode(&header, &mut reader).unwrap();
     assert_eq!(decoded, AnyRequest::AlterPartition(request));
 }
 
 #[test]
-fn directories_of_replicas_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn assign_replicas_to_dirs_matches_kafka() {
+    assert_matches_kafka(
         |_| AssignReplicasToDirsRequest {
             broker_id: NodeId(7),
             broker_epoch: BrokerEpoch(41),

@@ -1,4 +1,4 @@
-//! What the active controller says to brokers that are in ZooKeeper mode still.
+//! Tests for the control requests sent to ZooKeeper-mode brokers.
 
 use super::*;
 use crate::{LeaderEpoch, PartitionEpoch};
@@ -6,7 +6,7 @@ use crate::{LeaderEpoch, PartitionEpoch};
 const ORDERS: &str = "orders";
 
 #[test]
-fn what_a_broker_hosts_is_kafkas_byte_for_byte() {
+fn leader_and_isr_matches_kafka() {
     let partition = LeaderAndIsrPartition {
         partition_index: PartitionId(3),
         controller_epoch: 5,
@@ -21,17 +21,17 @@ fn what_a_broker_hosts_is_kafkas_byte_for_byte() {
         leader_recovery_state: 1,
         ..Default::default()
     };
-    let without = LeaderAndIsrPartition {
+    let leaderless = LeaderAndIsrPartition {
         partition_index: PartitionId(4),
         ..Default::default()
     };
     let topic = LeaderAndIsrTopic {
         topic_name: ORDERS.to_owned(),
         topic_id: TOPIC,
-        partition_states: vec![partition, without],
+        partition_states: vec![partition, leaderless],
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |_| LeaderAndIsrRequest {
             controller_id: NodeId(1),
             is_kraft_controller: true,
@@ -64,8 +64,8 @@ fn what_a_broker_hosts_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn replicas_that_go_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn stop_replica_matches_kafka() {
+    assert_matches_kafka(
         |_| StopReplicaRequest {
             controller_id: NodeId(1),
             is_kraft_controller: true,
@@ -103,7 +103,7 @@ fn replicas_that_go_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn what_a_broker_tells_clients_is_kafkas_byte_for_byte() {
+fn update_metadata_matches_kafka() {
     let partition = UpdateMetadataPartition {
         partition_index: PartitionId(3),
         controller_epoch: 5,
@@ -127,7 +127,7 @@ fn what_a_broker_tells_clients_is_kafkas_byte_for_byte() {
         partition_states: vec![partition, deleted],
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |_| UpdateMetadataRequest {
             controller_id: NodeId(1),
             is_kraft_controller: true,

@@ -1,4 +1,4 @@
-//! Fetch and FetchSnapshot, and what a version makes of fields that it lacks.
+//! Tests for Fetch and FetchSnapshot, and for fields that a version does not have.
 
 use bytes::Bytes;
 
@@ -6,8 +6,8 @@ use super::*;
 use crate::wire::LogBytes;
 
 #[test]
-fn fetch_is_kafkas_byte_for_byte() {
-    are_kafkas(fetch_request, fetch_response);
+fn fetch_matches_kafka() {
+    assert_matches_kafka(fetch_request, fetch_response);
 }
 
 fn fetch_request(version: i16) -> FetchRequest {
@@ -53,7 +53,7 @@ fn fetch_request(version: i16) -> FetchRequest {
 }
 
 fn fetch_response(version: i16) -> FetchResponse {
-    let everything = FetchPartitionResponse {
+    let full = FetchPartitionResponse {
         error_code: ErrorCode::NotLeaderOrFollower,
         high_watermark: Offset(99),
         last_stable_offset: Offset(98),
@@ -68,7 +68,7 @@ fn fetch_response(version: i16) -> FetchResponse {
             leader_epoch: Epoch(5),
             ..Default::default()
         },
-        snapshot_id: CHECKPOINT.into(),
+        snapshot_id: SNAPSHOT.into(),
         aborted_transactions: Some(vec![AbortedTransaction {
             producer_id: crate::ProducerId(8),
             first_offset: Offset(9),
@@ -78,7 +78,7 @@ fn fetch_response(version: i16) -> FetchResponse {
         records: Some(LogBytes(vec![1, 2, 3].into())),
         ..Default::default()
     };
-    let least = FetchPartitionResponse {
+    let minimal = FetchPartitionResponse {
         partition_index: PartitionId(1),
         high_watermark: Offset(-1),
         aborted_transactions: None,
@@ -90,7 +90,7 @@ fn fetch_response(version: i16) -> FetchResponse {
         session_id: 11,
         responses: vec![FetchTopicResponse {
             topic_id: METADATA_TOPIC_ID,
-            partitions: vec![everything, least],
+            partitions: vec![full, minimal],
             ..Default::default()
         }],
         node_endpoints: match version {
@@ -107,14 +107,14 @@ fn fetch_response(version: i16) -> FetchResponse {
     }
 }
 
-const CHECKPOINT: OffsetAndEpoch = OffsetAndEpoch {
+const SNAPSHOT: OffsetAndEpoch = OffsetAndEpoch {
     epoch: Epoch(4),
     offset: Offset(60),
 };
 
 #[test]
-fn fetch_snapshot_is_kafkas_byte_for_byte() {
-    are_kafkas(fetch_snapshot_request, fetch_snapshot_response);
+fn fetch_snapshot_matches_kafka() {
+    assert_matches_kafka(fetch_snapshot_request, fetch_snapshot_response);
 }
 
 fn fetch_snapshot_request(version: i16) -> FetchSnapshotRequest {
@@ -125,7 +125,7 @@ fn fetch_snapshot_request(version: i16) -> FetchSnapshotRequest {
             name: METADATA_TOPIC.to_owned(),
             partitions: vec![SnapshotPartition {
                 current_leader_epoch: Epoch(5),
-                snapshot_id: CHECKPOINT.into(),
+                snapshot_id: SNAPSHOT.into(),
                 position: 1024,
                 replica_directory_id: if version >= 1 { DIRECTORY } else { Uuid::default() },
                 ..Default::default()
@@ -137,8 +137,8 @@ fn fetch_snapshot_request(version: i16) -> FetchSnapshotRequest {
 }
 
 fn fetch_snapshot_response(version: i16) -> FetchSnapshotResponse {
-    let everything = SnapshotPartitionResponse {
-        snapshot_id: CHECKPOINT.into(),
+    let full = SnapshotPartitionResponse {
+        snapshot_id: SNAPSHOT.into(),
         current_leader: LeaderIdAndEpoch {
             leader_epoch: Epoch(5),
             ..Default::default()
@@ -148,7 +148,7 @@ fn fetch_snapshot_response(version: i16) -> FetchSnapshotResponse {
         unaligned_records: LogBytes(vec![1, 2, 3].into()),
         ..Default::default()
     };
-    let least = SnapshotPartitionResponse {
+    let minimal = SnapshotPartitionResponse {
         index: PartitionId(1),
         error_code: ErrorCode::SnapshotNotFound,
         snapshot_id: SnapshotId {
@@ -163,7 +163,7 @@ fn fetch_snapshot_response(version: i16) -> FetchSnapshotResponse {
         error_code: ErrorCode::InvalidRequest,
         topics: vec![SnapshotTopicResponse {
             name: METADATA_TOPIC.to_owned(),
-            partitions: vec![everything, least],
+            partitions: vec![full, minimal],
             ..Default::default()
         }],
         node_endpoints: match version {
@@ -180,7 +180,7 @@ fn fetch_snapshot_response(version: i16) -> FetchSnapshotResponse {
 }
 
 #[test]
-fn a_field_whose_loss_would_change_the_meaning_is_refused_where_the_version_lacks_it() {
+fn non_ignorable_field_is_rejected_in_older_version() {
     let vote = VotePartition {
         pre_vote: true,
         ..Default::default()
@@ -200,7 +200,7 @@ fn a_field_whose_loss_would_change_the_meaning_is_refused_where_the_version_lack
 }
 
 #[test]
-fn a_field_whose_loss_changes_nothing_is_dropped_where_the_version_lacks_it() {
+fn ignorable_field_is_dropped_in_older_version() {
     let frame = request_frame(&fetch_request(18), 15, 1, None).unwrap();
     assert_eq!(frame, request_frame(&fetch_request(15), 15, 1, None).unwrap());
     let frame = response_frame::<FetchRequest>(&fetch_response(16), 15, 1).unwrap();
@@ -211,7 +211,7 @@ fn a_field_whose_loss_changes_nothing_is_dropped_where_the_version_lacks_it() {
 }
 
 #[test]
-fn a_string_too_long_for_a_message_that_is_not_flexible_is_refused() {
+fn oversized_string_is_rejected_in_non_flexible_version() {
     let request = SaslHandshakeRequest {
         mechanism: "x".repeat(40_000),
         ..Default::default()
@@ -221,7 +221,7 @@ fn a_string_too_long_for_a_message_that_is_not_flexible_is_refused() {
 }
 
 #[test]
-fn an_answer_to_another_request_is_refused() {
+fn response_with_wrong_correlation_id_is_rejected() {
     let frame = response_frame::<FetchSnapshotRequest>(&FetchSnapshotResponse::default(), 1, 8).unwrap();
     let error = decode_response::<FetchSnapshotRequest>(&Bytes::from(frame).slice(4..), 1, 7).unwrap_err();
     assert_eq!(
@@ -234,7 +234,7 @@ fn an_answer_to_another_request_is_refused() {
 }
 
 #[test]
-fn a_replica_names_itself_in_both_ways_and_each_version_keeps_its_own() {
+fn replica_id_is_encoded_in_the_field_for_its_version() {
     let request = FetchRequest {
         replica_id: Some(NodeId(5)),
         replica_state: ReplicaState {
@@ -245,13 +245,13 @@ fn a_replica_names_itself_in_both_ways_and_each_version_keeps_its_own() {
     };
     for (version, old, new) in [(14, Some(NodeId(5)), None), (15, None, Some(NodeId(5)))] {
         let frame = request_frame(&request, version, 1, None).unwrap();
-        let mut reader = Reader::of_frame(&frame[4..]);
+        let mut reader = Reader::for_frame(&frame[4..]);
         let header = RequestHeader::decode(&mut reader).unwrap();
-        let AnyRequest::Fetch(read) = AnyRequest::decode(&header, &mut reader).unwrap() else {
-            panic!("another request");
+        let AnyRequest::Fetch(decoded) = AnyRequest::decode(&header, &mut reader).unwrap() else {
+            panic!("expected a Fetch request");
         };
         assert_eq!(
-            (read.replica_id, read.replica_state.replica_id),
+            (decoded.replica_id, decoded.replica_state.replica_id),
             (old, new),
             "version {version}"
         );
@@ -259,7 +259,7 @@ fn a_replica_names_itself_in_both_ways_and_each_version_keeps_its_own() {
 }
 
 #[test]
-fn records_share_the_memory_of_the_frame_that_they_came_in() {
+fn decoded_records_share_the_frame_buffer() {
     let partition = FetchPartitionResponse {
         records: Some(LogBytes(vec![7; 1000].into())),
         ..Default::default()

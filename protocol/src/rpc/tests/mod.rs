@@ -1,12 +1,12 @@
-//! The tables against Kafka's own bytes, and laws that hold for all of them.
+//! Tests the message tables against bytes encoded by Kafka, and checks properties of all messages.
 
 mod apis;
 mod brokers;
 mod control_requests;
 mod fetch;
-mod laws;
-mod login;
+mod handshake;
 mod online_migration;
+mod properties;
 mod quorum;
 mod security;
 mod topics;
@@ -16,7 +16,7 @@ use crate::control::VoterEndpoint;
 use crate::wire::{Blob, Reader, WireError};
 use crate::{BrokerEpoch, PartitionId};
 
-/// `message version bytes` of each frame, as Kafka 4.3.1 writes it, or 3.9.2 if it is the last to know the version.
+/// One `message version bytes` line per frame, from Kafka 4.3.1, or 3.9.2 for versions removed since.
 const FRAMES: &str = concat!(
     include_str!("../../../../fixtures/rpc/frames.hex"),
     include_str!("../../../../fixtures/rpc/frames-3.9.2.hex")
@@ -24,7 +24,7 @@ const FRAMES: &str = concat!(
 
 const DIRECTORY: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 6]);
 const TOPIC: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 8]);
-const CORRELATION: i32 = 7;
+const CORRELATION_ID: i32 = 7;
 
 fn unhex(text: &str) -> Vec<u8> {
     (0..text.len())
@@ -33,8 +33,8 @@ fn unhex(text: &str) -> Vec<u8> {
         .collect()
 }
 
-/// Kafka's bytes of a message, version by version.
-fn kafkas<M: Message>() -> Vec<(i16, Vec<u8>)> {
+/// Returns Kafka's encoding of a message at each version.
+fn kafka_frames<M: Message>() -> Vec<(i16, Vec<u8>)> {
     let mut frames: Vec<_> = FRAMES
         .lines()
         .map(|line| line.split(' ').collect::<Vec<_>>())
@@ -47,26 +47,26 @@ fn kafkas<M: Message>() -> Vec<(i16, Vec<u8>)> {
     frames
 }
 
-/// That both messages are written as Kafka does, and read back from its bytes, at every version.
-fn are_kafkas<R>(request: impl Fn(i16) -> R, response: impl Fn(i16) -> R::Response)
+/// Asserts that the request and response encode to and decode from Kafka's bytes at every version.
+fn assert_matches_kafka<R>(request: impl Fn(i16) -> R, response: impl Fn(i16) -> R::Response)
 where
     R: Request + PartialEq + std::fmt::Debug,
     R::Response: PartialEq + std::fmt::Debug,
 {
-    for (version, bytes) in kafkas::<R>() {
-        let frame = request_frame(&request(version), version, CORRELATION, Some("kraft-bridge")).unwrap();
+    for (version, bytes) in kafka_frames::<R>() {
+        let frame = request_frame(&request(version), version, CORRELATION_ID, Some("kraft-bridge")).unwrap();
         assert_eq!(frame[4..], bytes, "{} version {version}", R::NAME);
         assert_eq!(frame[..4], i32::try_from(bytes.len()).unwrap().to_be_bytes());
         let (header, decoded) = decode_request::<R>(&bytes).unwrap();
         assert_eq!(decoded, request(version));
         assert_eq!(header.api_version, version);
-        assert_eq!(header.correlation_id, CORRELATION);
+        assert_eq!(header.correlation_id, CORRELATION_ID);
         assert_eq!(header.client_id.as_deref(), Some("kraft-bridge"));
     }
-    for (version, bytes) in kafkas::<R::Response>() {
-        let frame = response_frame::<R>(&response(version), version, CORRELATION).unwrap();
+    for (version, bytes) in kafka_frames::<R::Response>() {
+        let frame = response_frame::<R>(&response(version), version, CORRELATION_ID).unwrap();
         assert_eq!(frame[4..], bytes, "{} version {version}", R::Response::NAME);
-        let decoded = decode_response::<R>(&bytes.into(), version, CORRELATION).unwrap();
+        let decoded = decode_response::<R>(&bytes.into(), version, CORRELATION_ID).unwrap();
         assert_eq!(decoded, response(version));
     }
 }
@@ -79,13 +79,13 @@ fn decode_request<R: Request>(bytes: &[u8]) -> Result<(RequestHeader, R), WireEr
     Ok((header, body))
 }
 
-/// A field's value where the version has the field.
+/// Returns `value` if `version` has the field, otherwise the default.
 fn since<T: Default>(first: i16, version: i16, value: T) -> T {
     if version >= first { value } else { T::default() }
 }
 
-/// `no`, as Kafka's answers of the fixtures say.
-fn no() -> Option<String> {
+/// Returns the error message used in the response fixtures.
+fn error_message() -> Option<String> {
     Some("no".to_owned())
 }
 

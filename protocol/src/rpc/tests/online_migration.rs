@@ -1,5 +1,5 @@
-//! The one API that is not Kafka's. Its bytes may not change: controllers are upgraded one by one, also in the middle of a
-//! migration, and whoever asks them is of another build for a while.
+//! Tests for kraft-bridge's own API. Its encoding must not change, because clients and controllers run
+//! different builds during a rolling upgrade, even in the middle of a migration.
 
 use super::*;
 use crate::messages::UnknownTag;
@@ -15,37 +15,37 @@ const RESPONSE: &str = "0000000700000000\
 fn response() -> OnlineMigrationResponse {
     OnlineMigrationResponse {
         phase: MigrationPhase::Migration,
-        log_end: Offset(42),
-        zookeeper_end: Offset(41),
+        committed_offset: Offset(42),
+        zookeeper_offset: Offset(41),
         zookeeper_brokers: vec![NodeId(2), NodeId(3)],
-        untold_brokers: vec![NodeId(3)],
+        brokers_pending_ack: vec![NodeId(3)],
         kraft_brokers: vec![NodeId(1)],
-        obstacles: vec!["a".to_owned()],
+        blockers: vec!["a".to_owned()],
         parity_age_ms: 60_000,
-        confirmation: Some("lusabi".to_owned()),
-        speaks_to_zookeeper: true,
+        confirmation_token: Some("lusabi".to_owned()),
+        migration_enabled: true,
         ..Default::default()
     }
 }
 
 #[test]
-fn controllers_and_whoever_asks_them_may_be_of_different_builds() {
+fn encoding_is_stable_across_builds() {
     let request = OnlineMigrationRequest {
-        order: MigrationOrder::Finalize,
-        confirmation: Some("lusabi".to_owned()),
+        action: MigrationAction::Finalize,
+        confirmation_token: Some("lusabi".to_owned()),
         ..Default::default()
     };
-    let frame = request_frame(&request, 0, CORRELATION, Some("kraft-bridge")).unwrap();
+    let frame = request_frame(&request, 0, CORRELATION_ID, Some("kraft-bridge")).unwrap();
     assert_eq!(frame[4..], unhex(REQUEST));
-    let frame = response_frame::<OnlineMigrationRequest>(&response(), 0, CORRELATION).unwrap();
+    let frame = response_frame::<OnlineMigrationRequest>(&response(), 0, CORRELATION_ID).unwrap();
     assert_eq!(frame[4..], unhex(&format!("{RESPONSE}00")));
 }
 
 #[test]
-fn an_answer_that_tells_more_than_is_known_here_is_understood() {
+fn response_with_unknown_tag_decodes() {
     let tag_5_of_one_byte = "0105012a";
     let bytes = unhex(&format!("{RESPONSE}{tag_5_of_one_byte}"));
-    let told = decode_response::<OnlineMigrationRequest>(&bytes.into(), 0, CORRELATION).unwrap();
+    let decoded = decode_response::<OnlineMigrationRequest>(&bytes.into(), 0, CORRELATION_ID).unwrap();
     let unknown = UnknownTag {
         tag: 5,
         bytes: Blob(vec![0x2a]),
@@ -54,5 +54,5 @@ fn an_answer_that_tells_more_than_is_known_here_is_understood() {
         unknown_tags: vec![unknown],
         ..response()
     };
-    assert_eq!(told, expected);
+    assert_eq!(decoded, expected);
 }

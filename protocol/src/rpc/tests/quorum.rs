@@ -1,20 +1,20 @@
-//! What voters of a quorum say to each other, and an administrator to them.
+//! Tests for the RPCs between voters, and for the quorum's admin APIs.
 
 use super::*;
 use crate::Timestamp;
 use crate::control::KRaftVersionRange;
 
-fn log() -> String {
+fn metadata_topic() -> String {
     METADATA_TOPIC.to_owned()
 }
 
-fn cluster() -> Option<String> {
+fn cluster_id() -> Option<String> {
     Some("c".to_owned())
 }
 
 #[test]
-fn vote_is_kafkas_byte_for_byte() {
-    are_kafkas(vote_request, vote_response);
+fn vote_matches_kafka() {
+    assert_matches_kafka(vote_request, vote_response);
 }
 
 fn vote_request(version: i16) -> VoteRequest {
@@ -29,10 +29,10 @@ fn vote_request(version: i16) -> VoteRequest {
         ..Default::default()
     };
     VoteRequest {
-        cluster_id: since(1, version, cluster()),
+        cluster_id: since(1, version, cluster_id()),
         voter_id: since(1, version, Some(NodeId(2))),
         topics: vec![VoteTopic {
-            topic_name: log(),
+            topic_name: metadata_topic(),
             partitions: vec![partition],
             ..Default::default()
         }],
@@ -46,7 +46,7 @@ fn vote_response(version: i16) -> VoteResponse {
         vote_granted: true,
         ..Default::default()
     };
-    let refused = VotePartitionResponse {
+    let rejected = VotePartitionResponse {
         partition_index: PartitionId(1),
         error_code: ErrorCode::FencedLeaderEpoch,
         leader_id: Some(NodeId(1)),
@@ -58,8 +58,8 @@ fn vote_response(version: i16) -> VoteResponse {
     VoteResponse {
         error_code: ErrorCode::InvalidRequest,
         topics: vec![VoteTopicResponse {
-            topic_name: log(),
-            partitions: vec![granted, refused],
+            topic_name: metadata_topic(),
+            partitions: vec![granted, rejected],
             ..Default::default()
         }],
         node_endpoints: since(1, version, vec![leader]),
@@ -68,24 +68,28 @@ fn vote_response(version: i16) -> VoteResponse {
 }
 
 #[test]
-fn the_beginning_and_end_of_an_epoch_are_kafkas_byte_for_byte() {
-    are_kafkas(begin_request, |version| BeginQuorumEpochResponse {
+fn begin_and_end_quorum_epoch_match_kafka() {
+    assert_matches_kafka(begin_request, |version| BeginQuorumEpochResponse {
         error_code: ErrorCode::InconsistentClusterId,
-        topics: told(ErrorCode::InvalidVoterKey, Some(NodeId(1)), Epoch(5)),
+        topics: epoch_topics(ErrorCode::InvalidVoterKey, Some(NodeId(1)), Epoch(5)),
         node_endpoints: since(1, version, leaders()),
         ..Default::default()
     });
-    are_kafkas(end_request, |version| EndQuorumEpochResponse {
+    assert_matches_kafka(end_request, |version| EndQuorumEpochResponse {
         error_code: ErrorCode::InconsistentClusterId,
-        topics: told(ErrorCode::InvalidRequest, None, Epoch(6)),
+        topics: epoch_topics(ErrorCode::InvalidRequest, None, Epoch(6)),
         node_endpoints: since(1, version, leaders()),
         ..Default::default()
     });
 }
 
-fn told(error_code: ErrorCode, leader_id: Option<NodeId>, leader_epoch: Epoch) -> Vec<QuorumEpochTopic> {
+fn epoch_topics(
+    error_code: ErrorCode,
+    leader_id: Option<NodeId>,
+    leader_epoch: Epoch,
+) -> Vec<QuorumEpochTopic> {
     vec![QuorumEpochTopic {
-        topic_name: log(),
+        topic_name: metadata_topic(),
         partitions: vec![QuorumEpochPartition {
             error_code,
             leader_id,
@@ -104,10 +108,10 @@ fn begin_request(version: i16) -> BeginQuorumEpochRequest {
         ..Default::default()
     };
     BeginQuorumEpochRequest {
-        cluster_id: cluster(),
+        cluster_id: cluster_id(),
         voter_id: since(1, version, Some(NodeId(2))),
         topics: vec![BeginEpochTopic {
-            topic_name: log(),
+            topic_name: metadata_topic(),
             partitions: vec![partition],
             ..Default::default()
         }],
@@ -131,9 +135,9 @@ fn end_request(version: i16) -> EndQuorumEpochRequest {
         ..Default::default()
     };
     EndQuorumEpochRequest {
-        cluster_id: cluster(),
+        cluster_id: cluster_id(),
         topics: vec![EndEpochTopic {
-            topic_name: log(),
+            topic_name: metadata_topic(),
             partitions: vec![partition],
             ..Default::default()
         }],
@@ -143,21 +147,21 @@ fn end_request(version: i16) -> EndQuorumEpochRequest {
 }
 
 #[test]
-fn a_leader_that_names_its_successors_both_ways_is_understood_in_either_version() {
+fn end_quorum_epoch_with_both_successor_lists_matches_kafka() {
     let mut both = end_request(1);
     both.topics[0].partitions[0].preferred_successors = vec![NodeId(3), NodeId(2)];
-    for (version, bytes) in kafkas::<EndQuorumEpochRequest>() {
-        let frame = request_frame(&both, version, CORRELATION, Some("kraft-bridge")).unwrap();
+    for (version, bytes) in kafka_frames::<EndQuorumEpochRequest>() {
+        let frame = request_frame(&both, version, CORRELATION_ID, Some("kraft-bridge")).unwrap();
         assert_eq!(frame[4..], bytes, "version {version}");
     }
 }
 
 #[test]
-fn a_description_of_the_quorum_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn describe_quorum_matches_kafka() {
+    assert_matches_kafka(
         |_| DescribeQuorumRequest {
             topics: vec![DescribeQuorumTopic {
-                topic_name: log(),
+                topic_name: metadata_topic(),
                 partitions: vec![DescribeQuorumPartition::default()],
                 ..Default::default()
             }],
@@ -167,8 +171,8 @@ fn a_description_of_the_quorum_is_kafkas_byte_for_byte() {
             error_code: ErrorCode::InvalidRequest,
             error_message: since(2, version, Some("never".to_owned())),
             topics: vec![DescribeQuorumTopicResponse {
-                topic_name: log(),
-                partitions: vec![described(version)],
+                topic_name: metadata_topic(),
+                partitions: vec![partition_response(version)],
                 ..Default::default()
             }],
             nodes: match version {
@@ -184,7 +188,7 @@ fn a_description_of_the_quorum_is_kafkas_byte_for_byte() {
     );
 }
 
-fn described(version: i16) -> DescribeQuorumPartitionResponse {
+fn partition_response(version: i16) -> DescribeQuorumPartitionResponse {
     let voter = QuorumReplica {
         replica_id: NodeId(1),
         replica_directory_id: since(2, version, DIRECTORY),
@@ -200,7 +204,7 @@ fn described(version: i16) -> DescribeQuorumPartitionResponse {
     };
     DescribeQuorumPartitionResponse {
         error_code: ErrorCode::NotLeaderOrFollower,
-        error_message: since(2, version, no()),
+        error_message: since(2, version, error_message()),
         leader_id: Some(NodeId(1)),
         leader_epoch: Epoch(5),
         high_watermark: Offset(99),
@@ -211,10 +215,10 @@ fn described(version: i16) -> DescribeQuorumPartitionResponse {
 }
 
 #[test]
-fn changes_of_the_voter_set_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn voter_change_requests_match_kafka() {
+    assert_matches_kafka(
         |version| AddRaftVoterRequest {
-            cluster_id: cluster(),
+            cluster_id: cluster_id(),
             timeout_ms: 1000,
             voter_id: NodeId(4),
             voter_directory_id: DIRECTORY,
@@ -225,13 +229,13 @@ fn changes_of_the_voter_set_are_kafkas_byte_for_byte() {
         |_| AddRaftVoterResponse {
             throttle_time_ms: 1,
             error_code: ErrorCode::DuplicateVoter,
-            error_message: no(),
+            error_message: error_message(),
             ..Default::default()
         },
     );
-    are_kafkas(
+    assert_matches_kafka(
         |_| RemoveRaftVoterRequest {
-            cluster_id: cluster(),
+            cluster_id: cluster_id(),
             voter_id: NodeId(4),
             voter_directory_id: DIRECTORY,
             ..Default::default()
@@ -242,9 +246,9 @@ fn changes_of_the_voter_set_are_kafkas_byte_for_byte() {
             ..Default::default()
         },
     );
-    are_kafkas(
+    assert_matches_kafka(
         |_| UpdateRaftVoterRequest {
-            cluster_id: cluster(),
+            cluster_id: cluster_id(),
             current_leader_epoch: Epoch(5),
             voter_id: NodeId(4),
             voter_directory_id: DIRECTORY,

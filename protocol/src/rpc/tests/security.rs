@@ -1,4 +1,4 @@
-//! What an administrator wants of users: ACLs, credentials, tokens and quotas.
+//! Tests for the ACL, SCRAM credential, delegation token and quota APIs.
 
 use super::*;
 use crate::Timestamp;
@@ -7,14 +7,14 @@ fn text(text: &str) -> Option<String> {
     Some(text.to_owned())
 }
 
-/// A prefix, where patterns can be anything but names.
+/// Returns `PREFIXED` if the version supports it, otherwise `LITERAL`.
 fn pattern(version: i16) -> i8 {
     if version >= 1 { 4 } else { 3 }
 }
 
 #[test]
-fn the_description_of_acls_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn describe_acls_matches_kafka() {
+    assert_matches_kafka(
         |_| DescribeAclsRequest {
             resource_type_filter: 2,
             pattern_type_filter: 4,
@@ -26,7 +26,7 @@ fn the_description_of_acls_is_kafkas_byte_for_byte() {
         |_| DescribeAclsResponse {
             throttle_time_ms: 1,
             error_code: ErrorCode::SecurityDisabled,
-            error_message: no(),
+            error_message: error_message(),
             resources: vec![DescribedAclResource {
                 resource_type: 2,
                 resource_name: "orders".to_owned(),
@@ -46,8 +46,8 @@ fn the_description_of_acls_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn the_creation_of_acls_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn create_acls_matches_kafka() {
+    assert_matches_kafka(
         |version| CreateAclsRequest {
             creations: vec![AclCreation {
                 resource_type: 2,
@@ -67,7 +67,7 @@ fn the_creation_of_acls_is_kafkas_byte_for_byte() {
                 CreatedAcl::default(),
                 CreatedAcl {
                     error_code: ErrorCode::InvalidRequest,
-                    error_message: no(),
+                    error_message: error_message(),
                     ..Default::default()
                 },
             ],
@@ -77,8 +77,8 @@ fn the_creation_of_acls_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn the_deletion_of_acls_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn delete_acls_matches_kafka() {
+    assert_matches_kafka(
         |version| DeleteAclsRequest {
             filters: vec![AclFilter {
                 resource_type_filter: 2,
@@ -97,7 +97,7 @@ fn the_deletion_of_acls_is_kafkas_byte_for_byte() {
                 FilteredAcls {
                     matching_acls: vec![DeletedAcl {
                         error_code: ErrorCode::UnknownServerError,
-                        error_message: no(),
+                        error_message: error_message(),
                         resource_type: 2,
                         resource_name: "orders".to_owned(),
                         pattern_type: pattern(version),
@@ -111,7 +111,7 @@ fn the_deletion_of_acls_is_kafkas_byte_for_byte() {
                 },
                 FilteredAcls {
                     error_code: ErrorCode::InvalidRequest,
-                    error_message: no(),
+                    error_message: error_message(),
                     ..Default::default()
                 },
             ],
@@ -121,8 +121,8 @@ fn the_deletion_of_acls_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn the_creation_of_tokens_is_kafkas_byte_for_byte() {
-    are_kafkas(create_token, |version| CreateDelegationTokenResponse {
+fn create_delegation_token_matches_kafka() {
+    assert_matches_kafka(create_token, |version| CreateDelegationTokenResponse {
         error_code: ErrorCode::DelegationTokenAuthDisabled,
         principal_type: "User".to_owned(),
         principal_name: "alice".to_owned(),
@@ -153,8 +153,8 @@ fn create_token(version: i16) -> CreateDelegationTokenRequest {
 }
 
 #[test]
-fn the_renewal_and_the_end_of_tokens_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn renew_and_expire_delegation_token_match_kafka() {
+    assert_matches_kafka(
         |_| RenewDelegationTokenRequest {
             hmac: Blob(b"secret".to_vec()),
             renew_period_ms: -1,
@@ -167,7 +167,7 @@ fn the_renewal_and_the_end_of_tokens_are_kafkas_byte_for_byte() {
             ..Default::default()
         },
     );
-    are_kafkas(
+    assert_matches_kafka(
         |_| ExpireDelegationTokenRequest {
             hmac: Blob(b"secret".to_vec()),
             expiry_time_period_ms: 9,
@@ -183,7 +183,7 @@ fn the_renewal_and_the_end_of_tokens_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn changes_of_quotas_are_kafkas_byte_for_byte() {
+fn alter_client_quotas_matches_kafka() {
     let part = |entity_type: &str, entity_name| QuotaEntityName {
         entity_type: entity_type.to_owned(),
         entity_name,
@@ -195,7 +195,7 @@ fn changes_of_quotas_are_kafkas_byte_for_byte() {
         remove,
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |_| AlterClientQuotasRequest {
             entries: vec![QuotaAlteration {
                 entity: vec![part("user", text("alice")), part("client-id", None)],
@@ -209,7 +209,7 @@ fn changes_of_quotas_are_kafkas_byte_for_byte() {
             throttle_time_ms: 1,
             entries: vec![AlteredQuota {
                 error_code: ErrorCode::InvalidRequest,
-                error_message: no(),
+                error_message: error_message(),
                 entity: vec![part("user", None)],
                 ..Default::default()
             }],
@@ -219,8 +219,8 @@ fn changes_of_quotas_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn changes_of_credentials_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn alter_user_scram_credentials_matches_kafka() {
+    assert_matches_kafka(
         |_| AlterUserScramCredentialsRequest {
             deletions: vec![ScramDeletion {
                 name: "bob".to_owned(),
@@ -242,7 +242,7 @@ fn changes_of_credentials_are_kafkas_byte_for_byte() {
             results: vec![AlteredUser {
                 user: "bob".to_owned(),
                 error_code: ErrorCode::ResourceNotFound,
-                error_message: no(),
+                error_message: error_message(),
                 ..Default::default()
             }],
             ..Default::default()

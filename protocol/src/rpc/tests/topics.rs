@@ -1,10 +1,10 @@
-//! What an administrator wants of topics, configs and features.
+//! Tests for the topic, config and feature admin APIs.
 
 use super::*;
 
 #[test]
-fn the_creation_of_topics_is_kafkas_byte_for_byte() {
-    are_kafkas(create_topics, created_topics);
+fn create_topics_matches_kafka() {
+    assert_matches_kafka(create_topics, created_topics);
 }
 
 fn create_topics(version: i16) -> CreateTopicsRequest {
@@ -39,11 +39,11 @@ fn created_topics(version: i16) -> CreateTopicsResponse {
         config_source: ConfigSource::Topic,
         ..Default::default()
     };
-    let mut refused = CreatedTopic {
+    let mut rejected = CreatedTopic {
         name: "orders".to_owned(),
         topic_id: since(7, version, TOPIC),
         error_code: ErrorCode::TopicAlreadyExists,
-        error_message: since(1, version, no()),
+        error_message: since(1, version, error_message()),
         ..Default::default()
     };
     let mut created = CreatedTopic {
@@ -51,28 +51,28 @@ fn created_topics(version: i16) -> CreateTopicsResponse {
         ..Default::default()
     };
     if version >= 5 {
-        refused.topic_config_error_code = ErrorCode::TopicAuthorizationFailed;
-        refused.num_partitions = 3;
-        refused.replication_factor = 2;
-        refused.configs = Some(vec![config]);
+        rejected.topic_config_error_code = ErrorCode::TopicAuthorizationFailed;
+        rejected.num_partitions = 3;
+        rejected.replication_factor = 2;
+        rejected.configs = Some(vec![config]);
         created.configs = None;
     }
     CreateTopicsResponse {
         throttle_time_ms: since(2, version, 1),
-        topics: vec![refused, created],
+        topics: vec![rejected, created],
         ..Default::default()
     }
 }
 
 #[test]
-fn the_deletion_of_topics_is_kafkas_byte_for_byte() {
-    are_kafkas(delete_topics, |version| DeleteTopicsResponse {
+fn delete_topics_matches_kafka() {
+    assert_matches_kafka(delete_topics, |version| DeleteTopicsResponse {
         throttle_time_ms: since(1, version, 1),
         responses: vec![DeletedTopic {
             name: (version < 6).then(|| "orders".to_owned()),
             topic_id: since(6, version, TOPIC),
             error_code: ErrorCode::UnknownTopicId,
-            error_message: since(5, version, no()),
+            error_message: since(5, version, error_message()),
             ..Default::default()
         }],
         ..Default::default()
@@ -101,22 +101,22 @@ fn delete_topics(version: i16) -> DeleteTopicsRequest {
 }
 
 #[test]
-fn the_growth_of_topics_is_kafkas_byte_for_byte() {
+fn create_partitions_matches_kafka() {
     let assigned = NewPartition {
         broker_ids: vec![NodeId(1), NodeId(2)],
         ..Default::default()
     };
-    let growing = |name: &str, count, assignments| GrowingTopic {
+    let topic = |name: &str, count, assignments| GrowingTopic {
         name: name.to_owned(),
         count,
         assignments,
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |_| CreatePartitionsRequest {
             topics: vec![
-                growing("orders", 4, Some(vec![assigned.clone()])),
-                growing("audit", 2, None),
+                topic("orders", 4, Some(vec![assigned.clone()])),
+                topic("audit", 2, None),
             ],
             timeout_ms: 1000,
             validate_only: true,
@@ -127,7 +127,7 @@ fn the_growth_of_topics_is_kafkas_byte_for_byte() {
             results: vec![GrownTopic {
                 name: "orders".to_owned(),
                 error_code: ErrorCode::InvalidPartitions,
-                error_message: no(),
+                error_message: error_message(),
                 ..Default::default()
             }],
             ..Default::default()
@@ -136,19 +136,19 @@ fn the_growth_of_topics_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn reassignments_are_kafkas_byte_for_byte() {
-    let asked = |partition_index, replicas: Option<[i32; 2]>| ReassignablePartition {
+fn alter_partition_reassignments_matches_kafka() {
+    let partition = |partition_index, replicas: Option<[i32; 2]>| ReassignablePartition {
         partition_index: PartitionId(partition_index),
         replicas: replicas.map(|replicas| replicas.map(NodeId).to_vec()),
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |version| AlterPartitionReassignmentsRequest {
             timeout_ms: 1000,
             allow_replication_factor_change: version == 0,
             topics: vec![ReassignableTopic {
                 name: "orders".to_owned(),
-                partitions: vec![asked(1, Some([1, 2])), asked(2, None)],
+                partitions: vec![partition(1, Some([1, 2])), partition(2, None)],
                 ..Default::default()
             }],
             ..Default::default()
@@ -156,13 +156,13 @@ fn reassignments_are_kafkas_byte_for_byte() {
         |version| AlterPartitionReassignmentsResponse {
             throttle_time_ms: 1,
             allow_replication_factor_change: version == 0,
-            error_message: no(),
+            error_message: error_message(),
             responses: vec![ReassignedTopic {
                 name: "orders".to_owned(),
                 partitions: vec![ReassignedPartition {
                     partition_index: PartitionId(1),
                     error_code: ErrorCode::NoReassignmentInProgress,
-                    error_message: no(),
+                    error_message: error_message(),
                     ..Default::default()
                 }],
                 ..Default::default()
@@ -173,8 +173,8 @@ fn reassignments_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn the_list_of_reassignments_is_kafkas_byte_for_byte() {
-    are_kafkas(
+fn list_partition_reassignments_matches_kafka() {
+    assert_matches_kafka(
         |_| ListPartitionReassignmentsRequest {
             timeout_ms: 1000,
             topics: Some(vec![ListedTopic {
@@ -203,14 +203,14 @@ fn the_list_of_reassignments_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn changes_of_configs_are_kafkas_byte_for_byte() {
+fn incremental_alter_configs_matches_kafka() {
     let config = |name: &str, config_operation, value: Option<&str>| AlterableConfig {
         name: name.to_owned(),
         config_operation,
         value: value.map(str::to_owned),
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |_| IncrementalAlterConfigsRequest {
             resources: vec![AlterableResource {
                 resource_type: 4,
@@ -225,7 +225,7 @@ fn changes_of_configs_are_kafkas_byte_for_byte() {
             throttle_time_ms: 1,
             responses: vec![AlteredResource {
                 error_code: ErrorCode::InvalidConfig,
-                error_message: no(),
+                error_message: error_message(),
                 resource_type: 4,
                 resource_name: "7".to_owned(),
                 ..Default::default()
@@ -236,8 +236,8 @@ fn changes_of_configs_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn changes_of_features_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn update_features_matches_kafka() {
+    assert_matches_kafka(
         |version| UpdateFeaturesRequest {
             timeout_ms: 1000,
             feature_updates: vec![FeatureUpdate {
@@ -253,7 +253,7 @@ fn changes_of_features_are_kafkas_byte_for_byte() {
         |version| UpdateFeaturesResponse {
             throttle_time_ms: 1,
             error_code: ErrorCode::InvalidRequest,
-            error_message: no(),
+            error_message: error_message(),
             results: match version {
                 2 => Vec::new(),
                 _ => vec![UpdatedFeature {
@@ -269,13 +269,13 @@ fn changes_of_features_are_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn the_replacement_of_configs_is_kafkas_byte_for_byte() {
+fn alter_configs_matches_kafka() {
     let config = |name: &str, value: Option<&str>| ReplacedConfig {
         name: name.to_owned(),
         value: value.map(str::to_owned),
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |_| AlterConfigsRequest {
             resources: vec![ReplacedResource {
                 resource_type: 4,
@@ -290,7 +290,7 @@ fn the_replacement_of_configs_is_kafkas_byte_for_byte() {
             throttle_time_ms: 1,
             responses: vec![AlteredResource {
                 error_code: ErrorCode::InvalidConfig,
-                error_message: no(),
+                error_message: error_message(),
                 resource_type: 4,
                 resource_name: "7".to_owned(),
                 ..Default::default()
@@ -301,18 +301,18 @@ fn the_replacement_of_configs_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn the_description_of_configs_is_kafkas_byte_for_byte() {
-    let asked = |resource_type, resource_name: &str, configuration_keys| DescribableResource {
+fn describe_configs_matches_kafka() {
+    let resource = |resource_type, resource_name: &str, configuration_keys| DescribableResource {
         resource_type,
         resource_name: resource_name.to_owned(),
         configuration_keys,
         ..Default::default()
     };
-    are_kafkas(
+    assert_matches_kafka(
         |version| DescribeConfigsRequest {
             resources: vec![
-                asked(4, "7", Some(vec!["k".to_owned()])),
-                asked(2, "orders", None),
+                resource(4, "7", Some(vec!["k".to_owned()])),
+                resource(2, "orders", None),
             ],
             include_synonyms: true,
             include_documentation: version >= 3,
@@ -322,7 +322,7 @@ fn the_description_of_configs_is_kafkas_byte_for_byte() {
             throttle_time_ms: 1,
             results: vec![DescribedResource {
                 error_code: ErrorCode::InvalidRequest,
-                error_message: no(),
+                error_message: error_message(),
                 resource_type: 4,
                 resource_name: "7".to_owned(),
                 configs: vec![DescribedConfig {
@@ -351,8 +351,8 @@ fn the_description_of_configs_is_kafkas_byte_for_byte() {
 }
 
 #[test]
-fn elections_are_kafkas_byte_for_byte() {
-    are_kafkas(
+fn elect_leaders_matches_kafka() {
+    assert_matches_kafka(
         |version| ElectLeadersRequest {
             election_type: since(1, version, 1),
             topic_partitions: Some(vec![TopicPartitions {
@@ -374,7 +374,7 @@ fn elections_are_kafkas_byte_for_byte() {
                 partition_result: vec![ElectedPartition {
                     partition_id: PartitionId(1),
                     error_code: ErrorCode::ElectionNotNeeded,
-                    error_message: no(),
+                    error_message: error_message(),
                     ..Default::default()
                 }],
                 ..Default::default()

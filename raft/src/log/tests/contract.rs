@@ -1,19 +1,19 @@
-//! Appending, reading, rolling, recovering: on both disks.
+//! Tests for appending, reading, rolling and recovery, on both disks.
 
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
 
-use super::support::{Bed, append, at, batch, batches, both, bytes, fill, voted};
+use super::support::{LogFixture, append, at, batch, batches, both_disks, bytes, fill, voted};
 use crate::log::LogError;
 
 const FIRST_SEGMENT: &str = "00000000000000000000.log";
 
 #[test]
-fn an_empty_directory_becomes_an_empty_log() {
-    for bed in both() {
-        let log = bed.log();
+fn empty_directory_opens_as_empty_log() {
+    for fixture in both_disks() {
+        let log = fixture.log();
         assert_eq!((log.start_offset(), log.end()), (Offset(0), at(0, 0)));
         assert_eq!(
-            bed.files(),
+            fixture.files(),
             [
                 FIRST_SEGMENT,
                 "durable-end",
@@ -22,35 +22,35 @@ fn an_empty_directory_becomes_an_empty_log() {
             ]
         );
         assert_eq!(
-            bed.file("partition.metadata"),
+            fixture.file("partition.metadata"),
             b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ"
         );
-        assert_eq!(bed.file("leader-epoch-checkpoint"), b"0\n0\n");
+        assert_eq!(fixture.file("leader-epoch-checkpoint"), b"0\n0\n");
     }
 }
 
 #[test]
-fn what_was_appended_is_there_after_reopening_byte_for_byte() {
-    for bed in both() {
-        let mut log = bed.log();
+fn appended_bytes_survive_reopening() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         append(&mut log, 1, &["a", "b"]);
         fill(&mut log, 2, 12);
         let before = bytes(&log);
         drop(log);
 
-        let log = bed.log();
+        let log = fixture.log();
 
         assert_eq!(bytes(&log), before);
         assert_eq!(log.end(), at(14, 2));
         assert_eq!(log.durable_end(), Offset(14));
-        assert_eq!(bed.file("leader-epoch-checkpoint"), b"0\n2\n1 0\n2 2\n");
+        assert_eq!(fixture.file("leader-epoch-checkpoint"), b"0\n2\n1 0\n2 2\n");
     }
 }
 
 #[test]
-fn nothing_is_durable_before_a_flush_and_one_flush_serves_all() {
-    for bed in both() {
-        let mut log = bed.log();
+fn flush_covers_all_appends_before_it_began() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         append(&mut log, 1, &["a"]);
         append(&mut log, 1, &["b"]);
         assert_eq!(log.durable_end(), Offset(0));
@@ -63,9 +63,9 @@ fn nothing_is_durable_before_a_flush_and_one_flush_serves_all() {
 }
 
 #[test]
-fn a_read_gives_whole_batches_within_the_limit_but_at_least_one() {
-    for bed in both() {
-        let mut log = bed.log();
+fn read_returns_complete_batches_and_at_least_one() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         append(&mut log, 1, &["a", "b", "c"]);
         append(&mut log, 1, &["d"]);
         append(&mut log, 1, &["e"]);
@@ -86,9 +86,9 @@ fn a_read_gives_whole_batches_within_the_limit_but_at_least_one() {
 }
 
 #[test]
-fn an_offset_before_the_start_or_behind_the_end_is_out_of_range() {
-    for bed in both() {
-        let mut log = bed.log();
+fn read_outside_the_log_is_out_of_range() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         append(&mut log, 1, &["a"]);
         for offset in [-1, 2] {
             let read = log.read(Offset(offset), Offset(1), 100);
@@ -98,12 +98,12 @@ fn an_offset_before_the_start_or_behind_the_end_is_out_of_range() {
 }
 
 #[test]
-fn a_full_segment_is_rolled_and_gets_its_indexes() {
-    for bed in both() {
-        let mut log = bed.log();
+fn full_segment_is_rolled_and_indexed() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         fill(&mut log, 1, 9);
         assert_eq!(
-            bed.files_of(".log"),
+            fixture.files_ending_with(".log"),
             [
                 FIRST_SEGMENT,
                 "00000000000000000003.log",
@@ -111,46 +111,49 @@ fn a_full_segment_is_rolled_and_gets_its_indexes() {
             ]
         );
         assert_eq!(
-            bed.files_of(".timeindex"),
+            fixture.files_ending_with(".timeindex"),
             ["00000000000000000000.timeindex", "00000000000000000003.timeindex"]
         );
         log.close().unwrap();
-        assert_eq!(bed.files_of(".index").len(), 3);
+        assert_eq!(fixture.files_ending_with(".index").len(), 3);
 
-        // It grows again, so that its indexes would no longer be true.
-        bed.log();
-        assert_eq!(bed.files_of(".index").len(), 2);
+        // Reopening makes the last segment active again, so its indexes are removed.
+        fixture.log();
+        assert_eq!(fixture.files_ending_with(".index").len(), 2);
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn room_is_allocated_ahead_of_the_appends_and_given_back_with_a_segment_that_is_complete() {
+fn space_is_preallocated_and_released_on_roll() {
     use std::os::unix::fs::MetadataExt;
 
-    let [bed, _] = both();
-    let mut log = bed.log();
+    let [fixture, _] = both_disks();
+    let mut log = fixture.log();
     let size = |name: &str| {
-        let metadata = std::fs::metadata(bed.disk.path().join(name)).unwrap();
+        let metadata = std::fs::metadata(fixture.disk.path().join(name)).unwrap();
         (metadata.len(), metadata.blocks() * 512)
     };
     fill(&mut log, 1, 3);
-    let (length, room) = size(FIRST_SEGMENT);
-    assert_eq!(length, 300, "a JVM that takes over finds batches up to the end");
-    assert!(room >= 4 << 20, "{room}: the file system of /tmp can allocate");
+    let (length, allocated) = size(FIRST_SEGMENT);
+    assert_eq!(length, 300, "Apache Kafka must find only batches in the file");
+    assert!(
+        allocated >= 4 << 20,
+        "{allocated}: the temporary directory must support preallocation"
+    );
 
     fill(&mut log, 1, 1);
-    let (length, room) = size(FIRST_SEGMENT);
-    assert!(length == 300 && room < 1 << 16, "{room}");
+    let (length, allocated) = size(FIRST_SEGMENT);
+    assert!(length == 300 && allocated < 1 << 16, "{allocated}");
     log.close().unwrap();
-    let (length, room) = size("00000000000000000003.log");
-    assert!(length == 100 && room < 1 << 16, "{room}");
+    let (length, allocated) = size("00000000000000000003.log");
+    assert!(length == 100 && allocated < 1 << 16, "{allocated}");
 }
 
 #[test]
-fn a_segment_that_is_rolled_is_durable() {
-    for bed in both() {
-        let mut log = bed.log();
+fn rolled_segment_is_durable() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         for _ in 0..4 {
             append(&mut log, 1, &["x".repeat(30).as_str()]);
         }
@@ -159,39 +162,42 @@ fn a_segment_that_is_rolled_is_durable() {
 }
 
 #[test]
-fn an_old_segment_is_rolled() {
-    for bed in both() {
-        let mut log = bed.log();
+fn old_segment_is_rolled() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         for time in [500, 1_000_500, 1_000_501] {
             let appended = log.append(&mut batch(&["a"]), Epoch(1), Timestamp(time), false);
             appended.unwrap();
         }
-        assert_eq!(bed.files_of(".log"), [FIRST_SEGMENT, "00000000000000000002.log"]);
+        assert_eq!(
+            fixture.files_ending_with(".log"),
+            [FIRST_SEGMENT, "00000000000000000002.log"]
+        );
     }
 }
 
 #[test]
-fn a_batch_longer_than_a_segment_gets_one_of_its_own() {
-    for bed in both() {
-        let mut log = bed.log();
+fn oversized_batch_gets_its_own_segment() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         let long = "x".repeat(1000);
         append(&mut log, 1, &["a"]);
         append(&mut log, 1, &[&long]);
         append(&mut log, 1, &["b"]);
-        assert_eq!(bed.files_of(".log").len(), 3);
+        assert_eq!(fixture.files_ending_with(".log").len(), 3);
         assert_eq!(batches(&log.read(Offset(1), Offset(3), 1).unwrap()).len(), 1);
     }
 }
 
 #[test]
-fn the_election_state_is_there_after_reopening_and_never_goes_back() {
-    for bed in both() {
-        let mut log = bed.log();
+fn election_state_is_persisted_and_epoch_never_decreases() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         assert_eq!(log.quorum_state(), None);
         log.write_quorum_state(voted(3, 1)).unwrap();
         log.write_quorum_state(voted(4, 2)).unwrap();
 
-        let mut log = bed.log();
+        let mut log = fixture.log();
         assert_eq!(log.quorum_state(), Some(&voted(4, 2)));
 
         let backwards = std::panic::AssertUnwindSafe(|| log.write_quorum_state(voted(3, 1)));
@@ -200,28 +206,25 @@ fn the_election_state_is_there_after_reopening_and_never_goes_back() {
 }
 
 #[test]
-fn a_damaged_election_state_is_refused_by_name() {
-    for bed in both() {
-        bed.log().write_quorum_state(voted(3, 1)).unwrap();
-        let mut content = bed.file("quorum-state");
+fn corrupt_quorum_state_error_names_the_file() {
+    for fixture in both_disks() {
+        fixture.log().write_quorum_state(voted(3, 1)).unwrap();
+        let mut content = fixture.file("quorum-state");
         content.truncate(40);
-        bed.put("quorum-state", &content);
-        let refusal = bed.refusal();
-        assert!(
-            refusal.contains("quorum-state: not one line of JSON"),
-            "{refusal}"
-        );
+        fixture.write_file("quorum-state", &content);
+        let error = fixture.open_error();
+        assert!(error.contains("quorum-state: invalid JSON"), "{error}");
     }
 }
 
 #[test]
-fn what_a_jvm_leaves_beside_its_log_is_taken_over_or_removed() {
-    for bed in both() {
-        let mut log = bed.log();
+fn files_left_by_apache_kafka_are_rebuilt_or_removed() {
+    for fixture in both_disks() {
+        let mut log = fixture.log();
         fill(&mut log, 1, 5);
         let before = bytes(&log);
         drop(log);
-        // A JVM that was killed leaves indexes as long as they could become, and more.
+        // A killed Apache Kafka node leaves preallocated indexes and temporary files.
         for name in [
             "00000000000000000000.index",
             "00000000000000000003.index",
@@ -232,15 +235,15 @@ fn what_a_jvm_leaves_beside_its_log_is_taken_over_or_removed() {
             "00000000000000000005-0000000001-77.checkpoint.part",
             "quorum-state.tmp",
         ] {
-            bed.put(name, &[0; 240]);
+            fixture.write_file(name, &[0; 240]);
         }
-        bed.put("leader-epoch-checkpoint", b"");
+        fixture.write_file("leader-epoch-checkpoint", b"");
 
-        let log = bed.log();
+        let log = fixture.log();
 
         assert_eq!(bytes(&log), before);
         assert_eq!(
-            bed.files(),
+            fixture.files(),
             [
                 "00000000000000000000.index",
                 FIRST_SEGMENT,
@@ -251,71 +254,74 @@ fn what_a_jvm_leaves_beside_its_log_is_taken_over_or_removed() {
                 "partition.metadata",
             ]
         );
-        assert_eq!(bed.file("00000000000000000000.index"), b"");
-        assert_eq!(bed.file("leader-epoch-checkpoint"), b"0\n1\n1 0\n");
+        assert_eq!(fixture.file("00000000000000000000.index"), b"");
+        assert_eq!(fixture.file("leader-epoch-checkpoint"), b"0\n1\n1 0\n");
     }
 }
 
 #[test]
-fn the_directory_of_another_topic_is_refused() {
-    for bed in both() {
-        bed.put(
+fn directory_of_another_topic_is_rejected() {
+    for fixture in both_disks() {
+        fixture.write_file(
             "partition.metadata",
             b"version: 0\ntopic_id: _3vWq1xTLa0hM6tPz8sCgA\n",
         );
         assert!(
-            bed.refusal()
-                .contains("partition.metadata: is not of the metadata log")
+            fixture
+                .open_error()
+                .contains("partition.metadata: the topic id is not that of the metadata log")
         );
     }
 }
 
 #[test]
-fn a_segment_that_is_missing_is_named_by_the_one_behind_it() {
-    for bed in both() {
-        fill(&mut bed.log(), 1, 9);
-        bed.disk.remove("00000000000000000003.log").unwrap();
-        let refusal = bed.refusal();
+fn missing_segment_error_names_the_next_segment() {
+    for fixture in both_disks() {
+        fill(&mut fixture.log(), 1, 9);
+        fixture.disk.remove("00000000000000000003.log").unwrap();
+        let error = fixture.open_error();
         assert!(
-            refusal
-                .contains("00000000000000000006.log: begins at offset 6, but the segment before ends at 3"),
-            "{refusal}"
+            error.contains(
+                "00000000000000000006.log: segment starts at offset 6, but the previous one ends at 3"
+            ),
+            "{error}"
         );
     }
 }
 
 #[test]
-fn a_log_whose_start_is_missing_is_refused() {
-    for bed in both() {
-        fill(&mut bed.log(), 1, 5);
-        bed.disk.remove(FIRST_SEGMENT).unwrap();
+fn log_with_missing_start_is_rejected() {
+    for fixture in both_disks() {
+        fill(&mut fixture.log(), 1, 5);
+        fixture.disk.remove(FIRST_SEGMENT).unwrap();
         assert!(
-            bed.refusal()
-                .contains("begins at offset 3 and no checkpoint reaches it")
+            fixture
+                .open_error()
+                .contains("starts at offset 3, but no snapshot covers")
         );
     }
 }
 
 #[test]
-fn indexes_lead_to_every_batch_of_a_long_segment() {
-    for bed in both() {
+fn index_locates_every_batch_of_a_large_segment() {
+    for fixture in both_disks() {
         let config = crate::log::LogConfig::default();
-        let mut log = crate::log::Log::open(bed.disk.clone(), config).unwrap();
+        let mut log = crate::log::Log::open(fixture.disk.clone(), config).unwrap();
         fill(&mut log, 1, 500);
         for offset in 0..500 {
             let read = log.read(Offset(offset), Offset(500), 1).unwrap();
             assert_eq!(batches(&read), [(Offset(offset), Offset(offset + 1))]);
         }
         log.close().unwrap();
-        check_indexes(&bed);
+        check_indexes(&fixture);
     }
 }
 
-/// That the entries of the first segment's indexes name the last offsets of batches and where those begin.
-fn check_indexes(bed: &Bed) {
-    let log = bed.file(FIRST_SEGMENT);
+/// Checks that each index entry of the first segment maps a batch's last offset to its position.
+fn check_indexes(fixture: &LogFixture) {
+    let log = fixture.file(FIRST_SEGMENT);
     let length = log.len() / 500;
-    let entries = bed.file("00000000000000000000.index");
+    let entries = fixture.file("00000000000000000000.index");
     assert!(
         entries.len() / 8 >= log.len() / (4096 + 2 * length),
         "{}",
@@ -326,6 +332,6 @@ fn check_indexes(bed: &Bed) {
         let position = usize::try_from(u32::from_be_bytes(entry[4..].try_into().unwrap())).unwrap();
         assert_eq!(position, offset * length);
     }
-    // All batches bear the same time.
-    assert_eq!(bed.file("00000000000000000000.timeindex"), [0; 12]);
+    // All batches have the same timestamp.
+    assert_eq!(fixture.file("00000000000000000000.timeindex"), [0; 12]);
 }

@@ -1,41 +1,42 @@
-//! A workload that stops before each of its steps on disk, with whatever a crash may leave of what was not synced.
+//! Crashes a workload at each disk operation, with every possible outcome for unsynced data.
 //!
-//! A ledger of what the log promised is held against what is found afterwards: all that was durable is there
-//! byte for byte, and what is there beyond that is a prefix of what was appended.
+//! The recovered log is checked against a ledger of its guarantees: all durable data is intact, and anything
+//! beyond it is a prefix of what was appended.
 
 use std::io::Write;
 
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Timestamp};
 
-use super::support::{Bed, append, at, batches, bytes, checkpoint, try_append, voted, write_checkpoint};
-use crate::log::checkpoints::UNSYNCED_BYTES_MAX;
-use crate::log::{Disk, Fault, Log, LogError, MemoryDisk, Survivors};
+use super::support::{
+    LogFixture, append, at, batches, bytes, take_snapshot, try_append, voted, write_snapshot,
+};
+use crate::log::snapshots::UNSYNCED_BYTES_MAX;
+use crate::log::{CrashOutcome, Disk, DiskFault, Log, LogError, MemoryDisk};
 use crate::storage::quorum_state::QuorumState;
 
-/// What the log promised.
+/// The guarantees that the log has given so far.
 #[derive(Clone, Debug, Default)]
 struct Ledger {
-    /// All batches that were appended and not truncated, from offset 0 on; nothing behind a checkpoint that
-    /// replaced them.
+    /// All batches from `base` that were appended and not truncated.
     appended: Vec<u8>,
-    /// Where `appended` begins: behind a checkpoint that replaced what came before.
+    /// Start offset of `appended`: 0, or the end offset of a snapshot that replaced the log.
     base: Offset,
-    /// What a change that may or may not be done yet makes of `base` and `appended`.
-    underway: Option<(Offset, Vec<u8>)>,
-    /// All below is durable.
+    /// The values of `base` and `appended` if the operation in progress took effect.
+    pending: Option<(Offset, Vec<u8>)>,
+    /// End offset of the durable records.
     durable_end: Offset,
-    /// The log may have dropped what is below.
+    /// Highest allowed log start offset.
     start_max: Offset,
-    /// The state that was written last, and the one that may be there in its place.
+    /// The last persisted election state, and the one being written.
     voted: [Option<QuorumState>; 2],
-    /// At least this one is in service.
-    checkpoint: Option<OffsetAndEpoch>,
+    /// Lower bound for the id of the latest snapshot.
+    snapshot: Option<OffsetAndEpoch>,
 }
 
-/// One node's life: votes, appends, segments rolled, fetched batches, a truncation, checkpoints, cleaning, a
-/// fetched checkpoint; it ends at the first error.
-fn live(bed: &Bed, ledger: &mut Ledger) -> Result<(), LogError> {
-    let mut log = bed.open()?;
+/// Runs votes, appends, rolls, fetches, a truncation, snapshots, cleaning and a fetched snapshot. Stops at
+/// the first error.
+fn run_workload(fixture: &LogFixture, ledger: &mut Ledger) -> Result<(), LogError> {
+    let mut log = fixture.open()?;
     vote(&mut log, ledger, voted(1, 1))?;
     for values in [&["a", "b"][..], &["c"], &["d"]] {
         lead(&mut log, ledger, 1, values)?;
@@ -49,12 +50,12 @@ fn live(bed: &Bed, ledger: &mut Ledger) -> Result<(), LogError> {
     lead(&mut log, ledger, 3, &["e", "f"])?;
     flush(&mut log, ledger)?;
     log.advance_high_watermark(Offset(10));
-    keep(&mut log, ledger, at(5, 1), 0)?;
-    keep(&mut log, ledger, at(10, 3), 3_000_000)?;
+    create_snapshot(&mut log, ledger, at(5, 1), 0)?;
+    create_snapshot(&mut log, ledger, at(10, 3), 3_000_000)?;
     follow(&mut log, ledger, 3, 2)?;
     clean(&mut log, ledger)?;
     flush(&mut log, ledger)?;
-    replace(&mut log, ledger, at(30, 3))?;
+    install_snapshot(&mut log, ledger, at(30, 3))?;
     follow(&mut log, ledger, 3, 5)?;
     flush(&mut log, ledger)?;
     log.close()
@@ -67,20 +68,20 @@ fn vote(log: &mut Log, ledger: &mut Ledger, state: QuorumState) -> Result<(), Lo
     Ok(())
 }
 
-/// What the log would append: taken from a log that goes on alike, on another disk.
+/// Returns the expected log content after appending `groups`, using a reference log on another disk.
 fn expected(ledger: &Ledger, epoch: i32, groups: &[Vec<String>]) -> Vec<u8> {
-    let bed = Bed::on(&MemoryDisk::default());
-    let mut other = bed.log();
+    let fixture = LogFixture::new(&MemoryDisk::default());
+    let mut reference = fixture.log();
     if ledger.base > Offset(0) {
-        super::support::receive(&mut other, at(ledger.base.0, 3));
-        other.truncate_to_checkpoint(at(ledger.base.0, 3)).unwrap();
+        super::support::receive_snapshot(&mut reference, at(ledger.base.0, 3));
+        reference.truncate_to_snapshot(at(ledger.base.0, 3)).unwrap();
     }
-    other.append_fetched(&ledger.appended).unwrap();
+    reference.append_fetched(&ledger.appended).unwrap();
     for values in groups {
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
-        append(&mut other, epoch, &values);
+        append(&mut reference, epoch, &values);
     }
-    bytes(&other)
+    bytes(&reference)
 }
 
 fn lead(log: &mut Log, ledger: &mut Ledger, epoch: i32, values: &[&str]) -> Result<(), LogError> {
@@ -89,7 +90,7 @@ fn lead(log: &mut Log, ledger: &mut Ledger, epoch: i32, values: &[&str]) -> Resu
     try_append(log, epoch, values).map(|_| ())
 }
 
-/// Appends batches of one record each as a leader sent them.
+/// Appends single-record batches as if fetched from a leader.
 fn follow(log: &mut Log, ledger: &mut Ledger, epoch: i32, count: usize) -> Result<(), LogError> {
     let groups: Vec<Vec<String>> = (0..count).map(|number| vec![format!("{number:032}")]).collect();
     let after = expected(ledger, epoch, &groups);
@@ -104,70 +105,72 @@ fn flush(log: &mut Log, ledger: &mut Ledger) -> Result<(), LogError> {
 }
 
 fn truncate(log: &mut Log, ledger: &mut Ledger, end: i64) -> Result<(), LogError> {
-    let cut = batches_until(&ledger.appended, Offset(end));
+    let truncated = batches_until(&ledger.appended, Offset(end));
     ledger.durable_end = ledger.durable_end.min(Offset(end));
-    ledger.underway = Some((ledger.base, cut));
+    ledger.pending = Some((ledger.base, truncated));
     log.truncate(Offset(end))?;
-    settle(ledger);
+    complete_pending(ledger);
     Ok(())
 }
 
-/// The underway change is done: what was before cannot come back.
-fn settle(ledger: &mut Ledger) {
-    if let Some((base, appended)) = ledger.underway.take() {
+/// Marks the operation in progress as complete, so that the earlier state is no longer accepted.
+fn complete_pending(ledger: &mut Ledger) {
+    if let Some((base, appended)) = ledger.pending.take() {
         (ledger.base, ledger.appended) = (base, appended);
     }
 }
 
-fn keep(log: &mut Log, ledger: &mut Ledger, id: OffsetAndEpoch, time: i64) -> Result<(), LogError> {
-    let mut file = log.create_checkpoint(id)?;
-    let written = write_checkpoint(&mut file, time);
+fn create_snapshot(
+    log: &mut Log,
+    ledger: &mut Ledger,
+    id: OffsetAndEpoch,
+    time: i64,
+) -> Result<(), LogError> {
+    let mut file = log.create_snapshot(id)?;
+    let written = write_snapshot(&mut file, time);
     written.map_err(|error| {
         LogError::File(crate::storage::atomic_file::FileError::at(
             "checkpoint".as_ref(),
             "write",
         )(error))
     })?;
-    log.freeze_checkpoint(&file)?;
-    ledger.checkpoint = Some(id);
+    log.freeze_snapshot(&file)?;
+    ledger.snapshot = Some(id);
     Ok(())
 }
 
 fn clean(log: &mut Log, ledger: &mut Ledger) -> Result<(), LogError> {
     ledger.start_max = Offset(10);
-    assert!(
-        log.clean(Timestamp(3_000_000))?,
-        "the first checkpoint is too old"
-    );
+    assert!(log.clean(Timestamp(3_000_000))?, "the first snapshot has expired");
     Ok(())
 }
 
-fn replace(log: &mut Log, ledger: &mut Ledger, id: OffsetAndEpoch) -> Result<(), LogError> {
-    let mut file = log.receive_checkpoint(id)?;
-    // From the moment that it is in service a start may truncate the log to it.
-    ledger.underway = Some((id.offset, Vec::new()));
-    let written = write_checkpoint(&mut file, 0);
+fn install_snapshot(log: &mut Log, ledger: &mut Ledger, id: OffsetAndEpoch) -> Result<(), LogError> {
+    let mut file = log.receive_snapshot(id)?;
+    // Once the snapshot is frozen, recovery may truncate the log to it.
+    ledger.pending = Some((id.offset, Vec::new()));
+    let written = write_snapshot(&mut file, 0);
     written.map_err(|error| {
         LogError::File(crate::storage::atomic_file::FileError::at(
             "checkpoint".as_ref(),
             "write",
         )(error))
     })?;
-    log.freeze_checkpoint(&file)?;
-    ledger.checkpoint = Some(id);
-    log.truncate_to_checkpoint(id)?;
-    settle(ledger);
+    log.freeze_snapshot(&file)?;
+    ledger.snapshot = Some(id);
+    log.truncate_to_snapshot(id)?;
+    complete_pending(ledger);
     (ledger.durable_end, ledger.start_max) = (id.offset, id.offset);
     Ok(())
 }
 
 fn batches_until(bytes: &[u8], end: Offset) -> Vec<u8> {
-    let whole = batches(bytes)
+    let count = batches(bytes)
         .iter()
         .filter(|(_, batch_end)| *batch_end <= end)
         .count();
     let mut length = 0;
-    for _ in 0..whole {
+    for _ in 0..count {
         length += kraft_bridge_protocol::batch::Batch::decode(&bytes[length..])
             .unwrap()
             .1;
@@ -175,10 +178,10 @@ fn batches_until(bytes: &[u8], end: Offset) -> Vec<u8> {
     bytes[..length].to_vec()
 }
 
-/// Holds what is found against what was promised.
+/// Checks the recovered log against the ledger.
 fn check(ledger: &Ledger, log: &Log) {
-    let now = (ledger.base, ledger.appended.clone());
-    let possible: Vec<(Offset, Vec<u8>)> = std::iter::once(now).chain(ledger.underway.clone()).collect();
+    let current = (ledger.base, ledger.appended.clone());
+    let possible: Vec<(Offset, Vec<u8>)> = std::iter::once(current).chain(ledger.pending.clone()).collect();
     let found = (log.start_offset(), bytes(log));
     let matching = possible.iter().any(|(base, appended)| {
         let dropped = batches_until(appended, found.0).len();
@@ -189,117 +192,121 @@ fn check(ledger: &Ledger, log: &Log) {
             && log.end().offset >= floor
     });
     let ends = (log.start_offset(), log.end().offset);
-    assert!(matching, "found {ends:?}, promised {ledger:?}");
+    assert!(matching, "found {ends:?}, expected {ledger:?}");
     let state = log.quorum_state().cloned();
     assert!(ledger.voted.contains(&state), "found {state:?}");
-    let newest = log.newest_checkpoint().map(|newest| newest.id);
-    assert!(newest >= ledger.checkpoint, "found {newest:?}");
+    let latest = log.latest_snapshot().map(|latest| latest.id);
+    assert!(latest >= ledger.snapshot, "found {latest:?}");
 }
 
-/// That a log that was found can be used: it takes a vote and a batch, and has them at the next start.
-fn goes_on(bed: &Bed, mut log: Log) {
+/// Checks that a recovered log accepts a vote and a batch and keeps them across a restart.
+fn assert_usable(fixture: &LogFixture, mut log: Log) {
     log.write_quorum_state(voted(9, 3)).unwrap();
     append(&mut log, 9, &["goes on"]);
     log.flush().unwrap();
     let (end, all) = (log.end(), bytes(&log));
-    let log = bed.log();
+    let log = fixture.log();
     assert_eq!((log.end(), bytes(&log)), (end, all));
     assert_eq!(log.quorum_state(), Some(&voted(9, 3)));
 }
 
-/// How many steps the workload takes.
+/// Returns the number of disk operations in the workload.
 fn steps() -> u64 {
     let disk = MemoryDisk::default();
     let mut ledger = Ledger::default();
-    live(&Bed::on(&disk), &mut ledger).unwrap();
+    run_workload(&LogFixture::new(&disk), &mut ledger).unwrap();
     let steps = disk.steps();
-    check(&ledger, &Bed::on(&disk).log());
+    check(&ledger, &LogFixture::new(&disk).log());
     steps
 }
 
-/// Runs the workload until something goes wrong at a step.
-fn live_until(step: u64, fault: Fault) -> (MemoryDisk, Ledger) {
+/// Runs the workload with a fault injected at `step`.
+fn run_until_fault(step: u64, fault: DiskFault) -> (MemoryDisk, Ledger) {
     let disk = MemoryDisk::default();
     let mut ledger = Ledger::default();
     disk.fail_at(step, fault);
-    let error = live(&Bed::on(&disk), &mut ledger);
+    let error = run_workload(&LogFixture::new(&disk), &mut ledger);
     assert!(
-        matches!(error, Err(LogError::File(_) | LogError::Broken { .. })),
+        matches!(error, Err(LogError::File(_) | LogError::Failed { .. })),
         "step {step}: {error:?}"
     );
     (disk, ledger)
 }
 
 #[test]
-fn a_crash_at_any_step_loses_nothing_that_was_durable() {
+fn crash_at_any_step_loses_no_durable_data() {
     for step in 0..steps() {
-        let (disk, ledger) = live_until(step, Fault::Stop);
-        for survivors in Survivors::ALL {
-            let bed = Bed::on(&disk.after_crash(survivors));
-            let log = bed.open();
-            let log = log.unwrap_or_else(|error| panic!("step {step}, {survivors:?}: {error}"));
+        let (disk, ledger) = run_until_fault(step, DiskFault::Crash);
+        for outcome in CrashOutcome::ALL {
+            let fixture = LogFixture::new(&disk.after_crash(outcome));
+            let log = fixture.open();
+            let log = log.unwrap_or_else(|error| panic!("step {step}, {outcome:?}: {error}"));
             check(&ledger, &log);
-            goes_on(&bed, log);
+            assert_usable(&fixture, log);
         }
     }
 }
 
 #[test]
-fn a_second_crash_while_the_first_is_mended_loses_nothing_either() {
+fn crash_during_recovery_loses_no_durable_data() {
     for step in 0..steps() {
-        let (disk, ledger) = live_until(step, Fault::Stop);
-        let crashed = disk.after_crash(Survivors::TornWrite);
+        let (disk, ledger) = run_until_fault(step, DiskFault::Crash);
+        let crashed = disk.after_crash(CrashOutcome::TornWrite);
         for second in 0.. {
-            let disk = crashed.after_crash(Survivors::Everything);
-            disk.fail_at(second, Fault::Stop);
-            if Bed::on(&disk).open().is_ok() {
+            let disk = crashed.after_crash(CrashOutcome::Everything);
+            disk.fail_at(second, DiskFault::Crash);
+            if LogFixture::new(&disk).open().is_ok() {
                 break;
             }
-            for survivors in [Survivors::Nothing, Survivors::Everything, Survivors::Names] {
-                check(&ledger, &Bed::on(&disk.after_crash(survivors)).log());
+            for outcome in [
+                CrashOutcome::Nothing,
+                CrashOutcome::Everything,
+                CrashOutcome::Names,
+            ] {
+                check(&ledger, &LogFixture::new(&disk.after_crash(outcome)).log());
             }
         }
     }
 }
 
 #[test]
-fn a_full_disk_or_a_failed_sync_ends_the_log_and_loses_nothing_that_was_durable() {
+fn full_disk_or_failed_sync_loses_no_durable_data() {
     for step in 0..steps() {
-        for fault in [Fault::Full, Fault::SyncFails] {
+        for fault in [DiskFault::Full, DiskFault::SyncFails] {
             let disk = MemoryDisk::default();
             let mut ledger = Ledger::default();
             disk.fail_at(step, fault);
-            if live(&Bed::on(&disk), &mut ledger).is_ok() {
+            if run_workload(&LogFixture::new(&disk), &mut ledger).is_ok() {
                 continue;
             }
-            for survivors in [Survivors::Nothing, Survivors::Everything] {
-                let bed = Bed::on(&disk.after_crash(survivors));
-                let log = bed.log();
+            for outcome in [CrashOutcome::Nothing, CrashOutcome::Everything] {
+                let fixture = LogFixture::new(&disk.after_crash(outcome));
+                let log = fixture.log();
                 check(&ledger, &log);
-                goes_on(&bed, log);
+                assert_usable(&fixture, log);
             }
         }
     }
 }
 
 #[test]
-fn what_a_start_calls_durable_outlives_a_power_cut() {
+fn recovered_durable_end_survives_power_failure() {
     for step in 0..steps() {
-        // The process was killed, so that the system still holds what it was given, or a sync failed and the
-        // process ended.
-        for fault in [Fault::Stop, Fault::SyncFails] {
+        // Either the process was killed and its writes are still in the page cache, or it exited after a
+        // failed sync.
+        for fault in [DiskFault::Crash, DiskFault::SyncFails] {
             let disk = MemoryDisk::default();
             let mut ledger = Ledger::default();
             disk.fail_at(step, fault);
-            if live(&Bed::on(&disk), &mut ledger).is_ok() {
+            if run_workload(&LogFixture::new(&disk), &mut ledger).is_ok() {
                 continue;
             }
             disk.fail_at(u64::MAX, fault);
-            let log = Bed::on(&disk).log();
+            let log = LogFixture::new(&disk).log();
             check(&ledger, &log);
             let durable_end = log.durable_end();
 
-            let log = Bed::on(&disk.after_crash(Survivors::Nothing)).log();
+            let log = LogFixture::new(&disk.after_crash(CrashOutcome::Nothing)).log();
 
             check(&ledger, &log);
             assert!(log.end().offset >= durable_end, "step {step}, {fault:?}");
@@ -308,30 +315,30 @@ fn what_a_start_calls_durable_outlives_a_power_cut() {
 }
 
 #[test]
-fn what_is_flushed_after_a_process_was_killed_outlives_a_power_cut() {
+fn flush_after_process_kill_survives_power_failure() {
     for step in 0..steps() {
-        let (disk, _) = live_until(step, Fault::Stop);
-        disk.fail_at(u64::MAX, Fault::Stop);
-        let mut log = Bed::on(&disk).log();
-        // In the same epoch, so that as little as possible is synced besides.
+        let (disk, _) = run_until_fault(step, DiskFault::Crash);
+        disk.fail_at(u64::MAX, DiskFault::Crash);
+        let mut log = LogFixture::new(&disk).log();
+        // Stay in the same epoch, to avoid incidental syncs.
         let epoch = log.end().epoch.0.max(1);
         append(&mut log, epoch, &["goes on"]);
         log.flush().unwrap();
         let (start, all) = (log.start_offset(), bytes(&log));
 
-        let log = Bed::on(&disk.after_crash(Survivors::Nothing)).log();
+        let log = LogFixture::new(&disk.after_crash(CrashOutcome::Nothing)).log();
 
         assert_eq!((log.start_offset(), bytes(&log)), (start, all), "step {step}");
     }
 }
 
 #[test]
-fn a_flush_that_failed_is_not_forgotten_by_the_sync_that_ends_its_segment() {
+fn failed_flush_also_fails_the_segment_roll() {
     let disk = MemoryDisk::default();
-    let mut log = Bed::on(&disk).log();
+    let mut log = LogFixture::new(&disk).log();
     append(&mut log, 1, &["a"]);
     let flush = log.begin_flush();
-    disk.fail_at(disk.steps(), Fault::SyncFails);
+    disk.fail_at(disk.steps(), DiskFault::SyncFails);
     let flushed = flush.perform();
 
     let filled = (0..4).map(|_| try_append(&mut log, 1, &["as long as the records that fill a segment"]));
@@ -345,30 +352,30 @@ fn a_flush_that_failed_is_not_forgotten_by_the_sync_that_ends_its_segment() {
 }
 
 #[test]
-fn a_log_whose_write_failed_takes_nothing_more() {
-    for fault in [Fault::Full, Fault::SyncFails] {
+fn log_rejects_writes_after_a_failed_write() {
+    for fault in [DiskFault::Full, DiskFault::SyncFails] {
         let disk = MemoryDisk::default();
-        let mut log = Bed::on(&disk).log();
+        let mut log = LogFixture::new(&disk).log();
         append(&mut log, 1, &["a"]);
         log.flush().unwrap();
         disk.fail_at(disk.steps(), fault);
         let failed = match fault {
-            Fault::SyncFails => log.flush().map(|_| ()),
+            DiskFault::SyncFails => log.flush().map(|_| ()),
             _ => try_append(&mut log, 1, &["b"]).map(|_| ()),
         };
         assert!(matches!(failed, Err(LogError::File(_))), "{fault:?}");
 
         disk.fail_at(u64::MAX, fault);
-        for refused in [
+        for result in [
             try_append(&mut log, 1, &["c"]).map(|_| ()),
             log.flush().map(|_| ()),
             log.write_quorum_state(voted(2, 1)),
             log.truncate(Offset(0)).map(|_| ()),
-            log.receive_checkpoint(at(9, 1)).map(|_| ()),
+            log.receive_snapshot(at(9, 1)).map(|_| ()),
         ] {
             assert!(
-                matches!(refused, Err(LogError::Broken { .. })),
-                "{fault:?}: {refused:?}"
+                matches!(result, Err(LogError::Failed { .. })),
+                "{fault:?}: {result:?}"
             );
         }
         assert_eq!(log.durable_end(), Offset(1));
@@ -376,48 +383,48 @@ fn a_log_whose_write_failed_takes_nothing_more() {
 }
 
 #[test]
-fn a_checkpoint_that_cannot_be_written_does_not_end_the_log() {
+fn failed_snapshot_write_leaves_log_usable() {
     let disk = MemoryDisk::default();
-    let mut log = Bed::on(&disk).log();
+    let mut log = LogFixture::new(&disk).log();
     append(&mut log, 1, &["a"]);
     log.advance_high_watermark(Offset(1));
-    let mut file = log.create_checkpoint(at(1, 1)).unwrap();
-    disk.fail_at(disk.steps(), Fault::Full);
-    let error = write_checkpoint(&mut file, 0).unwrap_err().to_string();
+    let mut file = log.create_snapshot(at(1, 1)).unwrap();
+    disk.fail_at(disk.steps(), DiskFault::Full);
+    let error = write_snapshot(&mut file, 0).unwrap_err().to_string();
     assert!(
         error.contains("00000000000000000001-0000000001-1.checkpoint.part: cannot write"),
         "{error}"
     );
 
-    disk.fail_at(u64::MAX, Fault::Full);
+    disk.fail_at(u64::MAX, DiskFault::Full);
     append(&mut log, 1, &["b"]);
-    checkpoint(&mut log, at(1, 1), 0);
+    take_snapshot(&mut log, at(1, 1), 0);
 }
 
-/// A file system may have no inodes left, and room for the log.
+/// A file system can run out of inodes while it still has space for the log.
 #[test]
-fn a_checkpoint_that_gets_no_file_does_not_end_the_log() {
+fn failed_snapshot_creation_leaves_log_usable() {
     let disk = MemoryDisk::default();
-    let mut log = Bed::on(&disk).log();
+    let mut log = LogFixture::new(&disk).log();
     append(&mut log, 1, &["a"]);
     log.advance_high_watermark(Offset(1));
-    disk.fail_at(disk.steps(), Fault::Full);
-    assert!(matches!(log.create_checkpoint(at(1, 1)), Err(LogError::File(_))));
+    disk.fail_at(disk.steps(), DiskFault::Full);
+    assert!(matches!(log.create_snapshot(at(1, 1)), Err(LogError::File(_))));
 
-    disk.fail_at(u64::MAX, Fault::Full);
+    disk.fail_at(u64::MAX, DiskFault::Full);
     append(&mut log, 1, &["b"]);
-    checkpoint(&mut log, at(1, 1), 0);
+    take_snapshot(&mut log, at(1, 1), 0);
 }
 
-/// All that is left to a sync keeps the log's own syncs waiting.
+/// Unsynced snapshot data delays the log's own syncs.
 #[test]
-fn a_long_checkpoint_is_on_the_disk_nearly_up_to_its_end_while_it_is_written() {
+fn large_snapshot_is_synced_incrementally() {
     let disk = MemoryDisk::default();
-    let mut file = Bed::on(&disk).log().receive_checkpoint(at(1, 1)).unwrap();
+    let mut file = LogFixture::new(&disk).log().receive_snapshot(at(1, 1)).unwrap();
     for _ in 0..10 {
         file.write_all(&vec![1; 1 << 20]).unwrap();
-        let durable = disk.after_crash(Survivors::Names).open(&file.name).unwrap();
-        let left = file.length() - durable.length().unwrap();
-        assert!(left < UNSYNCED_BYTES_MAX, "{left}");
+        let durable = disk.after_crash(CrashOutcome::Names).open(&file.name).unwrap();
+        let unsynced = file.length() - durable.length().unwrap();
+        assert!(unsynced < UNSYNCED_BYTES_MAX, "{unsynced}");
     }
 }

@@ -1,119 +1,122 @@
-//! What the durable end that is noted beside the log says after a start was cut short, or a JVM had the log.
+//! Tests for `durable-end` after an interrupted recovery, or after Apache Kafka has used the log.
 
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 
-use super::support::{Bed, append, at, bytes, fill, receive, voted};
-use crate::log::{Fault, LogError, MemoryDisk, Survivors};
+use super::support::{LogFixture, append, at, bytes, fill, receive_snapshot, voted};
+use crate::log::{CrashOutcome, DiskFault, LogError, MemoryDisk};
 
 const SEGMENT: &str = "00000000000000000000.log";
 
-/// Starts that are cut short at each of their steps; whatever that leaves, the next finds the log ending here.
-fn each_cut_start_is_followed_by_a_whole_one(disk: &MemoryDisk, end: OffsetAndEpoch) {
+/// Crashes recovery at each step and checks that the next recovery yields a log that ends at `end`.
+fn assert_recovery_is_restartable(disk: &MemoryDisk, end: OffsetAndEpoch) {
     for step in 0.. {
-        let disk = disk.after_crash(Survivors::Everything);
-        disk.fail_at(step, Fault::Stop);
-        if Bed::on(&disk).open().is_ok() {
-            assert!(step > 1, "a start that changes nothing shows nothing");
+        let disk = disk.after_crash(CrashOutcome::Everything);
+        disk.fail_at(step, DiskFault::Crash);
+        if LogFixture::new(&disk).open().is_ok() {
+            assert!(
+                step > 1,
+                "recovery must write something, or the test checks nothing"
+            );
             return;
         }
-        for survivors in Survivors::ALL {
-            let opened = Bed::on(&disk.after_crash(survivors)).open();
-            let log = opened.unwrap_or_else(|error| panic!("step {step}, {survivors:?}: {error}"));
-            assert_eq!(log.end(), end, "step {step}, {survivors:?}");
+        for outcome in CrashOutcome::ALL {
+            let opened = LogFixture::new(&disk.after_crash(outcome)).open();
+            let log = opened.unwrap_or_else(|error| panic!("step {step}, {outcome:?}: {error}"));
+            assert_eq!(log.end(), end, "step {step}, {outcome:?}");
         }
     }
 }
 
-/// As a JVM leaves the directory: the log with this many bytes, in a later epoch, with an index.
-fn jvm_had_it(bed: &Bed, length: usize) {
-    let log = bed.file(SEGMENT);
-    bed.put(SEGMENT, &log[..length]);
-    bed.put("00000000000000000000.index", &[0; 80]);
-    bed.put("quorum-state", voted(2, 1).encode().as_bytes());
+/// Simulates Apache Kafka having used the directory: `length` bytes of log, a later epoch, and an index.
+fn simulate_kafka_run(fixture: &LogFixture, length: usize) {
+    let log = fixture.file(SEGMENT);
+    fixture.write_file(SEGMENT, &log[..length]);
+    fixture.write_file("00000000000000000000.index", &[0; 80]);
+    fixture.write_file("quorum-state", voted(2, 1).encode().as_bytes());
 }
 
-/// A log of three batches of 100 bytes in epoch 1, all durable.
-fn three_batches(disk: &MemoryDisk) -> Bed {
-    let bed = Bed::on(disk);
-    let mut log = bed.log();
+/// Creates a log of three durable batches of 100 bytes in epoch 1.
+fn three_batches(disk: &MemoryDisk) -> LogFixture {
+    let fixture = LogFixture::new(disk);
+    let mut log = fixture.log();
     log.write_quorum_state(voted(1, 1)).unwrap();
     fill(&mut log, 1, 3);
-    // As the system does after a while.
-    bed.disk.open("durable-end").unwrap().sync().unwrap();
-    bed
+    // The OS eventually writes the file back.
+    fixture.disk.open("durable-end").unwrap().sync().unwrap();
+    fixture
 }
 
 #[test]
-fn a_start_cut_short_while_a_checkpoint_replaces_the_log_is_no_loss() {
+fn interrupted_recovery_with_snapshot_ahead_is_not_data_loss() {
     let disk = MemoryDisk::default();
-    let mut log = Bed::on(&disk).log();
+    let mut log = LogFixture::new(&disk).log();
     fill(&mut log, 1, 7);
-    receive(&mut log, at(2, 2));
-    each_cut_start_is_followed_by_a_whole_one(&disk, at(2, 2));
+    receive_snapshot(&mut log, at(2, 2));
+    assert_recovery_is_restartable(&disk, at(2, 2));
 }
 
 #[test]
-fn a_log_that_a_jvm_cut_in_a_later_epoch_is_no_loss_even_if_the_start_after_it_is_cut_short() {
+fn truncation_by_kafka_in_later_epoch_is_not_data_loss() {
     let disk = MemoryDisk::default();
-    let bed = three_batches(&disk);
-    jvm_had_it(&bed, 100);
-    bed.disk.sync().unwrap();
-    each_cut_start_is_followed_by_a_whole_one(&disk, at(1, 1));
-    // A whole one makes sure that nothing older comes back when the power is cut.
-    bed.log().write_quorum_state(voted(3, 1)).unwrap();
-    let found = Bed::on(&disk.after_crash(Survivors::Nothing)).log();
-    assert_eq!(found.end(), at(1, 1));
+    let fixture = three_batches(&disk);
+    simulate_kafka_run(&fixture, 100);
+    fixture.disk.sync().unwrap();
+    assert_recovery_is_restartable(&disk, at(1, 1));
+    // A completed recovery prevents the older durable end from reappearing after a power failure.
+    fixture.log().write_quorum_state(voted(3, 1)).unwrap();
+    let recovered = LogFixture::new(&disk.after_crash(CrashOutcome::Nothing)).log();
+    assert_eq!(recovered.end(), at(1, 1));
 }
 
 #[test]
-fn behind_what_a_jvm_may_have_flushed_a_hole_is_damage() {
+fn hole_is_corruption_if_kafka_may_have_flushed_it() {
     let disk = MemoryDisk::default();
-    let bed = three_batches(&disk);
-    let mut log = bed.log();
+    let fixture = three_batches(&disk);
+    let mut log = fixture.log();
     log.truncate(Offset(1)).unwrap();
     append(&mut log, 1, &["a"]);
     append(&mut log, 1, &["b"]);
-    let mut damaged = bed.file(SEGMENT);
-    damaged[110] ^= 1;
-    bed.put(SEGMENT, &damaged);
+    let mut corrupt = fixture.file(SEGMENT);
+    corrupt[110] ^= 1;
+    fixture.write_file(SEGMENT, &corrupt);
     assert_eq!(
-        bytes(&Bed::on(&disk.after_crash(Survivors::Everything)).log()).len(),
+        bytes(&LogFixture::new(&disk.after_crash(CrashOutcome::Everything)).log()).len(),
         100
     );
 
-    jvm_had_it(&bed, damaged.len());
+    simulate_kafka_run(&fixture, corrupt.len());
 
-    assert!(bed.refusal().contains("byte 100, offset 1"));
+    assert!(fixture.open_error().contains("byte 100, offset 1"));
 }
 
 #[test]
-fn what_this_log_closed_must_be_whole_in_the_same_epoch() {
-    let bed = three_batches(&MemoryDisk::default());
-    bed.log().close().unwrap();
-    let sound = bed.file(SEGMENT);
-    bed.put(SEGMENT, &sound[..200]);
-    assert!(bed.refusal().contains("on disk up to offset 3"));
+fn closed_log_must_be_complete_in_the_same_epoch() {
+    let fixture = three_batches(&MemoryDisk::default());
+    fixture.log().close().unwrap();
+    let valid = fixture.file(SEGMENT);
+    fixture.write_file(SEGMENT, &valid[..200]);
+    assert!(fixture.open_error().contains("synced up to offset 3"));
 }
 
 #[test]
-fn what_the_leader_of_the_epoch_had_a_jvm_cut_is_no_loss_though_this_log_was_closed_in_that_epoch() {
-    let bed = three_batches(&MemoryDisk::default());
-    let mut log = bed.log();
+fn truncation_by_kafka_in_epoch_without_records_is_accepted() {
+    let fixture = three_batches(&MemoryDisk::default());
+    let mut log = fixture.log();
     log.write_quorum_state(voted(2, 1)).unwrap();
     log.close().unwrap();
-    jvm_had_it(&bed, 100);
-    assert_eq!(bed.log().end(), at(1, 1));
+    simulate_kafka_run(&fixture, 100);
+    assert_eq!(fixture.log().end(), at(1, 1));
 }
 
 #[test]
-fn what_was_committed_is_not_cut_off_after_a_start_either() {
-    let bed = three_batches(&MemoryDisk::default());
-    let mut log = bed.log();
+fn committed_records_cannot_be_truncated_after_restart() {
+    let fixture = three_batches(&MemoryDisk::default());
+    let mut log = fixture.log();
     log.advance_high_watermark(Offset(2));
     log.flush().unwrap();
     drop(log);
 
-    let mut log = bed.log();
+    let mut log = fixture.log();
     assert_eq!(log.high_watermark(), Offset(2));
     assert!(matches!(
         log.truncate(Offset(1)),
@@ -122,19 +125,20 @@ fn what_was_committed_is_not_cut_off_after_a_start_either() {
     assert_eq!(log.truncate(Offset(2)).unwrap(), Offset(2));
 }
 
-/// The cluster's records were lost elsewhere, and an operator gives in; or other brokers have elected without this node.
+/// An operator may delete the file to accept data loss, or the other nodes may have elected a leader without
+/// this one.
 #[test]
-fn nothing_is_known_to_be_committed_without_the_note_or_after_a_jvm_had_the_log_in_a_later_epoch() {
-    let bed = three_batches(&MemoryDisk::default());
-    let mut log = bed.log();
+fn high_watermark_resets_without_file_or_after_kafka_run() {
+    let fixture = three_batches(&MemoryDisk::default());
+    let mut log = fixture.log();
     log.advance_high_watermark(Offset(3));
     log.flush().unwrap();
     drop(log);
-    let note = bed.file("durable-end");
-    bed.disk.remove("durable-end").unwrap();
-    assert_eq!(bed.log().high_watermark(), Offset(0));
+    let marks = fixture.file("durable-end");
+    fixture.disk.remove("durable-end").unwrap();
+    assert_eq!(fixture.log().high_watermark(), Offset(0));
 
-    bed.put("durable-end", &note);
-    jvm_had_it(&bed, 200);
-    assert_eq!(bed.log().high_watermark(), Offset(0));
+    fixture.write_file("durable-end", &marks);
+    simulate_kafka_run(&fixture, 200);
+    assert_eq!(fixture.log().high_watermark(), Offset(0));
 }

@@ -1,27 +1,27 @@
-//! Any history of a log against a list of batches.
+//! Property tests that compare the log with a model under arbitrary operations.
 
 use kraft_bridge_protocol::Offset;
 use proptest::prelude::*;
 
-use super::support::{Bed, append, batches, bytes};
-use crate::log::{Log, MemoryDisk, Survivors};
+use super::support::{LogFixture, append, batches, bytes};
+use crate::log::{CrashOutcome, Log, MemoryDisk};
 
-/// Something that happens to a log.
+/// An operation on the log.
 #[derive(Clone, Debug)]
 enum Event {
-    /// As many records of this length, in the same epoch or the next.
+    /// Appends `records` records of `length` bytes, in the current or the next epoch.
     Append {
         records: usize,
         length: usize,
         next_epoch: bool,
     },
-    /// At this part of the log, in percent.
+    /// Truncates at this percentage of the log.
     Truncate(i64),
     Flush,
-    /// The process is killed and started again.
+    /// Kills and restarts the process.
     Reopen,
-    /// The power is cut, and this is left of what was not synced.
-    Crash(Survivors),
+    /// Simulates a power failure with this outcome.
+    Crash(CrashOutcome),
     Read {
         from: i64,
         bytes_max: usize,
@@ -35,12 +35,12 @@ fn any_event() -> impl Strategy<Value = Event> {
         1 => (0..100i64).prop_map(Event::Truncate),
         1 => Just(Event::Flush),
         1 => Just(Event::Reopen),
-        1 => proptest::sample::select(&Survivors::ALL[..]).prop_map(Event::Crash),
+        1 => proptest::sample::select(&CrashOutcome::ALL[..]).prop_map(Event::Crash),
         2 => (0..100i64, 1..600usize).prop_map(|(from, bytes_max)| Event::Read { from, bytes_max }),
     ]
 }
 
-/// What the log must hold.
+/// The expected content of the log.
 #[derive(Default)]
 struct Model {
     epoch: i32,
@@ -69,8 +69,8 @@ impl Model {
         assert_eq!(log.truncate(end).unwrap(), self.end());
     }
 
-    /// Takes what a start found after a crash: a prefix that holds all that was durable.
-    fn found(&mut self, log: &Log, durable_end: Offset) {
+    /// Checks that the recovered log is a prefix with all durable records, and updates the model.
+    fn recover(&mut self, log: &Log, durable_end: Offset) {
         let end = log.end().offset;
         assert!(end >= durable_end && end <= self.end());
         self.batches.retain(|(batch_end, _)| *batch_end <= end);
@@ -79,23 +79,23 @@ impl Model {
 
     fn read(&self, log: &Log, from: Offset, bytes_max: usize) {
         let read = log.read(from, self.end(), bytes_max).unwrap();
-        let behind: Vec<u8> = self
+        let expected: Vec<u8> = self
             .batches
             .iter()
             .filter(|(end, _)| *end > from)
             .flat_map(|(_, bytes)| bytes.clone())
             .collect();
-        assert!(behind.starts_with(&read));
-        assert_eq!(read.is_empty(), behind.is_empty());
+        assert!(expected.starts_with(&read));
+        assert_eq!(read.is_empty(), expected.is_empty());
         assert!(read.len() <= bytes_max || batches(&read).len() == 1);
     }
 }
 
 proptest! {
     #[test]
-    fn a_log_holds_what_was_appended_and_not_truncated(events in proptest::collection::vec(any_event(), 1..40)) {
+    fn log_matches_model(events in proptest::collection::vec(any_event(), 1..40)) {
         let mut disk = MemoryDisk::default();
-        let mut log = Bed::on(&disk).log();
+        let mut log = LogFixture::new(&disk).log();
         let mut model = Model { epoch: 1, ..Model::default() };
         for event in events {
             let part = |percent| Offset(model.end().0 * percent / 100);
@@ -107,12 +107,12 @@ proptest! {
                 }
                 Event::Truncate(percent) => { let end = part(percent); model.truncate(&mut log, end) }
                 Event::Flush => prop_assert_eq!(log.flush().unwrap(), model.end()),
-                Event::Reopen => log = Bed::on(&disk).log(),
-                Event::Crash(survivors) => {
-                    disk = disk.after_crash(survivors);
+                Event::Reopen => log = LogFixture::new(&disk).log(),
+                Event::Crash(outcome) => {
+                    disk = disk.after_crash(outcome);
                     let durable_end = log.durable_end();
-                    log = Bed::on(&disk).log();
-                    model.found(&log, durable_end);
+                    log = LogFixture::new(&disk).log();
+                    model.recover(&log, durable_end);
                 }
                 Event::Read { from, bytes_max } => model.read(&log, part(from), bytes_max),
             }
@@ -120,20 +120,20 @@ proptest! {
         }
         prop_assert_eq!(bytes(&log), model.bytes());
         let epochs = log.outline().epochs;
-        prop_assert_eq!(Bed::on(&disk).log().outline().epochs, epochs);
+        prop_assert_eq!(LogFixture::new(&disk).log().outline().epochs, epochs);
     }
 
     #[test]
-    fn any_bytes_in_a_segment_open_or_are_refused(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
-        let bed = Bed::on(&MemoryDisk::default());
-        bed.put("00000000000000000000.log", &bytes);
-        bed.put("00000000000000000000.index", &bytes);
-        prop_assert_eq!(bed.log().end().offset, Offset(0));
+    fn garbage_segment_opens_as_empty_log(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
+        let fixture = LogFixture::new(&MemoryDisk::default());
+        fixture.write_file("00000000000000000000.log", &bytes);
+        fixture.write_file("00000000000000000000.index", &bytes);
+        prop_assert_eq!(fixture.log().end().offset, Offset(0));
     }
 
     #[test]
-    fn any_bytes_that_are_fetched_are_appended_or_refused(bytes in proptest::collection::vec(any::<u8>(), 1..300)) {
-        let bed = Bed::on(&MemoryDisk::default());
-        prop_assert!(bed.log().append_fetched(&bytes).is_err());
+    fn fetched_garbage_is_rejected(bytes in proptest::collection::vec(any::<u8>(), 1..300)) {
+        let fixture = LogFixture::new(&MemoryDisk::default());
+        prop_assert!(fixture.log().append_fetched(&bytes).is_err());
     }
 }

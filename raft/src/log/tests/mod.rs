@@ -1,11 +1,11 @@
-//! The log's behaviour. `contract.rs`, `following.rs` and `keeping.rs` hold for the real directory and the
-//! one in memory alike.
+//! Tests for the log. The contract, replication and snapshot tests run against both the real and the
+//! in-memory disk.
 
 mod contract;
+mod corruption;
 mod crash;
-mod damage;
 mod durable_end;
-mod following;
 mod history;
-mod keeping;
+mod replication;
+mod snapshots;
 mod support;

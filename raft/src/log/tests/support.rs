@@ -1,4 +1,4 @@
-//! Logs to test, on both disks.
+//! Fixtures and helpers for the log tests.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -6,30 +6,30 @@ use std::sync::Arc;
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
 
-use crate::log::{Appended, CheckpointFile, Directory, Disk, Log, LogConfig, LogError, MemoryDisk, io};
-use crate::storage::quorum_state::{Form, QuorumState};
-use crate::storage::snapshot_writer::{CheckpointHeader, CheckpointWriter};
+use crate::log::{AppendInfo, Directory, Disk, Log, LogConfig, LogError, MemoryDisk, PartialSnapshot, io};
+use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
+use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
-/// A disk with a log on it.
-pub(super) struct Bed {
+/// A disk on which to open a log.
+pub(super) struct LogFixture {
     pub(super) disk: Arc<dyn Disk>,
     _dir: Option<tempfile::TempDir>,
 }
 
-/// The real disk and the one in memory, empty.
-pub(super) fn both() -> [Bed; 2] {
+/// Returns fixtures for an empty real directory and an empty in-memory disk.
+pub(super) fn both_disks() -> [LogFixture; 2] {
     let dir = tempfile::tempdir().unwrap();
     let real = Directory::open(&dir.path().join("__cluster_metadata-0")).unwrap();
-    let real = Bed {
+    let real = LogFixture {
         disk: Arc::new(real),
         _dir: Some(dir),
     };
-    [real, Bed::on(&MemoryDisk::default())]
+    [real, LogFixture::new(&MemoryDisk::default())]
 }
 
-impl Bed {
-    pub(super) fn on(disk: &MemoryDisk) -> Bed {
-        Bed {
+impl LogFixture {
+    pub(super) fn new(disk: &MemoryDisk) -> LogFixture {
+        LogFixture {
             disk: Arc::new(disk.clone()),
             _dir: None,
         }
@@ -39,13 +39,13 @@ impl Bed {
         self.open().unwrap()
     }
 
-    /// Opens with segments that hold three of the batches that `fill` makes.
+    /// Opens the log with segments that fit three of the batches that `fill` appends.
     pub(super) fn open(&self) -> Result<Log, LogError> {
         Log::open(Arc::clone(&self.disk), SMALL)
     }
 
-    /// What opening is refused with.
-    pub(super) fn refusal(&self) -> String {
+    /// Returns the error message with which opening the log fails.
+    pub(super) fn open_error(&self) -> String {
         self.open().unwrap_err().to_string()
     }
 
@@ -55,7 +55,7 @@ impl Bed {
             .unwrap_or_else(|| panic!("no file {name}"))
     }
 
-    pub(super) fn put(&self, name: &str, content: &[u8]) {
+    pub(super) fn write_file(&self, name: &str, content: &[u8]) {
         let file = self.disk.create(name).unwrap();
         file.write_at(0, content).unwrap();
     }
@@ -64,11 +64,11 @@ impl Bed {
         self.disk.list().unwrap()
     }
 
-    /// Names of the files that end so.
-    pub(super) fn files_of(&self, end: &str) -> Vec<String> {
+    /// Returns the file names that end with `suffix`.
+    pub(super) fn files_ending_with(&self, suffix: &str) -> Vec<String> {
         self.files()
             .into_iter()
-            .filter(|name| name.ends_with(end))
+            .filter(|name| name.ends_with(suffix))
             .collect()
     }
 }
@@ -86,12 +86,12 @@ pub(super) fn batch(values: &[&str]) -> BatchBuilder {
     batch
 }
 
-/// Appends one batch of these values as leader of an epoch, at time 0.
-pub(super) fn try_append(log: &mut Log, epoch: i32, values: &[&str]) -> Result<Appended, LogError> {
+/// Appends one batch of these values as the leader of `epoch`, with timestamp 0.
+pub(super) fn try_append(log: &mut Log, epoch: i32, values: &[&str]) -> Result<AppendInfo, LogError> {
     log.append(&mut batch(values), Epoch(epoch), Timestamp(0), false)
 }
 
-pub(super) fn append(log: &mut Log, epoch: i32, values: &[&str]) -> Appended {
+pub(super) fn append(log: &mut Log, epoch: i32, values: &[&str]) -> AppendInfo {
     try_append(log, epoch, values).unwrap()
 }
 
@@ -103,7 +103,7 @@ pub(super) fn fill(log: &mut Log, epoch: i32, count: usize) {
     log.flush().unwrap();
 }
 
-/// The whole log from its start.
+/// Reads the entire log.
 pub(super) fn bytes(log: &Log) -> Vec<u8> {
     let (mut bytes, mut offset, end) = (Vec::new(), log.start_offset(), log.end().offset);
     while offset < end {
@@ -114,7 +114,7 @@ pub(super) fn bytes(log: &Log) -> Vec<u8> {
     bytes
 }
 
-/// Base and end offset of each batch.
+/// Returns the base and end offset of each batch.
 pub(super) fn batches(mut bytes: &[u8]) -> Vec<(Offset, Offset)> {
     let mut batches = Vec::new();
     while !bytes.is_empty() {
@@ -132,32 +132,32 @@ pub(super) fn at(offset: i64, epoch: i32) -> OffsetAndEpoch {
     }
 }
 
-/// Fills a checkpoint file with one record.
-pub(super) fn write_checkpoint(file: &mut CheckpointFile, last_contained: i64) -> Result<(), std::io::Error> {
-    let header = CheckpointHeader {
+/// Writes a snapshot with one record.
+pub(super) fn write_snapshot(file: &mut PartialSnapshot, last_contained: i64) -> Result<(), std::io::Error> {
+    let header = SnapshotMetadata {
         epoch: file.id.epoch,
         timestamp: Timestamp(last_contained),
         last_contained_log_timestamp: Timestamp(last_contained),
         voters: None,
     };
-    let mut writer = CheckpointWriter::new(&mut *file, header)?;
+    let mut writer = SnapshotWriter::new(&mut *file, header)?;
     writer.push(b"state")?;
     writer.finish()?;
     file.flush()
 }
 
-/// Makes a checkpoint of the node's own.
-pub(super) fn checkpoint(log: &mut Log, id: OffsetAndEpoch, last_contained: i64) {
-    let mut file = log.create_checkpoint(id).unwrap();
-    write_checkpoint(&mut file, last_contained).unwrap();
-    log.freeze_checkpoint(&file).unwrap();
+/// Creates and freezes a local snapshot.
+pub(super) fn take_snapshot(log: &mut Log, id: OffsetAndEpoch, last_contained: i64) {
+    let mut file = log.create_snapshot(id).unwrap();
+    write_snapshot(&mut file, last_contained).unwrap();
+    log.freeze_snapshot(&file).unwrap();
 }
 
-/// Takes over a checkpoint as if it had been fetched.
-pub(super) fn receive(log: &mut Log, id: OffsetAndEpoch) {
-    let mut file = log.receive_checkpoint(id).unwrap();
-    write_checkpoint(&mut file, 0).unwrap();
-    log.freeze_checkpoint(&file).unwrap();
+/// Creates and freezes a snapshot as if it had been fetched.
+pub(super) fn receive_snapshot(log: &mut Log, id: OffsetAndEpoch) {
+    let mut file = log.receive_snapshot(id).unwrap();
+    write_snapshot(&mut file, 0).unwrap();
+    log.freeze_snapshot(&file).unwrap();
 }
 
 pub(super) fn voted(epoch: i32, voted: i32) -> QuorumState {
@@ -165,6 +165,6 @@ pub(super) fn voted(epoch: i32, voted: i32) -> QuorumState {
         leader_epoch: Epoch(epoch),
         leader: None,
         voted: Some(NodeId(voted)),
-        form: Form::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
+        form: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
     }
 }

@@ -1,14 +1,14 @@
-//! What a follower does about its own entry among the voters.
+//! Keeps a follower's own entry in the voter set up to date.
 //!
-//! | it is | and | it sends the leader |
+//! | node | condition | request to the leader |
 //! |---|---|---|
-//! | a voter, kraft.version 1 | its entry differs from what it is | UpdateRaftVoter |
-//! | a voter, kraft.version 0 | it has not said what it is in this epoch | UpdateRaftVoter: static voters can become dynamic ones only once the leader knows their directories |
-//! | none, and may join | its id votes with another directory | RemoveRaftVoter for that one |
-//! | none, and may join | its id does not vote | AddRaftVoter for itself |
+//! | voter, kraft.version 1 | its entry is out of date | UpdateRaftVoter |
+//! | voter, kraft.version 0 | it has not reported its entry in this epoch | UpdateRaftVoter: the upgrade to a dynamic quorum needs the directory ids |
+//! | observer with auto-join | its id is a voter with another directory | RemoveRaftVoter for that voter |
+//! | observer with auto-join | its id is not a voter | AddRaftVoter for itself |
 //!
-//! First one fetch timeout after it began to follow, so that its log is likely to say what is so; then a voter every three
-//! of them, and who wants to join every one.
+//! The first check runs one fetch timeout after the node becomes a follower, so that its log is likely to be
+//! current. After that a voter checks every three fetch timeouts, and an observer every fetch timeout.
 //!
 //! Source: KIP-853; Kafka 4.2 (`controller.quorum.auto.join.enable`).
 
@@ -19,14 +19,14 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use crate::quorum::leader::KRAFT_VERSIONS;
-use crate::quorum::outbox::Purpose;
-use crate::quorum::responses::Learned;
+use crate::quorum::outbox::RequestKind;
+use crate::quorum::responses::ResponseOutcome;
 use crate::quorum::roles::Role;
 use crate::quorum::{Raft, ReplicaKey, Voter};
 
 impl Raft {
-    /// This node's entry as it should be.
-    pub(in crate::quorum) fn own_entry(&self) -> Voter {
+    /// Returns the voter entry that matches this node's configuration.
+    pub(in crate::quorum) fn local_entry(&self) -> Voter {
         Voter {
             directory: self.config.replica.directory,
             listeners: self.config.listeners.clone(),
@@ -34,58 +34,60 @@ impl Raft {
         }
     }
 
-    /// Whether this node votes under an entry that does not say what it is.
+    /// Returns true if this node is a voter whose entry differs from its configuration.
     pub(in crate::quorum) fn is_entry_out_of_date(&self) -> bool {
-        let entry = self.voters.current().get(self.own_id());
-        self.is_voter() && entry.is_some_and(|entry| !entry.says_the_same(&self.own_entry()))
+        let entry = self.voters.current().get(self.local_id());
+        self.is_voter() && entry.is_some_and(|entry| !entry.is_equivalent(&self.local_entry()))
     }
 
-    /// Asks the leader for what is missing, if it is time to.
-    pub(in crate::quorum) fn keep_own_entry(&mut self) {
+    /// Sends the request that this node's entry needs, if the check is due.
+    pub(in crate::quorum) fn maybe_update_entry(&mut self) {
         let Role::Follower(follower) = &self.role else {
             return;
         };
-        if !self.is_due(follower.entry_check) || self.is_shutting_down {
+        if !self.is_due(follower.entry_check_deadline) || self.is_shutting_down {
             return;
         }
         let leader = follower.leader.endpoint.clone();
-        self.warn_of_former_entry();
+        self.warn_of_stale_entry();
         let timeouts = self.config.timeouts;
-        let is_sent = match self.what_own_entry_needs() {
-            Some((purpose, request)) => self.send(&leader, purpose, request),
+        let is_sent = match self.entry_request() {
+            Some((kind, request)) => self.send(&leader, kind, request),
             None => true,
         };
-        let pause = match is_sent {
+        let interval = match is_sent {
             false => timeouts.retry_backoff,
             true if self.is_voter() => timeouts.fetch * 3,
             true => timeouts.fetch,
         };
-        let entry_check = self.after(pause);
+        let deadline = self.after(interval);
         if let Role::Follower(follower) = &mut self.role {
-            follower.entry_check = entry_check;
+            follower.entry_check_deadline = deadline;
         }
     }
 
-    /// Whoever runs this node may believe that it votes.
-    fn warn_of_former_entry(&mut self) {
-        let own = self.own_id();
-        let has_no_vote = self.voters.kraft_version() > 0 && !self.is_voter() && !self.config.auto_join;
-        let Some(former) = self.voters.current().get(own).filter(|_| has_no_vote) else {
+    /// Warns once if this node's id is a voter with another directory. The operator may assume that this node
+    /// votes.
+    fn warn_of_stale_entry(&mut self) {
+        let local_id = self.local_id();
+        let is_observer = self.voters.kraft_version() > 0 && !self.is_voter() && !self.config.auto_join;
+        let Some(stale) = self.voters.current().get(local_id).filter(|_| is_observer) else {
             return;
         };
         if let Role::Follower(follower) = &mut self.role
             && !std::mem::replace(&mut follower.has_warned, true)
         {
             tracing::warn!(
-                node = %own,
-                directory = %former.directory,
-                "this node does not vote: its id does so with another directory. If that is gone for good, take its vote away \
-                 (kafka-metadata-quorum.sh remove-controller), and give it to this one (add-controller)"
+                node = %local_id,
+                directory = %stale.directory,
+                "This node is not a voter: its id is in the voter set with another directory id. If that \
+                 directory is permanently lost, remove the old voter (kafka-metadata-quorum.sh \
+                 remove-controller) and add this node (add-controller)"
             );
         }
     }
 
-    fn what_own_entry_needs(&self) -> Option<(Purpose, AnyRequest)> {
+    fn entry_request(&self) -> Option<(RequestKind, AnyRequest)> {
         let Role::Follower(follower) = &self.role else {
             return None;
         };
@@ -97,7 +99,7 @@ impl Raft {
             };
             return is_due.then(|| {
                 (
-                    Purpose::UpdateVoter,
+                    RequestKind::UpdateVoter,
                     AnyRequest::UpdateRaftVoter(self.update_request()),
                 )
             });
@@ -105,23 +107,23 @@ impl Raft {
         if !self.config.auto_join || !is_dynamic {
             return None;
         }
-        let request = match self.voters.current().get(self.own_id()) {
-            Some(former) => AnyRequest::RemoveRaftVoter(self.remove_request(ReplicaKey {
-                id: self.own_id(),
-                directory: former.directory,
+        let request = match self.voters.current().get(self.local_id()) {
+            Some(stale) => AnyRequest::RemoveRaftVoter(self.remove_request(ReplicaKey {
+                id: self.local_id(),
+                directory: stale.directory,
             })),
-            None => AnyRequest::AddRaftVoter(self.add_request(follower.adds_late)),
+            None => AnyRequest::AddRaftVoter(self.add_request(follower.acks_on_commit)),
         };
-        Some((Purpose::Join, request))
+        Some((RequestKind::Join, request))
     }
 
     fn update_request(&self) -> UpdateRaftVoterRequest {
         UpdateRaftVoterRequest {
             cluster_id: Some(self.config.cluster_id.clone()),
             current_leader_epoch: self.epoch,
-            voter_id: self.own_id(),
+            voter_id: self.local_id(),
             voter_directory_id: self.config.replica.directory,
-            listeners: self.own_endpoints(),
+            listeners: self.local_endpoints(),
             kraft_version_feature: KRaftVersionRange {
                 min_supported_version: KRAFT_VERSIONS.0,
                 max_supported_version: KRAFT_VERSIONS.1,
@@ -131,14 +133,15 @@ impl Raft {
         }
     }
 
-    /// The record is seen in the log when it comes; nobody need wait for its commit, unless the leader knows no other way.
+    /// The record arrives by replication, so the response waits for the commit only if the leader requires
+    /// it.
     fn add_request(&self, ack_when_committed: bool) -> AddRaftVoterRequest {
         AddRaftVoterRequest {
             cluster_id: Some(self.config.cluster_id.clone()),
             timeout_ms: i32::try_from(self.config.timeouts.request.as_millis()).unwrap_or(i32::MAX),
-            voter_id: self.own_id(),
+            voter_id: self.local_id(),
             voter_directory_id: self.config.replica.directory,
-            listeners: self.own_endpoints(),
+            listeners: self.local_endpoints(),
             ack_when_committed,
             ..Default::default()
         }
@@ -153,9 +156,9 @@ impl Raft {
         }
     }
 
-    pub(in crate::quorum) fn handle_update_response(&mut self, response: &AnyResponse) -> Learned {
+    pub(in crate::quorum) fn handle_update_response(&mut self, response: &AnyResponse) -> ResponseOutcome {
         let AnyResponse::UpdateRaftVoter(response) = response else {
-            return Learned::Failed;
+            return ResponseOutcome::Failed;
         };
         let leader = &response.current_leader;
         let endpoint = u16::try_from(leader.port).ok().map(|port| Endpoint {
@@ -164,43 +167,43 @@ impl Raft {
         });
         let endpoint = endpoint.filter(|endpoint| !endpoint.host.is_empty());
         let error = response.error_code;
-        let learned = self.learn(error, leader.leader_epoch, leader.leader_id, endpoint);
-        // A leader of Kafka 3.9 has no use for it while the voters are static.
+        let outcome = self.handle_common_response(error, leader.leader_epoch, leader.leader_id, endpoint);
+        // A Kafka 3.9 leader does not support the request in a static quorum.
         if matches!(error, ErrorCode::None | ErrorCode::UnsupportedVersion) {
-            self.entry_reported();
-            return Learned::Done;
+            self.mark_entry_reported();
+            return ResponseOutcome::Done;
         }
-        learned
+        outcome
     }
 
-    /// The leader knows, or never will.
-    pub(in crate::quorum) fn entry_reported(&mut self) {
+    /// Records that the leader has received the entry or does not support the request.
+    pub(in crate::quorum) fn mark_entry_reported(&mut self) {
         if let Role::Follower(follower) = &mut self.role {
             follower.has_reported = true;
         }
     }
 
-    /// The leader cannot be asked in the way that this node prefers.
-    pub(in crate::quorum) fn join_unsupported(&mut self) {
+    /// Retries immediately with `ack_when_committed`, which older leaders require.
+    pub(in crate::quorum) fn handle_join_unsupported(&mut self) {
         let now = self.now.elapsed;
         if let Role::Follower(follower) = &mut self.role
-            && !follower.adds_late
+            && !follower.acks_on_commit
         {
-            follower.adds_late = true;
-            follower.entry_check = now;
+            follower.acks_on_commit = true;
+            follower.entry_check_deadline = now;
         }
     }
 
-    pub(in crate::quorum) fn handle_join_response(&mut self, response: &AnyResponse) -> Learned {
+    pub(in crate::quorum) fn handle_join_response(&mut self, response: &AnyResponse) -> ResponseOutcome {
         let (error, message) = match response {
             AnyResponse::AddRaftVoter(response) => (response.error_code, &response.error_message),
             AnyResponse::RemoveRaftVoter(response) => (response.error_code, &response.error_message),
-            _ => return Learned::Failed,
+            _ => return ResponseOutcome::Failed,
         };
-        tracing::info!(node = %self.own_id(), %error, message = message.as_deref(), "asked to become a voter");
+        tracing::info!(node = %self.local_id(), %error, message = message.as_deref(), "Received response to auto-join request");
         match error {
-            ErrorCode::None => Learned::Done,
-            _ => Learned::Failed,
+            ErrorCode::None => ResponseOutcome::Done,
+            _ => ResponseOutcome::Failed,
         }
     }
 }

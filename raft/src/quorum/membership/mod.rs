@@ -1,15 +1,16 @@
-//! Changes of the voter set: one at a time, by one voter, from the request until the record is committed.
+//! Voter set changes: one voter at a time, from the request until the record is committed.
 //!
 //! ```text
-//!  AddRaftVoter ─▶ Asking ── the node supports kraft.version and has caught up ─▶ Written ── committed ─▶ done
-//!  RemoveRaftVoter ─────────────────────────────────────────────────────────────▶ Written ── committed ─▶ done
+//!  AddRaftVoter ─▶ Probing ── the node supports kraft.version and has caught up ─▶ Written ── committed ─▶ done
+//!  RemoveRaftVoter ──────────────────────────────────────────────────────────────▶ Written ── committed ─▶ done
 //! ```
 //!
-//! A set is in force as soon as it is in the log; two sets that follow each other share a majority, because nobody writes
-//! the next one before the last is committed and the epoch has committed something of its own. A leader that was removed
-//! leads on without counting itself, and resigns once that is committed; until then it stands for election, too, because
-//! it may be the only one that has the record. Whoever waits longer than `request.timeout.ms`
-//! is told so, but what is in the log stays there.
+//! A voter set takes effect as soon as it is appended. Consecutive sets have overlapping majorities, because
+//! a leader appends a new set only after the previous one and a record of its own epoch are committed.
+//!
+//! A removed leader continues without counting itself and resigns when the removal is committed. Until then
+//! it may also be a candidate, because it may be the only node with that record. A request fails after
+//! `request.timeout.ms`, but an appended record stays in the log.
 //!
 //! Source: KIP-853, KIP-1186.
 
@@ -20,20 +21,20 @@ pub(super) mod upgrade;
 use std::time::Duration;
 
 use kraft_bridge_protocol::rpc::{AddRaftVoterResponse, AnyResponse, ErrorCode, RemoveRaftVoterResponse};
-pub use upgrade::NotUpgraded;
+pub use upgrade::UpgradeError;
 
-use super::effects::{Answer, CallId};
+use super::effects::{CallId, RaftResponse};
 use super::roles::Role;
 use super::{Raft, ReplicaKey, Voter, VoterSet};
 
 /// A voter that is being added or removed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct VoterChange {
-    /// Who waits for the answer, until it is given.
+    /// The request to respond to, or `None` if there is no longer one.
     pub(super) call: Option<CallId>,
     pub(super) kind: ChangeKind,
     pub(super) stage: ChangeStage,
-    /// When it has taken too long.
+    /// Time at which the change times out.
     pub(super) deadline: Duration,
 }
 
@@ -45,47 +46,47 @@ pub(super) enum ChangeKind {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum ChangeStage {
-    /// The new node is asked what it supports.
-    Asking(Joiner),
-    /// The set is in the log.
+    /// Waiting for the new voter's ApiVersions response.
+    Probing(NewVoter),
+    /// The new voter set has been appended.
     Written,
 }
 
-/// A node that is to become a voter.
+/// A node that is being added as a voter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Joiner {
+pub(super) struct NewVoter {
     pub(super) replica: ReplicaKey,
-    /// As it will stand in the set, once it is known what it supports.
+    /// Its entry in the voter set. The supported versions are filled in from ApiVersions.
     pub(super) voter: Voter,
-    /// Whether the answer waits until the set is committed.
+    /// True if the response waits until the voter set is committed.
     pub(super) ack_when_committed: bool,
 }
 
-/// Why a voter is not added, removed or changed.
+/// The reason why a voter change was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Refusal {
-    pub(super) error: ErrorCode,
-    /// The same in words; an answer without room for them leaves them out.
+pub(super) struct VoterChangeError {
+    pub(super) code: ErrorCode,
+    /// The error message, omitted from responses that have no field for it.
     pub(super) message: String,
 }
 
-impl Refusal {
-    pub(super) fn new(error: ErrorCode, message: impl Into<String>) -> Refusal {
-        Refusal {
-            error,
+impl VoterChangeError {
+    pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> VoterChangeError {
+        VoterChangeError {
+            code,
             message: message.into(),
         }
     }
 
-    /// It may well succeed a little later.
-    pub(super) fn not_yet(message: impl Into<String>) -> Refusal {
-        Refusal::new(ErrorCode::RequestTimedOut, message)
+    /// Creates a retriable error (`REQUEST_TIMED_OUT`).
+    pub(super) fn retriable(message: impl Into<String>) -> VoterChangeError {
+        VoterChangeError::new(ErrorCode::RequestTimedOut, message)
     }
 }
 
 impl Raft {
-    /// Nothing else is under way, and this epoch has committed something.
-    pub(super) fn check_no_change_pending(&self) -> Result<(), Refusal> {
+    /// Checks that no change is in progress and that a record of this epoch is committed.
+    pub(super) fn check_no_change_pending(&self) -> Result<(), VoterChangeError> {
         let Role::Leader(leader) = &self.role else {
             return Err(self.not_leader());
         };
@@ -93,18 +94,18 @@ impl Raft {
             return Ok(());
         }
         if leader.change.is_some() {
-            return Err(Refusal::not_yet("another change of the voters is under way"));
+            return Err(VoterChangeError::retriable("another voter change is in progress"));
         }
         if leader.high_watermark.is_none() {
-            return Err(Refusal::not_yet(
+            return Err(VoterChangeError::retriable(
                 "the leader has not committed anything in its epoch yet",
             ));
         }
         Ok(())
     }
 
-    /// The voters stand in the log.
-    pub(super) fn check_dynamic(&self, kind: ChangeKind) -> Result<(), Refusal> {
+    /// Checks that the quorum is dynamic (`kraft.version` 1 or later).
+    pub(super) fn check_dynamic(&self, kind: ChangeKind) -> Result<(), VoterChangeError> {
         if self.voters.kraft_version() > 0 {
             return Ok(());
         }
@@ -114,38 +115,40 @@ impl Raft {
         };
         let message =
             format!("Cluster doesn't support {change} voter because the kraft.version feature is 0");
-        Err(Refusal::new(ErrorCode::UnsupportedVersion, message))
+        Err(VoterChangeError::new(ErrorCode::UnsupportedVersion, message))
     }
 
-    /// The set in force is committed.
-    pub(super) fn check_settled(&self) -> Result<(), Refusal> {
-        let message = "the newest set of voters is not committed yet";
-        let is_settled = self.is_settled() || mutant!(ChangesUncommitted);
-        is_settled.then_some(()).ok_or(Refusal::not_yet(message))
+    /// Checks that the current voter set is committed.
+    pub(super) fn check_voters_committed(&self) -> Result<(), VoterChangeError> {
+        let message = "the latest voter set is not committed yet";
+        let is_committed = self.are_voters_committed() || mutant!(ChangesUncommitted);
+        is_committed
+            .then_some(())
+            .ok_or(VoterChangeError::retriable(message))
     }
 
-    fn is_settled(&self) -> bool {
+    fn are_voters_committed(&self) -> bool {
         let Role::Leader(leader) = &self.role else {
             return false;
         };
-        let written = self.voters.newest_offset();
+        let written = self.voters.latest_offset();
         matches!((written, leader.high_watermark), (Some(offset), Some(committed)) if offset < committed)
     }
 
-    pub(super) fn not_leader(&self) -> Refusal {
-        let message = format!("node {} does not lead the quorum", self.own_id());
-        Refusal::new(ErrorCode::NotLeaderOrFollower, message)
+    pub(super) fn not_leader(&self) -> VoterChangeError {
+        let message = format!("node {} is not the quorum leader", self.local_id());
+        VoterChangeError::new(ErrorCode::NotLeaderOrFollower, message)
     }
 
-    /// Appends a set that differs from the one in force by one voter at most.
+    /// Appends a voter set that differs from the current one by at most one voter.
     pub(super) fn append_voters(&mut self, set: &VoterSet) {
-        tracing::info!(node = %self.own_id(), offset = %self.log.end, voters = ?set.keys().collect::<Vec<_>>(), "writes a set of voters");
+        tracing::info!(node = %self.local_id(), offset = %self.log.end, voters = ?set.keys().collect::<Vec<_>>(), "Appending voter set");
         self.append_control(&[set.record()]);
     }
 
-    /// What was waited for is committed.
+    /// Completes the pending change if its record is committed.
     pub(super) fn finish_change(&mut self) {
-        if !self.is_settled() {
+        if !self.are_voters_committed() {
             return;
         }
         let Role::Leader(leader) = &mut self.role else {
@@ -157,7 +160,7 @@ impl Raft {
         }
     }
 
-    /// Gives up a change that has taken too long; see [`Raft::end_change`].
+    /// Fails the pending change if it has timed out; see [`Raft::end_change`].
     pub(super) fn expire_change(&mut self) {
         let now = self.now.elapsed;
         let Role::Leader(leader) = &mut self.role else {
@@ -167,49 +170,54 @@ impl Raft {
             return;
         };
         let message = match change.stage {
-            ChangeStage::Asking(_) => "the new voter did not say in time what it supports",
-            ChangeStage::Written => "the set of voters was written, but no majority has it yet",
+            ChangeStage::Probing(_) => "the new voter did not respond to ApiVersions in time",
+            ChangeStage::Written => "the voter set was appended, but is not replicated to a majority yet",
         };
-        self.end_change(change, Err(Refusal::not_yet(message)));
+        self.end_change(change, Err(VoterChangeError::retriable(message)));
     }
 
-    /// Fails what is under way, if it is still at the stage before the record.
-    pub(super) fn fail_adding(&mut self, joiner: ReplicaKey, refusal: Refusal) {
-        if let Some(change) = self.take_asking(joiner) {
-            self.end_change(change, Err(refusal));
+    /// Fails the pending addition of `joiner` unless its record has been appended.
+    pub(super) fn fail_adding(&mut self, joiner: ReplicaKey, error: VoterChangeError) {
+        if let Some(change) = self.take_probing(joiner) {
+            self.end_change(change, Err(error));
         }
     }
 
-    /// The change that waits for this node's answer.
-    pub(super) fn take_asking(&mut self, joiner: ReplicaKey) -> Option<VoterChange> {
+    /// Removes and returns the change that waits for the ApiVersions response of `joiner`.
+    pub(super) fn take_probing(&mut self, joiner: ReplicaKey) -> Option<VoterChange> {
         let Role::Leader(leader) = &mut self.role else {
             return None;
         };
-        let is_of_joiner = |change: &mut VoterChange| matches!(&change.stage, ChangeStage::Asking(asked) if asked.replica == joiner);
-        leader.change.take_if(is_of_joiner)
+        let is_for_joiner = |change: &mut VoterChange| matches!(&change.stage, ChangeStage::Probing(pending) if pending.replica == joiner);
+        leader.change.take_if(is_for_joiner)
     }
 
-    /// A node that leads no more cannot know what becomes of the change.
-    pub(super) fn dismiss_change(&mut self) {
-        let refusal = self.not_leader();
+    /// Fails the pending change on loss of leadership, because its outcome is unknown.
+    pub(super) fn abort_change(&mut self) {
+        let error = self.not_leader();
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         if let Some(change) = leader.change.take() {
-            self.end_change(change, Err(refusal));
+            self.end_change(change, Err(error));
         }
     }
 
-    fn end_change(&mut self, change: VoterChange, outcome: Result<(), Refusal>) {
+    fn end_change(&mut self, change: VoterChange, outcome: Result<(), VoterChangeError>) {
         if let Some(call) = change.call {
-            self.answer_change(call, change.kind, outcome);
+            self.respond_to_change(call, change.kind, outcome);
         }
     }
 
-    pub(super) fn answer_change(&mut self, call: CallId, kind: ChangeKind, outcome: Result<(), Refusal>) {
+    pub(super) fn respond_to_change(
+        &mut self,
+        call: CallId,
+        kind: ChangeKind,
+        outcome: Result<(), VoterChangeError>,
+    ) {
         let (error_code, error_message) = match outcome {
             Ok(()) => (ErrorCode::None, None),
-            Err(refusal) => (refusal.error, Some(refusal.message)),
+            Err(error) => (error.code, Some(error.message)),
         };
         let response = match kind {
             ChangeKind::Adding => AnyResponse::AddRaftVoter(AddRaftVoterResponse {
@@ -223,26 +231,26 @@ impl Raft {
                 ..Default::default()
             }),
         };
-        self.answer(call, Answer::Whole(response));
+        self.respond(call, RaftResponse::Complete(response));
     }
 
-    /// Whether this node stands for election: it votes, or its removal may still have to be committed by it.
-    pub(super) fn may_stand(&self) -> bool {
-        let own = self.config.replica;
+    /// Returns true if this node may become a candidate: it is a voter, or its removal is not committed yet.
+    pub(super) fn is_electable(&self) -> bool {
+        let local = self.config.replica;
         self.is_voter()
             || self
                 .voters
                 .since(self.high_watermark)
-                .any(|set| set.contains(own))
+                .any(|set| set.contains(local))
     }
 
-    /// Whether a leader was removed and the others know it for good.
+    /// Returns true if this leader's removal from the voter set is committed.
     pub(super) fn was_removed(&self) -> bool {
-        !self.is_voter() && self.is_settled()
+        !self.is_voter() && self.are_voters_committed()
     }
 
-    /// What a leader knows of its followers after the set has changed.
-    pub(super) fn sort_replicas(&mut self) {
+    /// Updates the leader's replica tracking after a voter set change.
+    pub(super) fn prune_replicas(&mut self) {
         let voters = self.voters.current().clone();
         let others = self.other_voters();
         let Role::Leader(leader) = &mut self.role else {
@@ -250,17 +258,17 @@ impl Raft {
         };
         leader.unacknowledged.retain(|voter| others.contains(voter));
         leader.fetched.retain(|voter| others.contains(voter));
-        // A static voter's progress was that of any directory; which one is in the set will fetch again.
-        let is_anybodys = |replica: &ReplicaKey| replica.directory == super::ANY_DIRECTORY;
+        // A static voter's progress may be that of any directory. The voter's next fetch restores it.
+        let has_any_directory = |replica: &ReplicaKey| replica.directory == super::ANY_DIRECTORY;
         leader
             .replicas
-            .retain(|replica, _| !is_anybodys(replica) || voters.keys().any(|voter| voter == *replica));
+            .retain(|replica, _| !has_any_directory(replica) || voters.keys().any(|voter| voter == *replica));
     }
 }
 
 impl VoterChange {
-    /// The change goes on without anybody to tell.
-    pub(super) fn forget_caller(&mut self, call: CallId) {
+    /// Detaches a disconnected client. The change continues without a response.
+    pub(super) fn detach_client(&mut self, call: CallId) {
         self.call.take_if(|waiting| *waiting == call);
     }
 }

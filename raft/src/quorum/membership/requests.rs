@@ -1,22 +1,22 @@
-//! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter, as a leader judges them.
+//! The leader's handling of AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter.
 //!
-//! The checks stand in the order in which Kafka makes them, so that the same request gets the same error:
+//! The checks run in the same order as in Kafka, so that the same request gets the same error:
 //!
 //! | check | error | add | remove | update |
 //! |---|---|---|---|---|
-//! | the cluster is this one | `INCONSISTENT_CLUSTER_ID` | ✓ | ✓ | ✓ |
-//! | this node leads; update: the epoch that is named | `NOT_LEADER_OR_FOLLOWER` … | ✓ | ✓ | ✓ |
-//! | id, directory; the leader's listener; a sound range | `INVALID_REQUEST` | ✓ | ids | ✓ |
-//! | no other change is under way, the epoch has committed something | `REQUEST_TIMED_OUT` | ✓ | ✓ | ✓ |
-//! | the voters stand in the log (kraft.version 1) | `UNSUPPORTED_VERSION` | ✓ | ✓ | |
-//! | the newest set is committed | `REQUEST_TIMED_OUT` | ✓ | ✓ | ✓ |
-//! | the node is no voter | `DUPLICATE_VOTER` | ✓ | | |
-//! | the node answers ApiVersions | `REQUEST_TIMED_OUT` | ✓ | | |
-//! | it supports the kraft.version in force | `INVALID_REQUEST` | ✓ | | ✓ |
-//! | it has caught up, and fetched of late | `REQUEST_TIMED_OUT` | ✓ | | |
-//! | this very replica is a voter; remove: not the last one | `VOTER_NOT_FOUND` | | ✓ | ✓ |
+//! | the cluster id matches | `INCONSISTENT_CLUSTER_ID` | ✓ | ✓ | ✓ |
+//! | this node is the leader (update: of the given epoch) | `NOT_LEADER_OR_FOLLOWER` … | ✓ | ✓ | ✓ |
+//! | valid id and directory; the leader's listener; a valid range | `INVALID_REQUEST` | ✓ | ids | ✓ |
+//! | no change is in progress, and the epoch has a committed record | `REQUEST_TIMED_OUT` | ✓ | ✓ | ✓ |
+//! | the quorum is dynamic (kraft.version 1) | `UNSUPPORTED_VERSION` | ✓ | ✓ | |
+//! | the latest voter set is committed | `REQUEST_TIMED_OUT` | ✓ | ✓ | ✓ |
+//! | the node is not a voter yet | `DUPLICATE_VOTER` | ✓ | | |
+//! | the node responds to ApiVersions | `REQUEST_TIMED_OUT` | ✓ | | |
+//! | the node supports the current kraft.version | `INVALID_REQUEST` | ✓ | | ✓ |
+//! | the node has caught up and fetched recently | `REQUEST_TIMED_OUT` | ✓ | | |
+//! | id and directory are a voter's (remove: not the last voter's) | `VOTER_NOT_FOUND` | | ✓ | ✓ |
 //!
-//! With kraft.version 0 what UpdateRaftVoter says is kept in memory, until the version is raised.
+//! With kraft.version 0 the entries from UpdateRaftVoter are kept in memory until the upgrade.
 //!
 //! Source: KIP-853, KIP-1186; Kafka 4.3.
 
@@ -29,32 +29,32 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
 
-use super::{ChangeKind, ChangeStage, Joiner, Refusal, VoterChange};
-use crate::quorum::effects::{CallId, NoAnswer};
-use crate::quorum::outbox::Purpose;
-use crate::quorum::responses::Learned;
+use super::{ChangeKind, ChangeStage, NewVoter, VoterChange, VoterChangeError};
+use crate::quorum::effects::{CallId, RequestFailure};
+use crate::quorum::outbox::RequestKind;
+use crate::quorum::responses::ResponseOutcome;
 use crate::quorum::roles::Role;
 use crate::quorum::{ANY_DIRECTORY, Listener, Raft, ReplicaKey, Voter};
 
-/// A node that did not fetch for longer is not made a voter.
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60 * 60);
+/// Maximum time since the last fetch for a node to be added as a voter.
+const FETCH_AGE_MAX: Duration = Duration::from_secs(60 * 60);
 
 impl Raft {
     pub(in crate::quorum) fn handle_add_voter(&mut self, call: CallId, request: &AddRaftVoterRequest) {
-        if let Err(refusal) = self.begin_adding(call, request) {
-            self.answer_change(call, ChangeKind::Adding, Err(refusal));
+        if let Err(error) = self.begin_adding(call, request) {
+            self.respond_to_change(call, ChangeKind::Adding, Err(error));
         }
     }
 
-    fn begin_adding(&mut self, call: CallId, request: &AddRaftVoterRequest) -> Result<(), Refusal> {
-        self.check_may_change(request.cluster_id.as_deref())?;
-        let replica = named_replica("Add", request.voter_id, request.voter_directory_id)?;
-        let Some(endpoint) = self.listener_of(&request.listeners) else {
-            return Err(self.lacks_listener(&request.listeners));
+    fn begin_adding(&mut self, call: CallId, request: &AddRaftVoterRequest) -> Result<(), VoterChangeError> {
+        self.check_cluster_and_leader(request.cluster_id.as_deref())?;
+        let replica = requested_replica("Add", request.voter_id, request.voter_directory_id)?;
+        let Some(endpoint) = self.matching_endpoint(&request.listeners) else {
+            return Err(self.missing_listener_error(&request.listeners));
         };
         self.check_no_change_pending()?;
         self.check_dynamic(ChangeKind::Adding)?;
-        self.check_settled()?;
+        self.check_voters_committed()?;
         if let Some(known) = self.voters.current().get(replica.id) {
             let mut message = format!(
                 "The voter id {} is already part of the set of voters [{}].",
@@ -64,16 +64,23 @@ impl Raft {
             if known.directory != replica.directory {
                 message += " Remove the voter with the old directory first.";
             }
-            return Err(Refusal::new(ErrorCode::DuplicateVoter, message));
+            return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
         }
-        let question = AnyRequest::ApiVersions(ApiVersionsRequest {
+        let versions_request = AnyRequest::ApiVersions(ApiVersionsRequest {
             client_software_name: "kraft-bridge".to_owned(),
             client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
             ..Default::default()
         });
-        if !self.send(&endpoint, Purpose::AskVersions { joiner: replica }, question) {
-            let message = format!("node {} at {endpoint} cannot be asked just now", replica.id);
-            return Err(Refusal::not_yet(message));
+        if !self.send(
+            &endpoint,
+            RequestKind::ApiVersions { joiner: replica },
+            versions_request,
+        ) {
+            let message = format!(
+                "cannot send ApiVersions to node {} at {endpoint} right now; retry",
+                replica.id
+            );
+            return Err(VoterChangeError::retriable(message));
         }
         let voter = Voter {
             directory: replica.directory,
@@ -83,7 +90,7 @@ impl Raft {
         self.begin_change(
             call,
             ChangeKind::Adding,
-            ChangeStage::Asking(Joiner {
+            ChangeStage::Probing(NewVoter {
                 replica,
                 voter,
                 ack_when_committed: request.ack_when_committed,
@@ -104,98 +111,102 @@ impl Raft {
         }
     }
 
-    /// The node that is to be added says what it supports.
+    /// Handles the new voter's ApiVersions response.
     pub(in crate::quorum) fn handle_versions_response(
         &mut self,
         joiner: ReplicaKey,
         response: &AnyResponse,
-    ) -> Learned {
-        let learned = match response {
+    ) -> ResponseOutcome {
+        let outcome = match response {
             AnyResponse::ApiVersions(versions) if versions.error_code == ErrorCode::None => {
-                self.admit(joiner, versions);
-                return Learned::Done;
+                self.append_new_voter(joiner, versions);
+                return ResponseOutcome::Done;
             }
-            _ => Learned::Failed,
+            _ => ResponseOutcome::Failed,
         };
-        let message = format!("node {} did not say what it supports", joiner.id);
-        self.fail_adding(joiner, Refusal::not_yet(message));
-        learned
+        let message = format!("node {} returned an error for ApiVersions", joiner.id);
+        self.fail_adding(joiner, VoterChangeError::retriable(message));
+        outcome
     }
 
-    pub(in crate::quorum) fn versions_unknown(&mut self, joiner: ReplicaKey, no_answer: NoAnswer) {
-        let message = format!("node {} did not answer: {no_answer:?}", joiner.id);
-        self.fail_adding(joiner, Refusal::not_yet(message));
+    pub(in crate::quorum) fn handle_versions_failure(&mut self, joiner: ReplicaKey, failure: RequestFailure) {
+        let message = format!("node {} did not respond to ApiVersions: {failure:?}", joiner.id);
+        self.fail_adding(joiner, VoterChangeError::retriable(message));
     }
 
-    fn admit(&mut self, joiner: ReplicaKey, versions: &ApiVersionsResponse) {
+    fn append_new_voter(&mut self, joiner: ReplicaKey, versions: &ApiVersionsResponse) {
         let outcome = self.check_supports(versions).and_then(|supported| {
             self.check_caught_up(joiner)?;
             Ok(supported)
         });
         let kraft_versions = match outcome {
             Ok(supported) => supported,
-            Err(refusal) => return self.fail_adding(joiner, refusal),
+            Err(error) => return self.fail_adding(joiner, error),
         };
-        let Some(mut change) = self.take_asking(joiner) else {
+        let Some(mut change) = self.take_probing(joiner) else {
             return;
         };
-        let ChangeStage::Asking(asked) = std::mem::replace(&mut change.stage, ChangeStage::Written) else {
+        let ChangeStage::Probing(new_voter) = std::mem::replace(&mut change.stage, ChangeStage::Written)
+        else {
             return;
         };
         let voter = Voter {
             kraft_versions,
-            ..asked.voter
+            ..new_voter.voter
         };
         let set = self.voters.current().with(joiner.id, voter);
         self.append_voters(&set);
-        if !asked.ack_when_committed
+        if !new_voter.ack_when_committed
             && let Some(call) = change.call.take()
         {
-            self.answer_change(call, ChangeKind::Adding, Ok(()));
+            self.respond_to_change(call, ChangeKind::Adding, Ok(()));
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.change = Some(change);
         }
     }
 
-    fn check_supports(&self, versions: &ApiVersionsResponse) -> Result<(i16, i16), Refusal> {
+    fn check_supports(&self, versions: &ApiVersionsResponse) -> Result<(i16, i16), VoterChangeError> {
         let features = &versions.supported_features;
-        let named = features.iter().find(|feature| feature.name == "kraft.version");
-        let range = named.map(|feature| (feature.min_version, feature.max_version));
+        let kraft_feature = features.iter().find(|feature| feature.name == "kraft.version");
+        let range = kraft_feature.map(|feature| (feature.min_version, feature.max_version));
         match range {
             Some(range) => self.check_range(range).map(|()| range),
             None => {
-                let message = "the new voter knows no kraft.version";
-                Err(Refusal::new(ErrorCode::InvalidRequest, message))
+                let message = "the new voter does not support the kraft.version feature";
+                Err(VoterChangeError::new(ErrorCode::InvalidRequest, message))
             }
         }
     }
 
-    fn check_range(&self, (min, max): (i16, i16)) -> Result<(), Refusal> {
+    fn check_range(&self, (min, max): (i16, i16)) -> Result<(), VoterChangeError> {
         let version = self.voters.kraft_version();
         if (min..=max).contains(&version) {
             return Ok(());
         }
-        let message = format!("the voter supports kraft.version {min} to {max}, and {version} is in force");
-        Err(Refusal::new(ErrorCode::InvalidRequest, message))
+        let message =
+            format!("the voter supports kraft.version {min} to {max}, but the quorum is at {version}");
+        Err(VoterChangeError::new(ErrorCode::InvalidRequest, message))
     }
 
-    fn check_caught_up(&self, joiner: ReplicaKey) -> Result<(), Refusal> {
+    fn check_caught_up(&self, joiner: ReplicaKey) -> Result<(), VoterChangeError> {
         let Role::Leader(leader) = &self.role else {
             return Err(self.not_leader());
         };
         let now = self.now.elapsed;
         let has_caught_up = leader.replicas.get(&joiner).is_some_and(|progress| {
-            progress.caught_up.is_some() && progress.fetched_elapsed + CAUGHT_UP_WITHIN > now
+            progress.last_caught_up.is_some() && progress.last_fetch_elapsed + FETCH_AGE_MAX > now
         });
         let (id, directory) = (joiner.id, joiner.directory);
         let message = format!("node {id} with directory {directory} has not caught up with the leader's log");
-        has_caught_up.then_some(()).ok_or(Refusal::not_yet(message))
+        has_caught_up
+            .then_some(())
+            .ok_or(VoterChangeError::retriable(message))
     }
 
     pub(in crate::quorum) fn handle_remove_voter(&mut self, call: CallId, request: &RemoveRaftVoterRequest) {
-        match self.judge_removal(request) {
-            Err(refusal) => self.answer_change(call, ChangeKind::Removing, Err(refusal)),
+        match self.validate_removal(request) {
+            Err(error) => self.respond_to_change(call, ChangeKind::Removing, Err(error)),
             Ok(removed) => {
                 let set = self.voters.current().without(removed.id);
                 self.begin_change(call, ChangeKind::Removing, ChangeStage::Written);
@@ -204,12 +215,12 @@ impl Raft {
         }
     }
 
-    fn judge_removal(&self, request: &RemoveRaftVoterRequest) -> Result<ReplicaKey, Refusal> {
-        self.check_may_change(request.cluster_id.as_deref())?;
-        let replica = named_replica("Remove", request.voter_id, request.voter_directory_id)?;
+    fn validate_removal(&self, request: &RemoveRaftVoterRequest) -> Result<ReplicaKey, VoterChangeError> {
+        self.check_cluster_and_leader(request.cluster_id.as_deref())?;
+        let replica = requested_replica("Remove", request.voter_id, request.voter_directory_id)?;
         self.check_no_change_pending()?;
         self.check_dynamic(ChangeKind::Removing)?;
-        self.check_settled()?;
+        self.check_voters_committed()?;
         let voters = self.voters.current();
         let (id, directory) = (replica.id, replica.directory);
         if !voters.keys().any(|voter| voter == replica) {
@@ -217,11 +228,11 @@ impl Raft {
                 "Cannot remove voter {id} with directory {directory} from the set of voters [{}]",
                 self.listed_voters()
             );
-            return Err(Refusal::new(ErrorCode::VoterNotFound, message));
+            return Err(VoterChangeError::new(ErrorCode::VoterNotFound, message));
         }
         if voters.len() == 1 {
-            let message = format!("node {id} is the only voter, and there must be one");
-            return Err(Refusal::new(ErrorCode::VoterNotFound, message));
+            let message = format!("cannot remove node {id} because it is the only voter");
+            return Err(VoterChangeError::new(ErrorCode::VoterNotFound, message));
         }
         Ok(replica)
     }
@@ -233,19 +244,19 @@ impl Raft {
     ) -> UpdateRaftVoterResponse {
         let error_code = match self.update_voter(request) {
             Ok(()) => ErrorCode::None,
-            Err(Refusal { error, message }) => {
-                tracing::info!(node = %self.own_id(), voter = %request.voter_id, %error, message, "a voter is not changed");
+            Err(VoterChangeError { code: error, message }) => {
+                tracing::info!(node = %self.local_id(), voter = %request.voter_id, %error, message, "Rejected UpdateRaftVoter request");
                 error
             }
         };
-        let (host, port) = self.named_leader_at(listener).map_or_else(
+        let (host, port) = self.advertised_leader_at(listener).map_or_else(
             || (String::new(), 0),
             |(_, endpoint)| (endpoint.host, i32::from(endpoint.port)),
         );
         UpdateRaftVoterResponse {
             error_code,
             current_leader: CurrentLeader {
-                leader_id: self.named_leader(),
+                leader_id: self.advertised_leader(),
                 leader_epoch: self.epoch,
                 host,
                 port,
@@ -255,33 +266,33 @@ impl Raft {
         }
     }
 
-    fn update_voter(&mut self, request: &UpdateRaftVoterRequest) -> Result<(), Refusal> {
-        let refused = |error| Refusal::new(error, "not for this leader");
+    fn update_voter(&mut self, request: &UpdateRaftVoterRequest) -> Result<(), VoterChangeError> {
+        let reject = |error| VoterChangeError::new(error, "wrong cluster id, leader or epoch");
         self.check_cluster(request.cluster_id.as_deref())
-            .map_err(refused)?;
-        self.check_leads(request.current_leader_epoch).map_err(refused)?;
-        let replica = named_replica("Update", request.voter_id, request.voter_directory_id)?;
+            .map_err(reject)?;
+        self.check_leader(request.current_leader_epoch).map_err(reject)?;
+        let replica = requested_replica("Update", request.voter_id, request.voter_directory_id)?;
         let range = &request.kraft_version_feature;
         let range = (range.min_supported_version, range.max_supported_version);
-        if self.listener_of(&request.listeners).is_none() {
-            return Err(self.lacks_listener(&request.listeners));
+        if self.matching_endpoint(&request.listeners).is_none() {
+            return Err(self.missing_listener_error(&request.listeners));
         }
         if range.0 < 0 || range.1 < range.0 {
-            let message = format!("{} to {} is no range of versions", range.0, range.1);
-            return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+            let message = format!("invalid kraft.version range {} to {}", range.0, range.1);
+            return Err(VoterChangeError::new(ErrorCode::InvalidRequest, message));
         }
         self.check_no_change_pending()?;
         let is_dynamic = self.voters.kraft_version() > 0;
         if is_dynamic {
-            self.check_settled()?;
+            self.check_voters_committed()?;
         }
         self.check_range(range)?;
         if !self.voters.current().contains(replica) {
             let message = format!(
-                "node {} with directory {} is no voter",
+                "node {} with directory {} is not a voter",
                 replica.id, replica.directory
             );
-            return Err(Refusal::new(ErrorCode::VoterNotFound, message));
+            return Err(VoterChangeError::new(ErrorCode::VoterNotFound, message));
         }
         let voter = Voter {
             directory: replica.directory,
@@ -289,32 +300,32 @@ impl Raft {
             kraft_versions: range,
         };
         if is_dynamic {
-            self.change_entry(replica.id, voter);
+            self.update_entry(replica.id, voter);
         } else if let Role::Leader(leader) = &mut self.role {
             leader.reported.insert(replica.id, voter);
         }
         Ok(())
     }
 
-    /// Nothing is written that the log says already.
-    fn change_entry(&mut self, id: NodeId, voter: Voter) {
+    /// Appends a voter set with the new entry, unless the entry is unchanged.
+    fn update_entry(&mut self, id: NodeId, voter: Voter) {
         let voters = self.voters.current();
-        if !voters.get(id).is_some_and(|known| known.says_the_same(&voter)) {
+        if !voters.get(id).is_some_and(|known| known.is_equivalent(&voter)) {
             let set = voters.with(id, voter);
             self.append_voters(&set);
         }
     }
 
-    fn check_may_change(&self, cluster_id: Option<&str>) -> Result<(), Refusal> {
+    fn check_cluster_and_leader(&self, cluster_id: Option<&str>) -> Result<(), VoterChangeError> {
         self.check_cluster(cluster_id).map_err(|error| {
-            let (given, own) = (cluster_id.unwrap_or_default(), &self.config.cluster_id);
-            Refusal::new(
+            let (given, local) = (cluster_id.unwrap_or_default(), &self.config.cluster_id);
+            VoterChangeError::new(
                 error,
-                format!("The given id \"{given:.64}\" doesn't match the cluster id \"{own}\""),
+                format!("The given id \"{given:.64}\" doesn't match the cluster id \"{local}\""),
             )
         })?;
-        self.check_leads(self.epoch).map_err(|error| Refusal {
-            error,
+        self.check_leader(self.epoch).map_err(|error| VoterChangeError {
+            code: error,
             ..self.not_leader()
         })
     }
@@ -328,21 +339,21 @@ impl Raft {
         listed.join(", ")
     }
 
-    fn lacks_listener(&self, listeners: &[VoterEndpoint]) -> Refusal {
+    fn missing_listener_error(&self, listeners: &[VoterEndpoint]) -> VoterChangeError {
         let names: Vec<&str> = listeners.iter().map(|listener| &*listener.name).collect();
         let message = format!(
-            "voters reach each other at the listener {}, and the voter has only {names:?}",
+            "the voter does not have the quorum's listener {}; it has only {names:?}",
             self.config.listeners[0].name
         );
-        Refusal::new(ErrorCode::InvalidRequest, message)
+        VoterChangeError::new(ErrorCode::InvalidRequest, message)
     }
 }
 
 /// Returns the voter that a request specifies. `operation` begins the error message.
-fn named_replica(operation: &str, id: NodeId, directory: Uuid) -> Result<ReplicaKey, Refusal> {
+fn requested_replica(operation: &str, id: NodeId, directory: Uuid) -> Result<ReplicaKey, VoterChangeError> {
     if id < NodeId(0) || directory == ANY_DIRECTORY {
         let message = format!("{operation} voter request didn't include a valid voter");
-        return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+        return Err(VoterChangeError::new(ErrorCode::InvalidRequest, message));
     }
     Ok(ReplicaKey { id, directory })
 }

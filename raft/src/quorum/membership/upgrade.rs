@@ -1,8 +1,8 @@
-//! From static voters to dynamic ones: `kraft.version` is raised from 0 to 1.
+//! Upgrades a static quorum to a dynamic one by raising `kraft.version` from 0 to 1.
 //!
-//! One batch holds the version and the voters with their directories, as they told this leader (see
-//! `membership_own_entry.rs`); nothing is written until all have. From that record on the log says who votes, and the
-//! configuration does not.
+//! One batch contains the version and the voter set, with the directory ids that the voters sent in
+//! UpdateRaftVoter. Nothing is appended until all voters have sent theirs. From then on the log, not the
+//! configuration, defines the voters.
 //!
 //! Source: KIP-853; Kafka 4.1.
 
@@ -16,62 +16,65 @@ use crate::quorum::leader::KRAFT_VERSIONS;
 use crate::quorum::roles::{Leader, Role};
 use crate::quorum::{Raft, Voter, VoterSet};
 
-/// Why `kraft.version` is not raised.
+/// The reason why a `kraft.version` upgrade was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, thiserror::Error)]
-pub enum NotUpgraded {
-    /// Another node leads, or another epoch.
-    #[error("this node does not lead that epoch")]
+pub enum UpgradeError {
+    /// This node is not the leader of the given epoch.
+    #[error("this node is not the leader of that epoch")]
     NotLeader,
-    /// The epoch has committed nothing yet, or the voters are just being changed; try again later.
+    /// The epoch has no committed record yet, or a voter change is in progress. Retry later.
     #[error(
-        "the leader has not committed anything in its epoch, or the voters are just being changed; try again"
+        "the leader has not committed a record in its epoch yet, or a voter change is in progress; retry"
     )]
-    NotYet,
-    /// There is no such level.
-    #[error("kraft.version {version} is unknown (known: {} to {})", KRAFT_VERSIONS.0, KRAFT_VERSIONS.1)]
-    Unknown {
-        /// What was asked for.
+    NotReady,
+    /// The feature level is not supported.
+    #[error("kraft.version {version} is not supported (supported: {} to {})", KRAFT_VERSIONS.0, KRAFT_VERSIONS.1)]
+    UnsupportedVersion {
+        /// The requested level.
         version: i16,
     },
-    /// A lower level than the one in force.
-    #[error("kraft.version is {current} and cannot be lowered to {version}")]
-    Lower {
-        /// What is in force.
+    /// The requested level is below the current one.
+    #[error("cannot downgrade kraft.version from {current} to {version}")]
+    Downgrade {
+        /// The current level.
         current: i16,
-        /// What was asked for.
+        /// The requested level.
         version: i16,
     },
-    /// Not every voter can follow.
-    #[error("not every voter can follow to kraft.version {version}: {}", listed(lacking))]
-    VotersLack {
-        /// What was asked for.
+    /// At least one voter is not ready for the upgrade.
+    #[error("cannot upgrade kraft.version to {version}: {}", format_blockers(blockers))]
+    VotersNotReady {
+        /// The requested level.
         version: i16,
-        /// Who cannot, and why; not empty.
-        lacking: Vec<(NodeId, Lack)>,
+        /// The voters that are not ready, each with the reason. Never empty.
+        blockers: Vec<(NodeId, UpgradeBlocker)>,
     },
 }
 
-/// What is missing of a voter.
+/// The reason why a voter blocks the upgrade.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Lack {
-    /// It has not told this leader its directory: it does not run, began to follow just now, or is older than Kafka 4.
+pub enum UpgradeBlocker {
+    /// The voter has not sent its directory id to this leader: it is down, has only just become a follower,
+    /// or is older than Kafka 4.
     NotReported,
-    /// It supports only these levels.
-    Supports(i16, i16),
+    /// The voter supports only this range of levels.
+    UnsupportedRange(i16, i16),
 }
 
-impl fmt::Display for Lack {
+impl fmt::Display for UpgradeBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Lack::NotReported => f.write_str("has not reported its directory to this leader"),
-            Lack::Supports(min, max) => write!(f, "supports {min} to {max}"),
+            UpgradeBlocker::NotReported => f.write_str("has not reported its directory to this leader"),
+            UpgradeBlocker::UnsupportedRange(min, max) => write!(f, "supports {min} to {max}"),
         }
     }
 }
 
-fn listed(lacking: &[(NodeId, Lack)]) -> String {
-    let each = lacking.iter().map(|(id, lack)| format!("voter {id} {lack}"));
-    each.collect::<Vec<_>>().join(", ")
+fn format_blockers(blockers: &[(NodeId, UpgradeBlocker)]) -> String {
+    let messages = blockers
+        .iter()
+        .map(|(id, blocker)| format!("voter {id} {blocker}"));
+    messages.collect::<Vec<_>>().join(", ")
 }
 
 impl Raft {
@@ -82,7 +85,7 @@ impl Raft {
         version: i16,
         validate_only: bool,
     ) {
-        let outcome = self.judge_upgrade(epoch, version).map(|voters| {
+        let outcome = self.validate_upgrade(epoch, version).map(|voters| {
             let base = self.log.end;
             if let Some(voters) = voters.filter(|_| !validate_only) {
                 self.write_upgrade(version, &voters);
@@ -92,57 +95,58 @@ impl Raft {
         self.emit(Effect::KRaftVersionUpgraded { id, outcome });
     }
 
-    /// The voters to be written; `None` if the level is in force already.
-    fn judge_upgrade(&self, epoch: Epoch, version: i16) -> Result<Option<VoterSet>, NotUpgraded> {
+    /// Validates an upgrade and returns the voter set to append, or `None` if the level is already set.
+    fn validate_upgrade(&self, epoch: Epoch, version: i16) -> Result<Option<VoterSet>, UpgradeError> {
         let Role::Leader(leader) = &self.role else {
-            return Err(NotUpgraded::NotLeader);
+            return Err(UpgradeError::NotLeader);
         };
         if epoch != self.epoch || self.is_shutting_down {
-            return Err(NotUpgraded::NotLeader);
+            return Err(UpgradeError::NotLeader);
         }
         let (lowest, highest) = KRAFT_VERSIONS;
         if !(lowest..=highest).contains(&version) {
-            return Err(NotUpgraded::Unknown { version });
+            return Err(UpgradeError::UnsupportedVersion { version });
         }
         let current = self.voters.kraft_version();
         if version < current {
-            return Err(NotUpgraded::Lower { current, version });
+            return Err(UpgradeError::Downgrade { current, version });
         }
         if version == current {
             return Ok(None);
         }
-        self.check_no_change_pending().map_err(|_| NotUpgraded::NotYet)?;
+        self.check_no_change_pending()
+            .map_err(|_| UpgradeError::NotReady)?;
         self.reported_voters(leader, version).map(Some)
     }
 
-    fn reported_voters(&self, leader: &Leader, version: i16) -> Result<VoterSet, NotUpgraded> {
+    fn reported_voters(&self, leader: &Leader, version: i16) -> Result<VoterSet, UpgradeError> {
         let mut voters = VoterSet::default();
-        let mut lacking = Vec::new();
+        let mut blockers = Vec::new();
         for id in self.voters.current().ids() {
-            let reported: Option<Voter> = match id == self.own_id() {
-                true => Some(self.own_entry()),
+            let reported: Option<Voter> = match id == self.local_id() {
+                true => Some(self.local_entry()),
                 false => leader.reported.get(&id).cloned(),
             };
             match reported {
-                None => lacking.push((id, Lack::NotReported)),
+                None => blockers.push((id, UpgradeBlocker::NotReported)),
                 Some(voter) => {
                     let (min, max) = voter.kraft_versions;
                     if !(min..=max).contains(&version) {
-                        lacking.push((id, Lack::Supports(min, max)));
+                        blockers.push((id, UpgradeBlocker::UnsupportedRange(min, max)));
                     }
                     voters = voters.with(id, voter);
                 }
             }
         }
-        if lacking.is_empty() {
+        if blockers.is_empty() {
             Ok(voters)
         } else {
-            Err(NotUpgraded::VotersLack { version, lacking })
+            Err(UpgradeError::VotersNotReady { version, blockers })
         }
     }
 
     fn write_upgrade(&mut self, kraft_version: i16, voters: &VoterSet) {
-        tracing::info!(node = %self.own_id(), offset = %self.log.end, kraft_version, "raises kraft.version");
+        tracing::info!(node = %self.local_id(), offset = %self.log.end, kraft_version, "Upgrading kraft.version");
         let version = KRaftVersion {
             kraft_version,
             ..Default::default()

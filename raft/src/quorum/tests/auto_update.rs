@@ -1,4 +1,4 @@
-//! Voters that move, and nodes that join by themselves.
+//! Tests for UpdateRaftVoter and auto-join.
 
 use std::time::Duration;
 
@@ -8,12 +8,12 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, UpdateRaftV
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 
 use crate::log::MemoryDisk;
-use crate::quorum::testing::Cluster;
+use crate::quorum::testing::TestQuorum;
 use crate::quorum::testing_setup::{config, endpoint, replica, voter};
 use crate::quorum::{Listener, RaftConfig, ReplicaKey, RoleName};
-use crate::storage::quorum_state::Form;
+use crate::storage::quorum_state::QuorumStateFormat;
 
-const A_SECOND: Duration = Duration::from_secs(1);
+const SECOND: Duration = Duration::from_secs(1);
 
 fn update(id: i32, epoch: Epoch) -> UpdateRaftVoterRequest {
     UpdateRaftVoterRequest {
@@ -21,7 +21,7 @@ fn update(id: i32, epoch: Epoch) -> UpdateRaftVoterRequest {
         current_leader_epoch: epoch,
         voter_id: NodeId(id),
         voter_directory_id: replica(id).directory,
-        listeners: voter(id).listeners.iter().map(Listener::on_wire).collect(),
+        listeners: voter(id).listeners.iter().map(Listener::to_wire).collect(),
         kraft_version_feature: KRaftVersionRange {
             max_supported_version: 1,
             ..Default::default()
@@ -30,20 +30,20 @@ fn update(id: i32, epoch: Epoch) -> UpdateRaftVoterRequest {
     }
 }
 
-fn try_update(cluster: &mut Cluster, leader: i32, request: UpdateRaftVoterRequest) -> ErrorCode {
-    let call = cluster.ask(leader, AnyRequest::UpdateRaftVoter(request));
-    match cluster.answer(call) {
+fn try_update(cluster: &mut TestQuorum, leader: i32, request: UpdateRaftVoterRequest) -> ErrorCode {
+    let call = cluster.send(leader, AnyRequest::UpdateRaftVoter(request));
+    match cluster.take_response(call) {
         Some(AnyResponse::UpdateRaftVoter(response)) => {
-            let named = response.current_leader;
-            assert_eq!(named.leader_id, cluster.node(leader).raft().leader());
-            assert_eq!(named.host.is_empty(), named.leader_id.is_none());
+            let current = response.current_leader;
+            assert_eq!(current.leader_id, cluster.node(leader).raft().leader());
+            assert_eq!(current.host.is_empty(), current.leader_id.is_none());
             response.error_code
         }
         other => panic!("{other:?}"),
     }
 }
 
-fn a_second_listener() -> Listener {
+fn external_listener() -> Listener {
     Listener {
         name: "EXTERNAL".to_owned(),
         endpoint: Endpoint {
@@ -53,74 +53,82 @@ fn a_second_listener() -> Listener {
     }
 }
 
-/// A node that joins by itself.
-fn joining(id: i32, asks: i32) -> RaftConfig {
+/// Returns the configuration of a node with auto-join enabled.
+fn auto_join_config(id: i32, bootstrap_id: i32) -> RaftConfig {
     RaftConfig {
         auto_join: true,
-        bootstrap_servers: vec![endpoint(asks)],
+        bootstrap_servers: vec![endpoint(bootstrap_id)],
         ..config(id, &[])
     }
 }
 
 #[test]
-fn a_voter_that_comes_back_with_another_listener_has_it_written_into_the_log() {
-    let mut cluster = Cluster::dynamic(&[1, 2, 3], &[]);
+fn follower_with_new_listener_updates_its_entry() {
+    let mut cluster = TestQuorum::dynamic(&[1, 2, 3], &[]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     let moved = leader % 3 + 1;
     cluster.crash(moved);
     let listeners = &mut cluster.configs.get_mut(&moved).unwrap().listeners;
-    listeners.push(a_second_listener());
-    let wanted = listeners.clone();
+    listeners.push(external_listener());
+    let expected = listeners.clone();
     cluster.start(moved);
 
-    cluster.run(4 * A_SECOND);
+    cluster.run(4 * SECOND);
     let end = cluster.node(leader).raft().log().end;
-    cluster.run(20 * A_SECOND);
+    cluster.run(20 * SECOND);
 
     for id in 1..=3 {
         let voters = cluster.node(id).raft().voters().current();
-        assert_eq!(voters.get(NodeId(moved)).unwrap().listeners, wanted, "node {id}");
+        assert_eq!(
+            voters.get(NodeId(moved)).unwrap().listeners,
+            expected,
+            "node {id}"
+        );
     }
     assert_eq!(cluster.leader(), Some(leader));
-    assert_eq!(cluster.node(leader).raft().log().end, end, "once is enough");
+    assert_eq!(
+        cluster.node(leader).raft().log().end,
+        end,
+        "the entry is written only once"
+    );
 }
 
 #[test]
-fn a_leader_that_comes_back_with_another_listener_writes_it_with_its_epoch() {
-    let mut cluster = Cluster::dynamic(&[1], &[]);
-    cluster.run(A_SECOND);
+fn leader_with_new_listener_updates_entry_in_first_batch() {
+    let mut cluster = TestQuorum::dynamic(&[1], &[]);
+    cluster.run(SECOND);
     cluster.crash(1);
     cluster
         .configs
         .get_mut(&1)
         .unwrap()
         .listeners
-        .insert(0, a_second_listener());
+        .insert(0, external_listener());
     cluster.start(1);
-    cluster.run(5 * A_SECOND);
+    cluster.run(5 * SECOND);
 
     let voters = cluster.node(1).raft().voters().current();
     assert_eq!(voters.get(NodeId(1)).unwrap().listeners.len(), 2);
 }
 
 #[test]
-fn listeners_that_a_leader_wrote_in_another_order_are_the_same() {
-    let (mut one, mut other) = (voter(1), voter(1));
-    one.listeners.push(a_second_listener());
-    other.listeners.insert(0, a_second_listener());
+fn entry_comparison_ignores_listener_order() {
+    let (mut left, mut right) = (voter(1), voter(1));
+    left.listeners.push(external_listener());
+    right.listeners.insert(0, external_listener());
 
-    assert!(one.says_the_same(&other));
-    assert_eq!(one.endpoint("CONTROLLER"), Some(&endpoint(1)));
-    assert_eq!(other.endpoint("controller"), Some(&endpoint(1)));
-    assert!(!one.says_the_same(&voter(1)));
+    assert!(left.is_equivalent(&right));
+    assert_eq!(left.endpoint("CONTROLLER"), Some(&endpoint(1)));
+    assert_eq!(right.endpoint("controller"), Some(&endpoint(1)));
+    assert!(!left.is_equivalent(&voter(1)));
 }
 
 #[test]
-fn an_update_of_a_voter_is_judged_before_it_is_written() {
-    let mut cluster = Cluster::dynamic(&[1, 2, 3], &[4]);
+fn update_voter_request_is_validated() {
+    let mut cluster = TestQuorum::dynamic(&[1, 2, 3], &[4]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     let epoch = cluster.node(leader).raft().epoch();
     let follower = leader % 3 + 1;
     let range = |min, max| UpdateRaftVoterRequest {
@@ -131,7 +139,7 @@ fn an_update_of_a_voter_is_judged_before_it_is_written() {
         },
         ..update(follower, epoch)
     };
-    let nowhere = UpdateRaftVoterRequest {
+    let no_listeners = UpdateRaftVoterRequest {
         listeners: Vec::new(),
         ..update(follower, epoch)
     };
@@ -141,7 +149,7 @@ fn an_update_of_a_voter_is_judged_before_it_is_written() {
             update(follower, Epoch(epoch.0 + 1)),
             ErrorCode::UnknownLeaderEpoch,
         ),
-        (nowhere, ErrorCode::InvalidRequest),
+        (no_listeners, ErrorCode::InvalidRequest),
         (range(-1, 1), ErrorCode::InvalidRequest),
         (range(1, 0), ErrorCode::InvalidRequest),
         (range(0, 0), ErrorCode::InvalidRequest),
@@ -161,27 +169,30 @@ fn an_update_of_a_voter_is_judged_before_it_is_written() {
 }
 
 #[test]
-fn a_static_voter_tells_each_leader_once_what_it_is_and_nothing_is_written() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn static_voter_reports_once_and_nothing_is_appended() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     let leader = cluster.elect();
     let end = cluster.node(leader).raft().log().end;
-    cluster.run(30 * A_SECOND);
+    cluster.run(30 * SECOND);
 
-    let told = |request: &AnyRequest| matches!(request, AnyRequest::UpdateRaftVoter(_));
-    assert_eq!(cluster.sent.iter().filter(|request| told(request)).count(), 2);
+    let is_update = |request: &AnyRequest| matches!(request, AnyRequest::UpdateRaftVoter(_));
+    assert_eq!(
+        cluster.sent.iter().filter(|request| is_update(request)).count(),
+        2
+    );
     assert_eq!(cluster.node(leader).raft().log().end, end);
 }
 
 #[test]
-fn a_controller_that_may_join_makes_itself_a_voter() {
-    let mut cluster = Cluster::dynamic(&[1], &[]);
+fn auto_join_adds_the_controller_as_voter() {
+    let mut cluster = TestQuorum::dynamic(&[1], &[]);
     cluster.elect();
-    cluster.add(joining(2, 1), MemoryDisk::default());
-    cluster.run(5 * A_SECOND);
+    cluster.add(auto_join_config(2, 1), MemoryDisk::default());
+    cluster.run(5 * SECOND);
 
     assert!(cluster.node(2).raft().is_voter());
-    let joins = |request: &&AnyRequest| matches!(request, AnyRequest::AddRaftVoter(_));
-    assert_eq!(cluster.sent.iter().filter(joins).count(), 1);
+    let is_add_voter = |request: &&AnyRequest| matches!(request, AnyRequest::AddRaftVoter(_));
+    assert_eq!(cluster.sent.iter().filter(is_add_voter).count(), 1);
     assert!(
         !cluster
             .sent
@@ -191,21 +202,21 @@ fn a_controller_that_may_join_makes_itself_a_voter() {
 }
 
 #[test]
-fn a_controller_joins_a_leader_as_well_that_tells_it_only_once_that_is_committed() {
-    let mut cluster = Cluster::dynamic(&[1], &[]);
-    cluster.adds_late = true;
+fn auto_join_works_with_leader_that_acks_on_commit() {
+    let mut cluster = TestQuorum::dynamic(&[1], &[]);
+    cluster.acks_on_commit = true;
     cluster.elect();
-    cluster.add(joining(2, 1), MemoryDisk::default());
-    cluster.run(5 * A_SECOND);
+    cluster.add(auto_join_config(2, 1), MemoryDisk::default());
+    cluster.run(5 * SECOND);
 
     assert!(cluster.node(2).raft().is_voter());
 }
 
 #[test]
-fn a_controller_that_comes_back_without_its_directory_votes_again_only_under_its_new_one() {
-    let mut cluster = Cluster::dynamic(&[1, 2, 3], &[]);
+fn auto_join_replaces_voter_with_lost_directory() {
+    let mut cluster = TestQuorum::dynamic(&[1, 2, 3], &[]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     let lost = leader % 3 + 1;
     cluster.crash(lost);
     let new = ReplicaKey {
@@ -214,11 +225,11 @@ fn a_controller_that_comes_back_without_its_directory_votes_again_only_under_its
     };
     let config = RaftConfig {
         replica: new,
-        ..joining(lost, leader)
+        ..auto_join_config(lost, leader)
     };
     cluster.add(config, MemoryDisk::default());
     assert!(!cluster.node(lost).raft().is_voter());
-    cluster.run(10 * A_SECOND);
+    cluster.run(10 * SECOND);
 
     let voters = cluster.node(leader).raft().voters().current();
     assert_eq!(voters.len(), 3);
@@ -227,35 +238,35 @@ fn a_controller_that_comes_back_without_its_directory_votes_again_only_under_its
 }
 
 #[test]
-fn whoever_may_not_join_stays_an_observer() {
-    let mut cluster = Cluster::dynamic(&[1], &[2]);
-    cluster.run(10 * A_SECOND);
+fn node_without_auto_join_stays_an_observer() {
+    let mut cluster = TestQuorum::dynamic(&[1], &[2]);
+    cluster.run(10 * SECOND);
 
     assert!(!cluster.node(2).raft().is_voter());
     assert_eq!(cluster.node(2).raft().role(), RoleName::Follower);
 }
 
 #[test]
-fn the_election_state_is_written_in_the_form_of_the_kraft_version() {
-    let mut cluster = Cluster::dynamic(&[1], &[]);
+fn quorum_state_format_follows_kraft_version() {
+    let mut cluster = TestQuorum::dynamic(&[1], &[]);
     cluster.elect();
-    cluster.add(joining(2, 1), MemoryDisk::default());
-    cluster.run(10 * A_SECOND);
+    cluster.add(auto_join_config(2, 1), MemoryDisk::default());
+    cluster.run(10 * SECOND);
 
     for id in [1, 2] {
         let state = cluster.node(id).log().quorum_state().unwrap();
         assert!(
-            matches!(state.form, Form::DynamicVoters { .. }),
+            matches!(state.form, QuorumStateFormat::DynamicVoters { .. }),
             "node {id}: {state:?}"
         );
     }
 }
 
 #[test]
-fn a_replica_in_place_of_the_voter_that_lost_its_directory_is_asked_for_its_vote_no_oftener_than_others() {
-    let mut cluster = Cluster::dynamic(&[1, 2, 3], &[]);
+fn vote_requests_to_replaced_voter_back_off() {
+    let mut cluster = TestQuorum::dynamic(&[1, 2, 3], &[]);
     cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     cluster.crash(3);
     let config = RaftConfig {
         replica: ReplicaKey {
@@ -268,10 +279,14 @@ fn a_replica_in_place_of_the_voter_that_lost_its_directory_is_asked_for_its_vote
     cluster.add(config, MemoryDisk::default());
     cluster.crash(1);
     let before = cluster.sent.len();
-    cluster.run(10 * A_SECOND);
+    cluster.run(10 * SECOND);
 
     let is_vote = |request: &&AnyRequest| matches!(request, AnyRequest::Vote(_));
     let votes = cluster.sent[before..].iter().filter(is_vote).count();
     assert!((1..=1000).contains(&votes), "{votes}");
-    assert_eq!(cluster.leader(), None, "whose vote would not be bound to its log");
+    assert_eq!(
+        cluster.leader(),
+        None,
+        "a replica with another directory must not vote"
+    );
 }

@@ -1,4 +1,4 @@
-//! When a checkpoint that is being fetched is gone on with, and when not: one node, told what the others say.
+//! Tests for resuming and abandoning snapshot downloads, mostly on one follower with scripted responses.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,19 +15,19 @@ use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestam
 
 use crate::log::{Disk as _, Log, LogConfig, MemoryDisk};
 use crate::node::{Node, Outgoing};
-use crate::quorum::testing::Cluster;
-use crate::quorum::testing_setup::{asked, config};
-use crate::quorum::{CallId, Input, NoAnswer, RequestId, RoleName};
+use crate::quorum::testing::TestQuorum;
+use crate::quorum::testing_setup::{config, inbound};
+use crate::quorum::{CallId, Input, RequestFailure, RequestId, RoleName};
 
 const ID: OffsetAndEpoch = OffsetAndEpoch {
     epoch: Epoch(1),
     offset: Offset(5),
 };
 const LEADER: i32 = 2;
-/// In which it leads.
+/// The leader's epoch.
 const EPOCH: i32 = 3;
 
-/// An empty follower of node 2, and the time.
+/// A follower of node 2 and its clock.
 struct Follower {
     node: Node,
     disk: MemoryDisk,
@@ -36,10 +36,10 @@ struct Follower {
 
 impl Follower {
     fn new() -> Follower {
-        Follower::on(MemoryDisk::default())
+        Follower::with_disk(MemoryDisk::default())
     }
 
-    fn on(disk: MemoryDisk) -> Follower {
+    fn with_disk(disk: MemoryDisk) -> Follower {
         let config = config(1, &[1, LEADER, 3]);
         let elapsed = Duration::ZERO;
         let started = Node::start(config, Arc::new(disk.clone()), LogConfig::default(), now(elapsed));
@@ -47,19 +47,19 @@ impl Follower {
         Follower { node, disk, elapsed }
     }
 
-    /// What it asks when this happens, of those requests that replicate.
-    fn asks(&mut self, input: Input) -> Option<(RequestId, AnyRequest)> {
+    /// Handles an input and returns the resulting Fetch or FetchSnapshot request, if any.
+    fn step(&mut self, input: Input) -> Option<(RequestId, AnyRequest)> {
         self.elapsed += Duration::from_millis(30);
         let outgoing = self.node.step(now(self.elapsed), input).unwrap();
-        outgoing.into_iter().find_map(|one| match one {
+        outgoing.into_iter().find_map(|action| match action {
             Outgoing::Send { id, request, .. } => {
-                Some((id, request)).filter(|(_, request)| replicates(request))
+                Some((id, request)).filter(|(_, request)| is_fetch(request))
             }
             _ => None,
         })
     }
 
-    fn is_led(&mut self, epoch: i32) -> (RequestId, AnyRequest) {
+    fn begin_epoch(&mut self, epoch: i32) -> (RequestId, AnyRequest) {
         let partition = BeginEpochPartition {
             leader_id: NodeId(LEADER),
             leader_epoch: Epoch(epoch),
@@ -70,36 +70,39 @@ impl Follower {
             ..Default::default()
         };
         let (call, request) = (CallId(0), AnyRequest::BeginQuorumEpoch(request));
-        self.asks(asked(call, request)).unwrap()
+        self.step(inbound(call, request)).unwrap()
     }
 
-    /// Node 2 leads, offers the checkpoint and sends its first ten bytes of a hundred; what is asked then.
-    fn has_begun(&mut self) -> (RequestId, AnyRequest) {
-        let (id, _) = self.is_led(EPOCH);
-        let (id, request) = self.asks(answered(id, offer(ID))).unwrap();
+    /// Follows node 2 and receives the first 10 of 100 snapshot bytes. Returns the next request.
+    fn start_download(&mut self) -> (RequestId, AnyRequest) {
+        let (id, _) = self.begin_epoch(EPOCH);
+        let (id, request) = self.step(response(id, snapshot_offer(ID))).unwrap();
         assert_eq!(position(&request), Some(0));
-        self.asks(answered(id, piece(100))).unwrap()
+        self.step(response(id, first_chunk(100))).unwrap()
     }
 
-    /// The seconds at which it begins to fetch a checkpoint, if node 2 goes on offering the one that was damaged when it
-    /// had come, and sends it as it is.
-    fn begins_again(&mut self, mut asked: Option<(RequestId, AnyRequest)>, end: Duration) -> Vec<u64> {
-        let mut begun = Vec::new();
+    /// Serves the same corrupt snapshot until `end` and returns the second at which each download starts.
+    fn download_start_times(
+        &mut self,
+        mut pending: Option<(RequestId, AnyRequest)>,
+        end: Duration,
+    ) -> Vec<u64> {
+        let mut starts = Vec::new();
         while self.elapsed < end {
-            asked = match asked {
-                None => self.asks(Input::Tick),
+            pending = match pending {
+                None => self.step(Input::Tick),
                 Some((id, AnyRequest::FetchSnapshot(_))) => {
-                    begun.push(self.elapsed.as_secs());
-                    self.asks(answered(id, piece(10)))
+                    starts.push(self.elapsed.as_secs());
+                    self.step(response(id, first_chunk(10)))
                 }
-                Some((id, _)) => self.asks(answered(id, offer(ID))),
+                Some((id, _)) => self.step(response(id, snapshot_offer(ID))),
             };
         }
-        begun
+        starts
     }
 
-    /// Files of checkpoints that are not whole.
-    fn unfinished(&self) -> usize {
+    /// Returns the number of partial snapshot files.
+    fn partial_files(&self) -> usize {
         let files = self.disk.list().unwrap();
         files.iter().filter(|name| name.ends_with(".part")).count()
     }
@@ -112,11 +115,11 @@ fn now(elapsed: Duration) -> Now {
     }
 }
 
-fn replicates(request: &AnyRequest) -> bool {
+fn is_fetch(request: &AnyRequest) -> bool {
     matches!(request, AnyRequest::Fetch(_) | AnyRequest::FetchSnapshot(_))
 }
 
-/// From which byte a checkpoint is asked for, if it is.
+/// Returns the requested position, or `None` if this is not a FetchSnapshot request.
 fn position(request: &AnyRequest) -> Option<i64> {
     match request {
         AnyRequest::FetchSnapshot(request) => Some(request.topics[0].partitions[0].position),
@@ -124,10 +127,10 @@ fn position(request: &AnyRequest) -> Option<i64> {
     }
 }
 
-fn answered(id: RequestId, response: AnyResponse) -> Input {
+fn response(id: RequestId, body: AnyResponse) -> Input {
     Input::Response {
         id,
-        outcome: Ok(response),
+        outcome: Ok(body),
     }
 }
 
@@ -139,7 +142,7 @@ fn leader() -> LeaderIdAndEpoch {
     }
 }
 
-fn offer(id: OffsetAndEpoch) -> AnyResponse {
+fn snapshot_offer(id: OffsetAndEpoch) -> AnyResponse {
     let partition = FetchPartitionResponse {
         current_leader: leader(),
         snapshot_id: id.into(),
@@ -151,9 +154,9 @@ fn offer(id: OffsetAndEpoch) -> AnyResponse {
     })
 }
 
-/// The first ten bytes of a checkpoint that is so long.
-fn piece(size: i64) -> AnyResponse {
-    snapshot(SnapshotPartitionResponse {
+/// Builds a response with the first 10 bytes of a snapshot of `size` bytes.
+fn first_chunk(size: i64) -> AnyResponse {
+    snapshot_response(SnapshotPartitionResponse {
         snapshot_id: ID.into(),
         current_leader: leader(),
         size,
@@ -162,16 +165,16 @@ fn piece(size: i64) -> AnyResponse {
     })
 }
 
-/// The leader has removed the checkpoint.
-fn gone() -> AnyResponse {
-    snapshot(SnapshotPartitionResponse {
+/// Builds the response for a snapshot that the leader has deleted.
+fn not_found() -> AnyResponse {
+    snapshot_response(SnapshotPartitionResponse {
         error_code: ErrorCode::SnapshotNotFound,
         current_leader: leader(),
         ..Default::default()
     })
 }
 
-fn snapshot(partition: SnapshotPartitionResponse) -> AnyResponse {
+fn snapshot_response(partition: SnapshotPartitionResponse) -> AnyResponse {
     AnyResponse::FetchSnapshot(FetchSnapshotResponse {
         topics: SnapshotTopicResponse::metadata_log(partition),
         ..Default::default()
@@ -179,79 +182,79 @@ fn snapshot(partition: SnapshotPartitionResponse) -> AnyResponse {
 }
 
 #[test]
-fn a_checkpoint_is_gone_on_with_after_an_answer_was_lost() {
+fn download_resumes_after_a_lost_response() {
     let mut follower = Follower::new();
-    let (id, request) = follower.has_begun();
+    let (id, request) = follower.start_download();
     assert_eq!(position(&request), Some(10));
 
-    let outcome = Err(NoAnswer::TimedOut);
-    let mut asked = follower.asks(Input::Response { id, outcome });
-    // Another server is asked once whether it knows of another leader.
-    while asked
+    let outcome = Err(RequestFailure::TimedOut);
+    let mut pending = follower.step(Input::Response { id, outcome });
+    // The follower first tries another server once, in case the leader has changed.
+    while pending
         .as_ref()
         .is_none_or(|(_, request)| position(request).is_none())
     {
-        asked = match asked {
-            Some((id, _)) => follower.asks(Input::Response {
+        pending = match pending {
+            Some((id, _)) => follower.step(Input::Response {
                 id,
-                outcome: Err(NoAnswer::TimedOut),
+                outcome: Err(RequestFailure::TimedOut),
             }),
-            None => follower.asks(Input::Tick),
+            None => follower.step(Input::Tick),
         };
     }
 
-    assert_eq!(asked.and_then(|(_, request)| position(&request)), Some(10));
+    assert_eq!(pending.and_then(|(_, request)| position(&request)), Some(10));
 }
 
 #[test]
-fn a_checkpoint_is_not_gone_on_with_in_a_later_epoch_for_which_the_log_may_have_grown() {
+fn download_is_abandoned_in_a_later_epoch() {
     let mut follower = Follower::new();
-    follower.has_begun();
+    follower.start_download();
 
-    let (_, request) = follower.is_led(EPOCH + 1);
+    let (_, request) = follower.begin_epoch(EPOCH + 1);
 
     assert!(matches!(request, AnyRequest::Fetch(_)), "{request:?}");
 }
 
 #[test]
-fn what_has_come_of_a_checkpoint_that_is_gone_takes_no_room_beside_the_next_one() {
+fn abandoned_download_is_deleted_when_the_next_starts() {
     let mut follower = Follower::new();
-    let (mut id, _) = follower.has_begun();
+    let (mut id, _) = follower.start_download();
     for _ in 0..3 {
-        assert!(follower.asks(answered(id, gone())).is_none());
-        let (fetch, _) = follower.asks(Input::Tick).unwrap();
-        let (begun, _) = follower.asks(answered(fetch, offer(ID))).unwrap();
-        (id, _) = follower.asks(answered(begun, piece(100))).unwrap();
+        assert!(follower.step(response(id, not_found())).is_none());
+        let (fetch, _) = follower.step(Input::Tick).unwrap();
+        let (first, _) = follower.step(response(fetch, snapshot_offer(ID))).unwrap();
+        (id, _) = follower.step(response(first, first_chunk(100))).unwrap();
     }
-    assert_eq!(follower.unfinished(), 1);
+    assert_eq!(follower.partial_files(), 1);
 }
 
 #[test]
-fn a_checkpoint_that_is_not_sound_is_removed() {
+fn corrupt_download_is_deleted() {
     let mut follower = Follower::new();
-    let (id, _) = follower.is_led(EPOCH);
-    let (id, _) = follower.asks(answered(id, offer(ID))).unwrap();
-    assert_eq!(follower.unfinished(), 1);
+    let (id, _) = follower.begin_epoch(EPOCH);
+    let (id, _) = follower.step(response(id, snapshot_offer(ID))).unwrap();
+    assert_eq!(follower.partial_files(), 1);
 
-    let (_, request) = follower.asks(answered(id, piece(10))).unwrap();
+    let (_, request) = follower.step(response(id, first_chunk(10))).unwrap();
 
     assert!(matches!(request, AnyRequest::Fetch(_)), "{request:?}");
-    assert_eq!(follower.unfinished(), 0);
+    assert_eq!(follower.partial_files(), 0);
 }
 
 #[test]
-fn a_checkpoint_that_is_damaged_at_the_leader_is_left_alone_for_longer_each_time() {
+fn corrupt_snapshot_is_retried_with_exponential_backoff() {
     let mut follower = Follower::new();
-    let asked = follower.is_led(EPOCH);
+    let pending = follower.begin_epoch(EPOCH);
 
-    let begun = follower.begins_again(Some(asked), Duration::from_secs(300));
+    let starts = follower.download_start_times(Some(pending), Duration::from_secs(300));
 
-    assert_eq!(begun, [0, 2, 6, 14, 31, 63, 127, 255]);
+    assert_eq!(starts, [0, 2, 6, 14, 31, 63, 127, 255]);
     assert_eq!(follower.node.raft().role(), RoleName::Follower);
 }
 
 #[test]
-fn records_that_no_other_leader_had_are_cut_before_an_earlier_epochs_checkpoint_is_fetched() {
+fn later_epoch_is_truncated_before_fetching_snapshot() {
     let disk = MemoryDisk::default();
     let mut log = Log::open(Arc::new(disk.clone()), LogConfig::default()).unwrap();
     for epoch in [1, 1, 2] {
@@ -261,10 +264,10 @@ fn records_that_no_other_leader_had_are_cut_before_an_earlier_epochs_checkpoint_
             .unwrap();
     }
     log.flush().unwrap();
-    let mut follower = Follower::on(disk);
-    let (id, _) = follower.is_led(EPOCH);
+    let mut follower = Follower::with_disk(disk);
+    let (id, _) = follower.begin_epoch(EPOCH);
 
-    let (id, request) = follower.asks(answered(id, offer(ID))).unwrap();
+    let (id, request) = follower.step(response(id, snapshot_offer(ID))).unwrap();
 
     let AnyRequest::Fetch(fetch) = request else {
         panic!("{request:?}")
@@ -274,39 +277,39 @@ fn records_that_no_other_leader_had_are_cut_before_an_earlier_epochs_checkpoint_
         (from.fetch_offset, from.last_fetched_epoch),
         (Offset(2), Epoch(1))
     );
-    let (_, request) = follower.asks(answered(id, offer(ID))).unwrap();
+    let (_, request) = follower.step(response(id, snapshot_offer(ID))).unwrap();
     assert_eq!(position(&request), Some(0));
 }
 
 #[test]
-fn another_checkpoint_than_the_damaged_one_is_fetched_at_once() {
+fn new_snapshot_is_fetched_without_backoff() {
     let mut follower = Follower::new();
-    let (id, _) = follower.is_led(EPOCH);
-    let (id, _) = follower.asks(answered(id, offer(ID))).unwrap();
-    let (id, _) = follower.asks(answered(id, piece(10))).unwrap();
+    let (id, _) = follower.begin_epoch(EPOCH);
+    let (id, _) = follower.step(response(id, snapshot_offer(ID))).unwrap();
+    let (id, _) = follower.step(response(id, first_chunk(10))).unwrap();
 
     let newer = OffsetAndEpoch {
         offset: Offset(9),
         ..ID
     };
-    let (_, request) = follower.asks(answered(id, offer(newer))).unwrap();
+    let (_, request) = follower.step(response(id, snapshot_offer(newer))).unwrap();
 
     assert_eq!(position(&request), Some(0));
 }
 
 #[test]
-fn a_leader_doubts_a_checkpoint_that_a_replica_begins_again_once_it_was_given_all_of_it() {
-    let mut cluster = Cluster::new(&[1], &[]);
+fn leader_suspects_snapshot_refetched_after_completion() {
+    let mut cluster = TestQuorum::new(&[1], &[]);
     cluster.run(Duration::ZERO);
     cluster.append(1, Epoch(1), "a");
     cluster.run(Duration::ZERO);
-    let newest = cluster.checkpoint(1);
-    // The first answer may have been late.
-    let asked = [(2, 0, 10), (2, 0, 10), (2, 10, 1 << 20), (3, 0, 10), (2, 0, 10)];
-    let doubts = asked.map(|(replica, position, max_bytes)| {
+    let latest = cluster.take_snapshot(1);
+    // A repeated first chunk is not suspect: its response may have timed out.
+    let requests = [(2, 0, 10), (2, 0, 10), (2, 10, 1 << 20), (3, 0, 10), (2, 0, 10)];
+    let suspect = requests.map(|(replica, position, max_bytes)| {
         let partition = SnapshotPartition {
             current_leader_epoch: Epoch(1),
-            snapshot_id: newest.into(),
+            snapshot_id: latest.into(),
             position,
             ..Default::default()
         };
@@ -316,13 +319,13 @@ fn a_leader_doubts_a_checkpoint_that_a_replica_begins_again_once_it_was_given_al
             topics: SnapshotTopic::metadata_log(partition),
             ..Default::default()
         };
-        cluster.ask(1, AnyRequest::FetchSnapshot(request));
-        cluster.node(1).raft().is_checkpoint_doubted()
+        cluster.send(1, AnyRequest::FetchSnapshot(request));
+        cluster.node(1).raft().is_snapshot_suspect()
     });
-    assert_eq!(doubts, [false, false, false, false, true]);
+    assert_eq!(suspect, [false, false, false, false, true]);
 
     cluster.append(1, Epoch(1), "b");
     cluster.run(Duration::ZERO);
-    cluster.checkpoint(1);
-    assert!(!cluster.node(1).raft().is_checkpoint_doubted());
+    cluster.take_snapshot(1);
+    assert!(!cluster.node(1).raft().is_snapshot_suspect());
 }

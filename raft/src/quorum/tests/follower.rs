@@ -1,4 +1,4 @@
-//! Whom a leader counts, and how a follower finds it.
+//! Tests for the leader's replica tracking and for leader discovery.
 
 use std::time::Duration;
 
@@ -11,18 +11,18 @@ use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 
 use crate::log::MemoryDisk;
 use crate::quorum::roles::Role;
-use crate::quorum::testing::Cluster;
+use crate::quorum::testing::TestQuorum;
 use crate::quorum::testing_setup::{config, endpoint, voters};
 use crate::quorum::{CallId, Input, Listener, RaftConfig, ReplicaKey, RoleName, VoterSet};
 
-const A_SECOND: Duration = Duration::from_secs(1);
+const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn a_replica_in_place_of_the_voter_that_lost_its_directory_commits_nothing() {
-    let mut cluster = Cluster::dynamic(&[1, 2, 3], &[]);
+fn replica_with_new_directory_does_not_count_as_voter() {
+    let mut cluster = TestQuorum::dynamic(&[1, 2, 3], &[]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
-    let (replaced, gone) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    cluster.run(SECOND);
+    let (replaced, isolated) = (leader % 3 + 1, (leader + 1) % 3 + 1);
     cluster.crash(replaced);
     let config = RaftConfig {
         replica: ReplicaKey {
@@ -33,29 +33,29 @@ fn a_replica_in_place_of_the_voter_that_lost_its_directory_commits_nothing() {
         ..config(replaced, &[])
     };
     cluster.add(config, MemoryDisk::default());
-    cluster.run(A_SECOND);
-    cluster.cut.insert(gone);
+    cluster.run(SECOND);
+    cluster.isolated.insert(isolated);
     let committed = cluster.node(leader).raft().high_watermark();
     let epoch = cluster.node(leader).raft().epoch();
     cluster.append(leader, epoch, "a");
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
 
     assert_eq!(
-        cluster.bytes(replaced),
-        cluster.bytes(leader),
-        "it does replicate"
+        cluster.log_bytes(replaced),
+        cluster.log_bytes(leader),
+        "the replica fetches the records"
     );
     assert_eq!(cluster.node(leader).raft().high_watermark(), committed);
-    cluster.run(3 * A_SECOND);
+    cluster.run(3 * SECOND);
     assert_ne!(
         cluster.node(leader).raft().role(),
         RoleName::Leader,
-        "nor is it one of those that keep the leader in office"
+        "its fetches do not count for check-quorum"
     );
 }
 
-/// Static voters, of which all but node 3 are looked for in the wrong place.
-fn misplaced() -> VoterSet {
+/// Returns static voters in which nodes 1 and 2 have wrong endpoints.
+fn stale_voters() -> VoterSet {
     let mut set = voters(&[1, 2, 3]);
     for id in [1, 2] {
         let mut voter = set.get(NodeId(id)).unwrap().clone();
@@ -69,26 +69,26 @@ fn misplaced() -> VoterSet {
 }
 
 #[test]
-fn a_follower_that_restarts_finds_a_leader_that_has_moved_by_what_the_leader_says() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
-    cluster.cut.insert(3);
+fn restarted_follower_adopts_the_announced_leader_endpoint() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
+    cluster.isolated.insert(3);
     let leader = cluster.elect();
-    cluster.cut.clear();
-    cluster.run(3 * A_SECOND);
+    cluster.isolated.clear();
+    cluster.run(3 * SECOND);
     let epoch = cluster.node(leader).raft().epoch();
     cluster.crash(3);
-    cluster.configs.get_mut(&3).unwrap().voters = misplaced();
+    cluster.configs.get_mut(&3).unwrap().voters = stale_voters();
     cluster.start(3);
     cluster.append(leader, epoch, "a");
-    cluster.run(3 * A_SECOND);
+    cluster.run(3 * SECOND);
 
     assert_eq!(cluster.node(3).raft().leader(), Some(NodeId(leader)));
-    assert_eq!(cluster.bytes(3), cluster.bytes(leader));
+    assert_eq!(cluster.log_bytes(3), cluster.log_bytes(leader));
     assert_eq!(cluster.node(leader).raft().epoch(), epoch);
 }
 
-/// What a tool asks that reads along.
-fn reads_along(epoch: Epoch) -> AnyRequest {
+/// Builds the Fetch request of a client that is not a replica.
+fn consumer_fetch(epoch: Epoch) -> AnyRequest {
     let partition = FetchPartition {
         current_leader_epoch: epoch,
         last_fetched_epoch: Epoch(0),
@@ -102,8 +102,8 @@ fn reads_along(epoch: Epoch) -> AnyRequest {
     })
 }
 
-/// Each node gets a second listener.
-fn listen_for_brokers(cluster: &mut Cluster, ids: &[i32]) {
+/// Adds a second listener to each node.
+fn listen_for_brokers(cluster: &mut TestQuorum, ids: &[i32]) {
     for id in ids {
         let for_brokers = Listener {
             name: "BROKERS".to_owned(),
@@ -118,9 +118,9 @@ fn listen_for_brokers(cluster: &mut Cluster, ids: &[i32]) {
     }
 }
 
-/// Who leads, and at which port, as a node says at this listener.
-fn named(cluster: &mut Cluster, id: i32, listener: &str) -> (Option<NodeId>, Vec<i32>) {
-    let request = reads_along(cluster.node(id).raft().epoch());
+/// Returns the leader id and ports that a node reports on a listener.
+fn reported_leader(cluster: &mut TestQuorum, id: i32, listener: &str) -> (Option<NodeId>, Vec<i32>) {
+    let request = consumer_fetch(cluster.node(id).raft().epoch());
     let (call, listener) = (CallId(u64::MAX), listener.to_owned());
     cluster.step(
         id,
@@ -130,8 +130,8 @@ fn named(cluster: &mut Cluster, id: i32, listener: &str) -> (Option<NodeId>, Vec
             request,
         },
     );
-    let Some(AnyResponse::Fetch(fetched)) = cluster.answer(call) else {
-        panic!("no answer")
+    let Some(AnyResponse::Fetch(fetched)) = cluster.take_response(call) else {
+        panic!("no response")
     };
     let leader = fetched.responses[0].partitions[0].current_leader.leader_id;
     let ports = fetched.node_endpoints.iter().map(|node| node.port);
@@ -139,46 +139,50 @@ fn named(cluster: &mut Cluster, id: i32, listener: &str) -> (Option<NodeId>, Vec
 }
 
 #[test]
-fn each_node_names_the_leader_by_the_listener_at_which_it_is_asked() {
+fn leader_endpoint_matches_the_request_listener() {
     let ids = [1, 2, 3];
-    let mut cluster = Cluster::dynamic(&ids, &[]);
+    let mut cluster = TestQuorum::dynamic(&ids, &[]);
     listen_for_brokers(&mut cluster, &ids);
     let leader = cluster.elect();
-    // Each voter's entry is brought up to date, one after the other.
-    cluster.run(20 * A_SECOND);
+    // The voters update their entries one at a time.
+    cluster.run(20 * SECOND);
     for (listener, port) in [("CONTROLLER", 9093), ("BROKERS", 9094)] {
         for id in ids {
-            let said = named(&mut cluster, id, listener);
-            assert_eq!(said, (Some(NodeId(leader)), vec![port]), "asked {id}");
+            let reported = reported_leader(&mut cluster, id, listener);
+            assert_eq!(reported, (Some(NodeId(leader)), vec![port]), "node {id}");
         }
     }
 }
 
-/// A stock broker that hears who leads, and not where, ends.
+/// An Apache Kafka broker exits if it receives a leader id without an endpoint.
 #[test]
-fn nobody_hears_who_leads_without_where() {
+fn leader_id_is_never_reported_without_endpoint() {
     let ids = [1, 2, 3];
-    let mut cluster = Cluster::new(&ids, &[]);
+    let mut cluster = TestQuorum::new(&ids, &[]);
     listen_for_brokers(&mut cluster, &ids);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     for id in ids {
         let expected = match id == leader {
             true => (Some(NodeId(leader)), vec![9094]),
             false => (None, Vec::new()),
         };
-        assert_eq!(named(&mut cluster, id, "BROKERS"), expected, "asked {id}");
+        assert_eq!(
+            reported_leader(&mut cluster, id, "BROKERS"),
+            expected,
+            "node {id}"
+        );
     }
 }
 
 #[test]
-fn whoever_reads_along_under_a_negative_id_is_no_observer() {
-    let mut cluster = Cluster::new(&[1], &[]);
+fn client_with_negative_id_is_not_listed_as_observer() {
+    let mut cluster = TestQuorum::new(&[1], &[]);
     let leader = cluster.elect();
-    let fetch = reads_along(cluster.node(leader).raft().epoch());
-    let call = cluster.ask(leader, fetch);
-    let Some(AnyResponse::Fetch(fetched)) = cluster.answer(call) else {
-        panic!("no answer")
+    let fetch = consumer_fetch(cluster.node(leader).raft().epoch());
+    let call = cluster.send(leader, fetch);
+    let Some(AnyResponse::Fetch(fetched)) = cluster.take_response(call) else {
+        panic!("no response")
     };
     assert_eq!(fetched.responses[0].partitions[0].error_code, ErrorCode::None);
 
@@ -186,39 +190,39 @@ fn whoever_reads_along_under_a_negative_id_is_no_observer() {
         topics: DescribeQuorumTopic::metadata_log(DescribeQuorumPartition::default()),
         ..Default::default()
     };
-    let call = cluster.ask(leader, AnyRequest::DescribeQuorum(describe));
-    let Some(AnyResponse::DescribeQuorum(described)) = cluster.answer(call) else {
-        panic!("no answer")
+    let call = cluster.send(leader, AnyRequest::DescribeQuorum(describe));
+    let Some(AnyResponse::DescribeQuorum(described)) = cluster.take_response(call) else {
+        panic!("no response")
     };
     assert_eq!(described.topics[0].partitions[0].observers, []);
 }
 
 #[test]
-fn an_observer_does_not_give_up_a_leader_that_is_gone_again_and_again_while_nobody_is_elected() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[4]);
+fn observer_does_not_flap_while_there_is_no_leader() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[4]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     cluster.crash(leader);
     cluster.crash(leader % 3 + 1);
-    cluster.led.clear();
+    cluster.leader_changes.clear();
 
-    cluster.run(10 * A_SECOND);
+    cluster.run(10 * SECOND);
 
-    let changes = cluster.led.iter().filter(|(id, _)| *id == 4).count();
-    assert!(changes <= 10, "{changes} changes written down within ten seconds");
+    let changes = cluster.leader_changes.iter().filter(|(id, _)| *id == 4).count();
+    assert!(changes <= 10, "{changes} leader changes within 10 s");
 }
 
 #[test]
-fn an_observer_that_was_silent_for_five_minutes_is_forgotten() {
-    let known = |cluster: &Cluster| match &cluster.node(1).raft().role {
+fn observer_expires_after_five_minutes_without_a_fetch() {
+    let known = |cluster: &TestQuorum| match &cluster.node(1).raft().role {
         Role::Leader(leader) => leader.replicas.keys().map(|replica| replica.id.0).collect(),
         _ => Vec::new(),
     };
-    let mut cluster = Cluster::new(&[1], &[2, 3]);
-    cluster.run(5 * A_SECOND);
+    let mut cluster = TestQuorum::new(&[1], &[2, 3]);
+    cluster.run(5 * SECOND);
     cluster.crash(3);
-    cluster.run(290 * A_SECOND);
+    cluster.run(290 * SECOND);
     assert_eq!(known(&cluster), [2, 3]);
-    cluster.run(15 * A_SECOND);
+    cluster.run(15 * SECOND);
     assert_eq!(known(&cluster), [2]);
 }

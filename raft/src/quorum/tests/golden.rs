@@ -1,4 +1,4 @@
-//! What this machine writes about voters, byte by byte as Kafka does.
+//! Compares the voter records byte for byte with Apache Kafka's.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,14 +14,14 @@ use crate::quorum::testing_setup::config;
 use crate::quorum::{Listener, RaftConfig, ReplicaKey, Voter, VoterSet};
 use crate::storage::file_names;
 
-/// What `format --standalone` of Kafka 4.3.1 left, and what the node wrote first; see `fixtures/logs/make`.
+/// The output of Kafka 4.3.1's `format --standalone` and the node's first records; see `fixtures/logs/make`.
 const FORMATTED: &[u8] = include_bytes!(
     "../../../../fixtures/logs/4.3.1/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
 );
 const LOG: &[u8] =
     include_bytes!("../../../../fixtures/logs/4.3.1/__cluster_metadata-0/00000000000000000000.log");
 
-fn voters_of(batch: &Batch<'_>) -> Voters {
+fn voters_record(batch: &Batch<'_>) -> Voters {
     let decoded = batch
         .records()
         .map(Result::unwrap)
@@ -30,14 +30,14 @@ fn voters_of(batch: &Batch<'_>) -> Voters {
         ControlRecord::Voters(voters) => Some(voters),
         _ => None,
     });
-    voters.last().expect("it holds the voters")
+    voters.last().expect("the batch contains a Voters record")
 }
 
 #[test]
-fn the_first_batch_of_a_formatted_quorum_is_kafkas() {
-    let (kafkas, length) = Batch::decode(LOG).unwrap();
+fn first_batch_of_formatted_quorum_matches_kafka() {
+    let (expected, length) = Batch::decode(LOG).unwrap();
     let (id, voter) = {
-        let set = VoterSet::from(&voters_of(&kafkas));
+        let set = VoterSet::from(&voters_record(&expected));
         let (id, voter) = set.iter().next().unwrap();
         (id, voter.clone())
     };
@@ -46,7 +46,7 @@ fn the_first_batch_of_a_formatted_quorum_is_kafkas() {
         offset: Offset(0),
     };
     let disk = MemoryDisk::default();
-    disk.create(&file_names::checkpoint(formatted))
+    disk.create(&file_names::snapshot(formatted))
         .unwrap()
         .write_at(0, FORMATTED)
         .unwrap();
@@ -60,18 +60,18 @@ fn the_first_batch_of_a_formatted_quorum_is_kafkas() {
     };
     let now = Now {
         elapsed: Duration::ZERO,
-        wall: kafkas.header.timestamp,
+        wall: expected.header.timestamp,
     };
 
     let (node, _) = Node::start(config, Arc::new(disk), LogConfig::default(), now).unwrap();
 
-    let ours = node.log().read(Offset(0), Offset(3), usize::MAX).unwrap();
-    assert_eq!(ours, LOG[..length]);
+    let actual = node.log().read(Offset(0), Offset(3), usize::MAX).unwrap();
+    assert_eq!(actual, LOG[..length]);
 }
 
 #[test]
-fn a_set_of_voters_is_kafkas_record() {
-    let kafkas = "0000020000000100000000000000050000000000000006020b434f4e54524f4c4c4552\
+fn voters_record_matches_kafka() {
+    let expected = "0000020000000100000000000000050000000000000006020b434f4e54524f4c4c4552\
                   03633123850000000001000000";
     let voter = Voter {
         directory: Uuid::from_u128((5 << 64) | 6),
@@ -86,11 +86,11 @@ fn a_set_of_voters_is_kafkas_record() {
     };
     let set = VoterSet::new([(NodeId(1), voter)]);
     let (key, value) = set.record().encode();
-    let ours: String = value.iter().map(|byte| format!("{byte:02x}")).collect();
+    let actual: String = value.iter().map(|byte| format!("{byte:02x}")).collect();
 
-    assert_eq!((key, ours.as_str()), (vec![0, 0, 0, 6], kafkas));
+    assert_eq!((key, actual.as_str()), (vec![0, 0, 0, 6], expected));
     let ControlRecord::Voters(record) = ControlRecord::decode(&[0, 0, 0, 6], &value).unwrap() else {
-        panic!("another record")
+        panic!("expected a Voters record")
     };
     assert_eq!(VoterSet::from(&record), set);
 }

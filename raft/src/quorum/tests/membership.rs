@@ -1,4 +1,4 @@
-//! Voters that come and go while the quorum runs.
+//! Tests for adding and removing voters in a live quorum.
 
 use std::time::Duration;
 
@@ -8,77 +8,77 @@ use kraft_bridge_protocol::rpc::{
     AddRaftVoterRequest, AnyRequest, AnyResponse, ErrorCode, RemoveRaftVoterRequest,
 };
 
-use crate::quorum::testing::Cluster;
-use crate::quorum::testing_setup::{add_voter, remove_voter, speaks_kraft_version};
+use crate::quorum::testing::TestQuorum;
+use crate::quorum::testing_setup::{add_voter, api_versions, remove_voter};
 use crate::quorum::{CallId, RoleName, VoterSet};
 
-const A_SECOND: Duration = Duration::from_secs(1);
+const SECOND: Duration = Duration::from_secs(1);
 
-/// What the leader made of a request to add or remove; `None` while it has not said.
-fn outcome(cluster: &mut Cluster, call: CallId) -> Option<ErrorCode> {
-    match cluster.answer(call)? {
+/// Returns the error code of a voter change, or `None` if there is no response yet.
+fn outcome(cluster: &mut TestQuorum, call: CallId) -> Option<ErrorCode> {
+    match cluster.take_response(call)? {
         AnyResponse::AddRaftVoter(response) => Some(response.error_code),
         AnyResponse::RemoveRaftVoter(response) => Some(response.error_code),
         other => panic!("{other:?}"),
     }
 }
 
-fn try_add(cluster: &mut Cluster, leader: i32, request: AddRaftVoterRequest) -> Option<ErrorCode> {
-    let call = cluster.ask(leader, AnyRequest::AddRaftVoter(request));
-    cluster.run(A_SECOND);
+fn try_add(cluster: &mut TestQuorum, leader: i32, request: AddRaftVoterRequest) -> Option<ErrorCode> {
+    let call = cluster.send(leader, AnyRequest::AddRaftVoter(request));
+    cluster.run(SECOND);
     outcome(cluster, call)
 }
 
-fn try_remove(cluster: &mut Cluster, leader: i32, request: RemoveRaftVoterRequest) -> Option<ErrorCode> {
-    let call = cluster.ask(leader, AnyRequest::RemoveRaftVoter(request));
-    cluster.run(A_SECOND);
+fn try_remove(cluster: &mut TestQuorum, leader: i32, request: RemoveRaftVoterRequest) -> Option<ErrorCode> {
+    let call = cluster.send(leader, AnyRequest::RemoveRaftVoter(request));
+    cluster.run(SECOND);
     outcome(cluster, call)
 }
 
-fn voters_at(cluster: &Cluster, id: i32) -> Vec<i32> {
+fn voters_at(cluster: &TestQuorum, id: i32) -> Vec<i32> {
     let voters: &VoterSet = cluster.node(id).raft().voters().current();
     voters.ids().map(|id| id.0).collect()
 }
 
-/// A quorum whose leader has committed.
-fn led(voter_ids: &[i32], observer_ids: &[i32]) -> (Cluster, i32) {
-    let mut cluster = Cluster::dynamic(voter_ids, observer_ids);
+/// Returns a dynamic quorum whose leader has committed in its epoch, and that leader.
+fn running_quorum(voter_ids: &[i32], observer_ids: &[i32]) -> (TestQuorum, i32) {
+    let mut cluster = TestQuorum::dynamic(voter_ids, observer_ids);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     (cluster, leader)
 }
 
 #[test]
-fn a_quorum_that_was_formatted_with_its_voters_writes_them_into_the_log_for_those_that_join_later() {
-    let (cluster, _) = led(&[1, 2, 3], &[4]);
+fn bootstrap_voters_are_replicated_to_observers() {
+    let (cluster, _) = running_quorum(&[1, 2, 3], &[4]);
 
     assert_eq!(voters_at(&cluster, 4), [1, 2, 3]);
     assert!(!cluster.node(4).raft().is_voter());
 }
 
 #[test]
-fn an_observer_that_has_caught_up_becomes_a_voter_whose_word_counts() {
-    let (mut cluster, leader) = led(&[1], &[2]);
+fn added_voter_counts_toward_the_majority() {
+    let (mut cluster, leader) = running_quorum(&[1], &[2]);
 
     assert_eq!(try_add(&mut cluster, leader, add_voter(2)), Some(ErrorCode::None));
 
     assert!(cluster.node(2).raft().is_voter());
     assert_eq!(voters_at(&cluster, 1), [1, 2]);
     let before = cluster.node(1).raft().high_watermark();
-    cluster.cut.insert(2);
+    cluster.isolated.insert(2);
     let epoch = cluster.node(1).raft().epoch();
     cluster.append(1, epoch, "a");
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     assert_eq!(
         cluster.node(1).raft().high_watermark(),
         before,
-        "one of two is no majority"
+        "one of two voters is not a majority"
     );
 }
 
 #[test]
-fn a_voter_that_was_removed_follows_on_and_stands_no_more() {
-    let (mut cluster, leader) = led(&[1, 2, 3], &[]);
+fn removed_voter_keeps_following_and_starts_no_election() {
+    let (mut cluster, leader) = running_quorum(&[1, 2, 3], &[]);
     let removed = leader % 3 + 1;
 
     assert_eq!(
@@ -87,85 +87,93 @@ fn a_voter_that_was_removed_follows_on_and_stands_no_more() {
     );
     let epoch = cluster.node(leader).raft().epoch();
     cluster.append(leader, epoch, "a");
-    cluster.run(A_SECOND);
-    assert_eq!(cluster.bytes(removed), cluster.bytes(leader));
+    cluster.run(SECOND);
+    assert_eq!(cluster.log_bytes(removed), cluster.log_bytes(leader));
 
     let rest: Vec<i32> = (1..=3).filter(|id| *id != removed).collect();
-    cluster.cut.extend(rest);
-    cluster.run(10 * A_SECOND);
+    cluster.isolated.extend(rest);
+    cluster.run(10 * SECOND);
     assert_eq!(cluster.node(removed).raft().role(), RoleName::Unattached);
     assert_eq!(cluster.node(removed).raft().epoch(), epoch);
 }
 
 #[test]
-fn a_leader_that_is_removed_leads_until_that_is_committed_and_hands_over_without_a_gap() {
-    let (mut cluster, first) = led(&[1, 2, 3], &[]);
+fn removed_leader_resigns_after_the_commit() {
+    let (mut cluster, first) = running_quorum(&[1, 2, 3], &[]);
     let epoch = cluster.node(first).raft().epoch();
 
-    let call = cluster.ask(first, AnyRequest::RemoveRaftVoter(remove_voter(first)));
+    let call = cluster.send(first, AnyRequest::RemoveRaftVoter(remove_voter(first)));
     assert_eq!(cluster.node(first).raft().role(), RoleName::Leader);
-    cluster.run(A_SECOND / 4);
+    cluster.run(SECOND / 4);
 
     assert_eq!(outcome(&mut cluster, call), Some(ErrorCode::None));
-    let second = cluster.leader().expect("somebody leads at once");
+    let second = cluster.leader().expect("a successor is elected immediately");
     assert_ne!(second, first);
     assert_eq!(cluster.node(second).raft().epoch().0, epoch.0 + 1);
-    cluster.run(3 * A_SECOND);
-    assert_eq!(cluster.leader(), Some(second), "who was removed disturbs nobody");
-    assert_eq!(cluster.bytes(first), cluster.bytes(second), "and follows");
+    cluster.run(3 * SECOND);
+    assert_eq!(
+        cluster.leader(),
+        Some(second),
+        "the removed leader does not trigger an election"
+    );
+    assert_eq!(
+        cluster.log_bytes(first),
+        cluster.log_bytes(second),
+        "the removed leader follows"
+    );
 }
 
 #[test]
-fn a_leader_that_crashes_before_its_removal_is_committed_brings_it_to_an_end_when_it_is_back() {
-    let (mut cluster, first) = led(&[1, 2], &[]);
+fn leader_completes_its_own_removal_after_a_crash() {
+    let (mut cluster, first) = running_quorum(&[1, 2], &[]);
     let second = 3 - first;
-    cluster.cut.insert(second);
-    cluster.ask(first, AnyRequest::RemoveRaftVoter(remove_voter(first)));
-    cluster.run(A_SECOND / 10);
+    cluster.isolated.insert(second);
+    cluster.send(first, AnyRequest::RemoveRaftVoter(remove_voter(first)));
+    cluster.run(SECOND / 10);
 
     cluster.crash(first);
-    cluster.cut.clear();
+    cluster.isolated.clear();
     cluster.start(first);
-    cluster.run(10 * A_SECOND);
+    cluster.run(10 * SECOND);
 
     assert_eq!(
         cluster.leader(),
         Some(second),
-        "it alone votes, but only the other one had the record"
+        "the remaining voter is the leader, although only the removed one had the record"
     );
     assert_eq!(voters_at(&cluster, second), [second]);
-    assert_eq!(cluster.bytes(first), cluster.bytes(second));
+    assert_eq!(cluster.log_bytes(first), cluster.log_bytes(second));
 }
 
 #[test]
-fn a_leader_that_is_removed_does_not_count_itself() {
-    let (mut cluster, leader) = led(&[1, 2, 3], &[]);
+fn removed_leader_does_not_count_itself() {
+    let (mut cluster, leader) = running_quorum(&[1, 2, 3], &[]);
     let others: Vec<i32> = (1..=3).filter(|id| *id != leader).collect();
-    cluster.cut.insert(others[0]);
+    cluster.isolated.insert(others[0]);
 
-    let call = cluster.ask(leader, AnyRequest::RemoveRaftVoter(remove_voter(leader)));
-    cluster.run(A_SECOND);
+    let call = cluster.send(leader, AnyRequest::RemoveRaftVoter(remove_voter(leader)));
+    cluster.run(SECOND);
 
     assert_eq!(
         outcome(&mut cluster, call),
         None,
-        "one of the two that are left is no majority"
+        "one of the two remaining voters is not a majority"
     );
     assert_eq!(cluster.node(leader).raft().role(), RoleName::Leader);
-    cluster.cut.clear();
-    cluster.run(A_SECOND / 2);
+    cluster.isolated.clear();
+    cluster.run(SECOND / 2);
     assert_eq!(outcome(&mut cluster, call), Some(ErrorCode::None));
 }
 
 #[test]
-fn only_a_leader_that_committed_changes_the_voters_and_says_why_it_does_not() {
-    let (mut cluster, leader) = led(&[1, 2, 3], &[4]);
+fn invalid_voter_changes_return_the_expected_error() {
+    let (mut cluster, leader) = running_quorum(&[1, 2, 3], &[4]);
     let follower = leader % 3 + 1;
-    let zero = AddRaftVoterRequest {
+    let no_directory = AddRaftVoterRequest {
         voter_directory_id: Uuid::ZERO,
         ..add_voter(4)
     };
-    let elsewhere = AddRaftVoterRequest {
+    let wrong_listener = AddRaftVoterRequest {
         listeners: vec![VoterEndpoint {
             name: "EXTERNAL".to_owned(),
             host: "node4".to_owned(),
@@ -174,20 +182,20 @@ fn only_a_leader_that_committed_changes_the_voters_and_says_why_it_does_not() {
         }],
         ..add_voter(4)
     };
-    let foreign = AddRaftVoterRequest {
+    let wrong_cluster = AddRaftVoterRequest {
         cluster_id: Some("another".to_owned()),
         ..add_voter(4)
     };
-    for (asked, request, error) in [
-        (leader, foreign, ErrorCode::InconsistentClusterId),
+    for (target, request, error) in [
+        (leader, wrong_cluster, ErrorCode::InconsistentClusterId),
         (follower, add_voter(4), ErrorCode::NotLeaderOrFollower),
-        (leader, zero, ErrorCode::InvalidRequest),
-        (leader, elsewhere, ErrorCode::InvalidRequest),
+        (leader, no_directory, ErrorCode::InvalidRequest),
+        (leader, wrong_listener, ErrorCode::InvalidRequest),
         (leader, add_voter(follower), ErrorCode::DuplicateVoter),
         (leader, add_voter(5), ErrorCode::RequestTimedOut),
     ] {
         assert_eq!(
-            try_add(&mut cluster, asked, request.clone()),
+            try_add(&mut cluster, target, request.clone()),
             Some(error),
             "{request:?}"
         );
@@ -207,8 +215,8 @@ fn only_a_leader_that_committed_changes_the_voters_and_says_why_it_does_not() {
 }
 
 #[test]
-fn the_last_voter_is_not_removed() {
-    let (mut cluster, leader) = led(&[1], &[]);
+fn last_voter_cannot_be_removed() {
+    let (mut cluster, leader) = running_quorum(&[1], &[]);
 
     assert_eq!(
         try_remove(&mut cluster, leader, remove_voter(1)),
@@ -217,10 +225,10 @@ fn the_last_voter_is_not_removed() {
 }
 
 #[test]
-fn with_static_voters_nobody_is_added_or_removed() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[4]);
+fn static_quorum_rejects_voter_changes() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[4]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
 
     assert_eq!(
         try_add(&mut cluster, leader, add_voter(4)),
@@ -233,80 +241,80 @@ fn with_static_voters_nobody_is_added_or_removed() {
 }
 
 #[test]
-fn one_voter_is_added_at_a_time() {
-    let (mut cluster, leader) = led(&[1, 2, 3], &[4, 5]);
+fn only_one_voter_change_runs_at_a_time() {
+    let (mut cluster, leader) = running_quorum(&[1, 2, 3], &[4, 5]);
     let others: Vec<i32> = (1..=3).filter(|id| *id != leader).collect();
-    cluster.cut.extend(others);
-    let first = cluster.ask(leader, AnyRequest::AddRaftVoter(add_voter(4)));
+    cluster.isolated.extend(others);
+    let first = cluster.send(leader, AnyRequest::AddRaftVoter(add_voter(4)));
 
-    let second = cluster.ask(leader, AnyRequest::AddRaftVoter(add_voter(5)));
+    let second = cluster.send(leader, AnyRequest::AddRaftVoter(add_voter(5)));
     assert_eq!(outcome(&mut cluster, second), Some(ErrorCode::RequestTimedOut));
-    cluster.run(5 * A_SECOND / 2);
+    cluster.run(5 * SECOND / 2);
     assert_eq!(
         outcome(&mut cluster, first),
         Some(ErrorCode::RequestTimedOut),
-        "it cannot be committed"
+        "the first change cannot be committed"
     );
-    let third = cluster.ask(leader, AnyRequest::AddRaftVoter(add_voter(5)));
+    let third = cluster.send(leader, AnyRequest::AddRaftVoter(add_voter(5)));
     assert_eq!(
         outcome(&mut cluster, third),
         Some(ErrorCode::RequestTimedOut),
-        "and is still in the log"
+        "the first change is still uncommitted in the log"
     );
 }
 
 #[test]
-fn whoever_does_not_want_to_wait_is_answered_as_soon_as_the_set_is_written() {
-    let (mut cluster, leader) = led(&[1, 2, 3], &[4]);
+fn add_voter_without_ack_responds_after_the_append() {
+    let (mut cluster, leader) = running_quorum(&[1, 2, 3], &[4]);
     let others: Vec<i32> = (1..=3).filter(|id| *id != leader).collect();
-    cluster.cut.extend(others);
+    cluster.isolated.extend(others);
     let request = AddRaftVoterRequest {
         ack_when_committed: false,
         ..add_voter(4)
     };
 
-    let call = cluster.ask(leader, AnyRequest::AddRaftVoter(request));
-    cluster.run(A_SECOND / 10);
+    let call = cluster.send(leader, AnyRequest::AddRaftVoter(request));
+    cluster.run(SECOND / 10);
 
     assert_eq!(outcome(&mut cluster, call), Some(ErrorCode::None));
     assert_eq!(
         voters_at(&cluster, 4),
         [1, 2, 3, 4],
-        "in force before it is committed"
+        "the voter set takes effect before it is committed"
     );
     assert!(cluster.node(4).raft().is_voter());
 }
 
 #[test]
-fn a_set_that_was_not_committed_is_taken_back_with_the_log_that_held_it() {
-    let (mut cluster, first) = led(&[1, 2, 3], &[4]);
+fn uncommitted_voter_set_is_reverted_by_truncation() {
+    let (mut cluster, first) = running_quorum(&[1, 2, 3], &[4]);
     let others: Vec<i32> = (1..=3).filter(|id| *id != first).collect();
-    cluster.cut.extend(&others);
-    let call = cluster.ask(first, AnyRequest::AddRaftVoter(add_voter(4)));
-    cluster.run(A_SECOND);
+    cluster.isolated.extend(&others);
+    let call = cluster.send(first, AnyRequest::AddRaftVoter(add_voter(4)));
+    cluster.run(SECOND);
     assert!(cluster.node(4).raft().is_voter());
 
-    cluster.cut = [first, 4].into();
+    cluster.isolated = [first, 4].into();
     let second = cluster.elect();
-    cluster.run(A_SECOND);
-    cluster.cut.clear();
-    cluster.run(3 * A_SECOND);
+    cluster.run(SECOND);
+    cluster.isolated.clear();
+    cluster.run(3 * SECOND);
 
     assert_ne!(outcome(&mut cluster, call), Some(ErrorCode::None));
     assert_eq!(cluster.leader(), Some(second));
     for id in 1..=4 {
         assert_eq!(voters_at(&cluster, id), [1, 2, 3], "node {id}");
-        assert_eq!(cluster.bytes(id), cluster.bytes(second), "node {id}");
+        assert_eq!(cluster.log_bytes(id), cluster.log_bytes(second), "node {id}");
     }
     assert_eq!(cluster.node(4).raft().role(), RoleName::Follower);
 }
 
 #[test]
-fn whoever_loses_the_leadership_cannot_say_what_becomes_of_the_change() {
-    let (mut cluster, leader) = led(&[1, 2, 3], &[4]);
+fn pending_change_fails_on_loss_of_leadership() {
+    let (mut cluster, leader) = running_quorum(&[1, 2, 3], &[4]);
     let others: Vec<i32> = (1..=3).filter(|id| *id != leader).collect();
-    cluster.cut.extend(others);
-    let call = cluster.ask(leader, AnyRequest::RemoveRaftVoter(remove_voter(leader % 3 + 1)));
+    cluster.isolated.extend(others);
+    let call = cluster.send(leader, AnyRequest::RemoveRaftVoter(remove_voter(leader % 3 + 1)));
 
     cluster.step(leader, crate::quorum::Input::ShutDown);
 
@@ -314,10 +322,10 @@ fn whoever_loses_the_leadership_cannot_say_what_becomes_of_the_change() {
 }
 
 #[test]
-fn a_node_that_does_not_know_the_kraft_version_in_force_is_no_voter() {
-    let (mut cluster, leader) = led(&[1], &[2]);
+fn node_without_current_kraft_version_is_rejected() {
+    let (mut cluster, leader) = running_quorum(&[1], &[2]);
     for range in [(0, 0), (2, 3)] {
-        cluster.versions = speaks_kraft_version(range.0, range.1);
+        cluster.versions = api_versions(range.0, range.1);
         assert_eq!(
             try_add(&mut cluster, leader, add_voter(2)),
             Some(ErrorCode::InvalidRequest),
@@ -329,7 +337,7 @@ fn a_node_that_does_not_know_the_kraft_version_in_force_is_no_voter() {
         try_add(&mut cluster, leader, add_voter(2)),
         Some(ErrorCode::InvalidRequest)
     );
-    cluster.versions = speaks_kraft_version(0, 1);
+    cluster.versions = api_versions(0, 1);
     cluster.versions.error_code = ErrorCode::UnsupportedVersion;
     assert_eq!(
         try_add(&mut cluster, leader, add_voter(2)),

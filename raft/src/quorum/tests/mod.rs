@@ -1,4 +1,4 @@
-//! What a quorum does, on nodes that keep their logs in memory.
+//! Tests for elections and replication, on nodes with in-memory logs.
 
 mod auto_update;
 mod failover;
@@ -21,17 +21,17 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestamp};
 
-use super::testing::Cluster;
-use super::testing_setup::{asked, config, dynamic_voters, replica};
-use super::{CallId, Found, Input, NotAppended, Raft, RaftConfig, RoleName, Timeouts, VoterHistory};
+use super::testing::TestQuorum;
+use super::testing_setup::{config, dynamic_voters, inbound, replica};
+use super::{AppendError, CallId, Input, Raft, RaftConfig, RecoveredState, RoleName, Timeouts, VoterHistory};
 use crate::log::{LogConfig, LogOutline, MemoryDisk};
 use crate::node::{Node, Outgoing};
 
-const A_SECOND: Duration = Duration::from_secs(1);
+const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn one_voter_alone_leads_and_commits_at_once() {
-    let mut cluster = Cluster::new(&[1], &[]);
+fn single_voter_becomes_leader_and_commits_immediately() {
+    let mut cluster = TestQuorum::new(&[1], &[]);
     cluster.run(Duration::ZERO);
 
     assert_eq!(cluster.node(1).raft().role(), RoleName::Leader);
@@ -41,28 +41,28 @@ fn one_voter_alone_leads_and_commits_at_once() {
 }
 
 #[test]
-fn three_voters_elect_one_and_hold_the_same_log() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[4]);
+fn three_voters_elect_a_leader_and_replicate() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[4]);
     let leader = cluster.elect();
     let epoch = cluster.node(leader).raft().epoch();
 
     cluster.append(leader, epoch, "a");
     cluster.append(leader, epoch, "b");
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
 
     for id in 1..=4 {
-        assert_eq!(cluster.bytes(id), cluster.bytes(leader), "node {id}");
+        assert_eq!(cluster.log_bytes(id), cluster.log_bytes(leader), "node {id}");
         assert_eq!(cluster.node(id).raft().high_watermark(), Offset(3), "node {id}");
     }
     assert_eq!(epoch, Epoch(1));
 }
 
 #[test]
-fn observers_learn_at_once_what_is_committed_and_voters_with_the_next_records_or_a_moment_later() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[4]);
+fn high_watermark_reaches_observers_first_and_voters_later() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[4]);
     let leader = cluster.elect();
-    cluster.run(A_SECOND);
-    let known = |cluster: &Cluster, id| cluster.node(id).raft().high_watermark();
+    cluster.run(SECOND);
+    let known = |cluster: &TestQuorum, id| cluster.node(id).raft().high_watermark();
     let (follower, before) = (leader % 3 + 1, known(&cluster, leader));
 
     cluster.append(leader, Epoch(1), "a");
@@ -81,73 +81,73 @@ fn observers_learn_at_once_what_is_committed_and_voters_with_the_next_records_or
 }
 
 #[test]
-fn when_a_leader_crashes_another_takes_over_within_half_a_second_and_keeps_what_was_committed() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn failover_takes_under_500_ms_and_keeps_committed_records() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     let first = cluster.elect();
     cluster.append(first, Epoch(1), "a");
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     cluster.crash(first);
 
-    cluster.run(A_SECOND / 2);
-    let second = cluster.leader().expect("somebody leads");
+    cluster.run(SECOND / 2);
+    let second = cluster.leader().expect("a leader was elected");
     let epoch = cluster.node(second).raft().epoch();
     cluster.append(second, epoch, "b");
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     assert_eq!(cluster.node(second).raft().high_watermark(), Offset(4));
 
     cluster.start(first);
-    cluster.run(A_SECOND);
-    assert_eq!(cluster.bytes(first), cluster.bytes(second));
+    cluster.run(SECOND);
+    assert_eq!(cluster.log_bytes(first), cluster.log_bytes(second));
     assert_eq!(
         cluster.node(second).raft().epoch(),
         epoch,
-        "a node that comes back deposes nobody"
+        "a restarted node does not trigger an election"
     );
 }
 
 #[test]
-fn what_a_leader_without_majority_appended_gives_way_to_what_the_majority_committed() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn uncommitted_records_of_isolated_leader_are_truncated() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     let first = cluster.elect();
-    cluster.run(A_SECOND);
-    cluster.cut.insert(first);
+    cluster.run(SECOND);
+    cluster.isolated.insert(first);
     cluster.append(first, Epoch(1), "lost");
     let second = cluster.elect();
     let epoch = cluster.node(second).raft().epoch();
     cluster.append(second, epoch, "kept");
-    cluster.run(5 * A_SECOND);
+    cluster.run(5 * SECOND);
     assert_ne!(
         cluster.node(first).raft().role(),
         RoleName::Leader,
-        "it noticed that nobody fetches"
+        "the isolated leader has resigned"
     );
 
-    cluster.cut.clear();
-    cluster.run(2 * A_SECOND);
+    cluster.isolated.clear();
+    cluster.run(2 * SECOND);
 
-    assert_eq!(cluster.bytes(first), cluster.bytes(second));
+    assert_eq!(cluster.log_bytes(first), cluster.log_bytes(second));
     assert_eq!(cluster.node(second).raft().epoch(), epoch);
 }
 
 #[test]
-fn a_follower_that_restarts_does_not_know_how_much_is_committed_until_a_leader_says_so() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn high_watermark_is_unknown_after_restart_until_fetch() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     let follower = cluster.elect() % 3 + 1;
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
     cluster.crash(follower);
-    cluster.cut.insert(follower);
+    cluster.isolated.insert(follower);
     cluster.start(follower);
-    cluster.run(A_SECOND);
-    assert!(!cluster.node(follower).raft().is_high_watermark_told());
+    cluster.run(SECOND);
+    assert!(!cluster.node(follower).raft().is_high_watermark_known());
 
-    cluster.cut.clear();
-    cluster.run(5 * A_SECOND);
-    assert!(cluster.node(follower).raft().is_high_watermark_told());
+    cluster.isolated.clear();
+    cluster.run(5 * SECOND);
+    assert!(cluster.node(follower).raft().is_high_watermark_known());
 }
 
 #[test]
-fn only_the_leader_appends_and_only_in_its_epoch() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn append_requires_leadership_of_the_given_epoch() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     let leader = cluster.elect();
     let follower = leader % 3 + 1;
 
@@ -155,18 +155,18 @@ fn only_the_leader_appends_and_only_in_its_epoch() {
     cluster.append(leader, Epoch(0), "a");
 
     for outcome in &cluster.appended {
-        assert_eq!(*outcome, Err(NotAppended::NotLeader));
+        assert_eq!(*outcome, Err(AppendError::NotLeader));
     }
     assert_eq!(cluster.appended.len(), 2);
 }
 
 #[test]
-fn a_leader_that_is_fetched_from_in_a_later_epoch_leads_beyond_it() {
+fn fetch_with_higher_epoch_triggers_election_above_it() {
     for voters in [&[1][..], &[1, 2, 3]] {
-        let mut cluster = Cluster::new(voters, &[4]);
+        let mut cluster = TestQuorum::new(voters, &[4]);
         let leader = cluster.elect();
-        cluster.run(A_SECOND);
-        // A voter no more, which does not know it: it asks only those that were voters with it.
+        cluster.run(SECOND);
+        // A removed voter that has not seen its removal sends votes only to its former peers.
         let partition = VotePartition {
             replica_epoch: Epoch(9),
             replica_id: NodeId(5),
@@ -176,43 +176,43 @@ fn a_leader_that_is_fetched_from_in_a_later_epoch_leads_beyond_it() {
             topics: VoteTopic::metadata_log(partition),
             ..Default::default()
         };
-        cluster.ask(4, AnyRequest::Vote(vote));
+        cluster.send(4, AnyRequest::Vote(vote));
         assert_eq!(cluster.node(4).raft().epoch(), Epoch(9));
 
-        cluster.run(A_SECOND);
+        cluster.run(SECOND);
 
         let leader = cluster.leader().unwrap_or(leader);
         let epoch = cluster.node(leader).raft().epoch();
         assert!(epoch > Epoch(9), "{epoch}");
         cluster.append(leader, epoch, "a");
-        cluster.run(A_SECOND);
-        assert_eq!(cluster.bytes(4), cluster.bytes(leader));
+        cluster.run(SECOND);
+        assert_eq!(cluster.log_bytes(4), cluster.log_bytes(leader));
     }
 }
 
 #[test]
-fn nobody_ever_follows_the_only_voter_while_its_directory_is_one_that_was_made_anew() {
+fn observer_never_follows_reformatted_sole_voter() {
     for starts in 1..4 {
-        let mut cluster = Cluster::new(&[1], &[2]);
+        let mut cluster = TestQuorum::new(&[1], &[2]);
         for _ in 1..starts {
-            cluster.run(A_SECOND);
+            cluster.run(SECOND);
             cluster.crash(1);
             cluster.start(1);
         }
-        cluster.run(A_SECOND);
+        cluster.run(SECOND);
         let leader = cluster.node(1).raft().epoch();
         for _ in 0..100 {
             cluster.append(1, leader, "a");
         }
-        cluster.run(A_SECOND);
-        let (before, lost) = (cluster.bytes(2), cluster.disk(1));
+        cluster.run(SECOND);
+        let (before, lost) = (cluster.log_bytes(2), cluster.disk(1));
 
         cluster.crash(1);
         cluster.add(config(1, &[1]), MemoryDisk::default());
         for _ in 0..10 {
-            cluster.run(5 * A_SECOND);
+            cluster.run(5 * SECOND);
             assert_eq!(cluster.leader(), Some(1));
-            assert!(cluster.bytes(2) == before, "started {starts} times before");
+            assert!(cluster.log_bytes(2) == before, "after {starts} starts");
             for id in [1, 2] {
                 cluster.crash(id);
                 cluster.start(id);
@@ -221,49 +221,49 @@ fn nobody_ever_follows_the_only_voter_while_its_directory_is_one_that_was_made_a
 
         cluster.crash(1);
         cluster.add(config(1, &[1]), lost);
-        cluster.run(5 * A_SECOND);
+        cluster.run(5 * SECOND);
         assert!(
-            cluster.bytes(2).len() > before.len(),
-            "it follows what was restored"
+            cluster.log_bytes(2).len() > before.len(),
+            "the observer follows the restored log"
         );
-        assert!(cluster.bytes(2) == cluster.bytes(1));
+        assert!(cluster.log_bytes(2) == cluster.log_bytes(1));
     }
 }
 
 #[test]
-fn an_only_voter_that_lost_its_log_is_not_followed_because_it_has_as_many_records_again() {
-    let mut cluster = Cluster::new(&[1], &[2]);
-    cluster.run(A_SECOND);
+fn reformatted_sole_voter_is_not_followed_after_log_regrows() {
+    let mut cluster = TestQuorum::new(&[1], &[2]);
+    cluster.run(SECOND);
     cluster.append(1, Epoch(1), "a");
-    cluster.run(A_SECOND);
-    let before = cluster.bytes(2);
+    cluster.run(SECOND);
+    let before = cluster.log_bytes(2);
     cluster.crash(1);
     cluster.add(config(1, &[1]), MemoryDisk::default());
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
 
     for _ in 0..9 {
         cluster.append(1, Epoch(1), "b");
     }
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
 
-    assert_eq!(cluster.bytes(2), before);
+    assert_eq!(cluster.log_bytes(2), before);
 
-    // Whoever gives up what it had is led, also past where that ended.
+    // A replica that discards its log can follow again, also past its former log end.
     cluster.crash(2);
     cluster.add(config(2, &[1]), MemoryDisk::default());
     for _ in 0..3 {
-        cluster.run(A_SECOND);
-        assert_eq!(cluster.bytes(2), cluster.bytes(1));
+        cluster.run(SECOND);
+        assert_eq!(cluster.log_bytes(2), cluster.log_bytes(1));
         cluster.append(1, Epoch(1), "c");
     }
 }
 
-/// Kafka's own asks anew as soon as it is answered, and it may be hours until somebody brings the lost directory back.
+/// Apache Kafka's observers retry immediately, and restoring the lost directory may take hours.
 #[test]
-fn who_has_what_the_leader_lacks_is_not_refused_before_it_has_waited() {
+fn error_for_replica_ahead_of_leader_is_delayed() {
     for epoch in [1, 5] {
-        let mut cluster = Cluster::new(&[1], &[]);
-        cluster.run(A_SECOND);
+        let mut cluster = TestQuorum::new(&[1], &[]);
+        cluster.run(SECOND);
         let partition = FetchPartition {
             current_leader_epoch: Epoch(epoch),
             last_fetched_epoch: Epoch(epoch),
@@ -276,25 +276,25 @@ fn who_has_what_the_leader_lacks_is_not_refused_before_it_has_waited() {
             topics: FetchTopic::metadata_log(partition),
             ..Default::default()
         };
-        let call = cluster.ask(1, AnyRequest::Fetch(request));
+        let call = cluster.send(1, AnyRequest::Fetch(request));
         cluster.run(Duration::from_millis(499));
-        assert_eq!(cluster.answer(call), None);
+        assert_eq!(cluster.take_response(call), None);
         cluster.run(Duration::from_millis(2));
-        let Some(AnyResponse::Fetch(refused)) = cluster.answer(call) else {
-            panic!("not answered")
+        let Some(AnyResponse::Fetch(response)) = cluster.take_response(call) else {
+            panic!("no response")
         };
-        assert_ne!(refused.responses[0].partitions[0].error_code, ErrorCode::None);
+        assert_ne!(response.responses[0].partitions[0].error_code, ErrorCode::None);
     }
 }
 
 #[test]
-fn who_may_have_had_peers_does_not_take_a_few_records_more_for_those_of_a_lost_log() {
-    for (end, lacks) in [(0, true), (5, false)] {
+fn slightly_longer_replica_is_tolerated_if_peers_were_possible() {
+    for (end, is_ahead) in [(0, true), (5, false)] {
         let id = |offset| OffsetAndEpoch {
             epoch: Epoch(1),
             offset: Offset(offset),
         };
-        // The log lists one voter. Who has written a checkpoint since the start may have left out others.
+        // The log lists one voter, but a later snapshot may omit removed ones.
         let mut voters = VoterHistory::default();
         let version = KRaftVersion {
             kraft_version: 1,
@@ -306,12 +306,12 @@ fn who_may_have_had_peers_does_not_take_a_few_records_more_for_those_of_a_lost_l
         ] {
             voters.replay(Offset(end - 1), &control);
         }
-        let found = Found {
+        let recovered = RecoveredState {
             log: LogOutline {
                 start: Offset(end),
                 end: Offset(end),
-                oldest_checkpoint: Some(id(end)),
-                newest_checkpoint: Some(id(end)),
+                oldest_snapshot: Some(id(end)),
+                latest_snapshot: Some(id(end)),
                 ..LogOutline::default()
             },
             high_watermark: Offset(end),
@@ -323,32 +323,32 @@ fn who_may_have_had_peers_does_not_take_a_few_records_more_for_those_of_a_lost_l
             wall: Timestamp(0),
         };
 
-        let (raft, _) = Raft::start(config(1, &[]), found, now);
+        let (raft, _) = Raft::start(config(1, &[]), recovered, now);
 
         assert_eq!(raft.role(), RoleName::Leader);
-        assert_eq!(raft.lacks(replica(2), id(end + 9)), lacks);
+        assert_eq!(raft.is_replica_ahead(replica(2), id(end + 9)), is_ahead);
     }
 }
 
 #[test]
-fn observers_do_not_follow_voters_whose_directories_were_all_made_anew() {
+fn observer_does_not_follow_fully_reformatted_quorum() {
     let voters = [1, 2, 3];
-    let mut cluster = Cluster::new(&voters, &[4]);
+    let mut cluster = TestQuorum::new(&voters, &[4]);
     let leader = cluster.elect();
     for _ in 0..1100 {
         cluster.append(leader, Epoch(1), "a");
     }
-    cluster.run(A_SECOND);
-    let before = cluster.bytes(4);
+    cluster.run(SECOND);
+    let before = cluster.log_bytes(4);
 
     voters.iter().for_each(|id| cluster.crash(*id));
     for id in voters {
         cluster.add(config(id, &voters), MemoryDisk::default());
     }
     for _ in 0..5 {
-        cluster.run(5 * A_SECOND);
-        let leader = cluster.leader().expect("somebody leads");
-        assert!(cluster.bytes(4) == before);
+        cluster.run(5 * SECOND);
+        let leader = cluster.leader().expect("a leader was elected");
+        assert!(cluster.log_bytes(4) == before);
         for id in [leader, 4] {
             cluster.crash(id);
             cluster.start(id);
@@ -357,7 +357,7 @@ fn observers_do_not_follow_voters_whose_directories_were_all_made_anew() {
 }
 
 #[test]
-fn nobody_is_given_what_a_power_cut_could_take_from_the_only_voter() {
+fn sole_voter_serves_only_flushed_records() {
     let now = Now {
         elapsed: Duration::ZERO,
         wall: Timestamp(0),
@@ -376,23 +376,27 @@ fn nobody_is_given_what_a_power_cut_could_take_from_the_only_voter() {
         max_wait_ms: 500,
         ..Default::default()
     });
-    let answers = |outgoing: &[Outgoing]| outgoing.iter().any(|one| matches!(one, Outgoing::Answer { .. }));
+    let has_response = |outgoing: &[Outgoing]| {
+        outgoing
+            .iter()
+            .any(|action| matches!(action, Outgoing::Respond { .. }))
+    };
 
-    let asked = node.step(now, asked(CallId(0), fetch)).unwrap();
-    assert!(!answers(&asked), "its first record is not on its disk yet");
+    let fetched = node.step(now, inbound(CallId(0), fetch)).unwrap();
+    assert!(!has_response(&fetched), "the first record is not flushed yet");
 
-    let flush = first.into_iter().find_map(|one| match one {
+    let flush = first.into_iter().find_map(|action| match action {
         Outgoing::Flush(flush) => Some(flush),
         _ => None,
     });
-    let flushed = node.flushed(now, flush.unwrap().perform()).unwrap();
-    assert!(answers(&flushed));
+    let flushed = node.finish_flush(now, flush.unwrap().perform()).unwrap();
+    assert!(has_response(&flushed));
 }
 
-/// Their files are wrong, say.
+/// This can happen if two nodes are misconfigured.
 #[test]
-fn of_two_that_cannot_lead_neither_keeps_the_third_from_it() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn two_resigning_voters_do_not_starve_the_third() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     for _ in 0..100 {
         if cluster.leader() == Some(3) {
             break;
@@ -401,17 +405,17 @@ fn of_two_that_cannot_lead_neither_keeps_the_third_from_it() {
             let epoch = cluster.node(leader).raft().epoch();
             cluster.step(leader, Input::Resign { epoch });
         }
-        cluster.run(A_SECOND / 10);
+        cluster.run(SECOND / 10);
     }
     assert_eq!(cluster.leader(), Some(3));
 }
 
 #[test]
-fn who_would_resign_in_turn_lets_another_succeed() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn succession_delay_lets_another_voter_win() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     for id in [1, 2] {
         let timeouts = Timeouts {
-            succession_delay: 2 * A_SECOND,
+            succession_delay: 2 * SECOND,
             ..Timeouts::default()
         };
         let config = RaftConfig {
@@ -424,11 +428,11 @@ fn who_would_resign_in_turn_lets_another_succeed() {
         cluster.crash(3);
         let leader = cluster.elect();
         cluster.start(3);
-        cluster.run(A_SECOND);
+        cluster.run(SECOND);
 
         let epoch = cluster.node(leader).raft().epoch();
         cluster.step(leader, Input::Resign { epoch });
-        cluster.run(A_SECOND);
+        cluster.run(SECOND);
 
         assert_eq!(cluster.leader(), Some(3));
     }

@@ -1,4 +1,4 @@
-//! A follower of leaders that know less than it does.
+//! Tests for a follower whose leader runs an older Kafka version.
 
 use std::time::Duration;
 
@@ -10,53 +10,53 @@ use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, Timestamp};
 
 use crate::log::LogOutline;
 use crate::quorum::testing_setup::config;
-use crate::quorum::{Effect, Found, Input, NoAnswer, Raft, RequestId, VoterHistory};
-use crate::storage::quorum_state::{Form, QuorumState};
+use crate::quorum::{Effect, Input, Raft, RecoveredState, RequestFailure, RequestId, VoterHistory};
+use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 
 const EPOCH: Epoch = Epoch(1);
 
-/// A follower, and the answer that its leader gives to UpdateRaftVoter.
+/// A follower and its leader's response to UpdateRaftVoter.
 struct Follower {
     raft: Raft,
-    update: Result<AnyResponse, NoAnswer>,
+    update: Result<AnyResponse, RequestFailure>,
     updates: usize,
-    /// The fetch that waits.
+    /// The pending fetch.
     fetch: Option<RequestId>,
 }
 
 impl Follower {
-    /// Node 1, which follows node 2.
-    fn start(update: Result<AnyResponse, NoAnswer>) -> Follower {
+    /// Starts node 1 as a follower of node 2.
+    fn start(update: Result<AnyResponse, RequestFailure>) -> Follower {
         let config = config(1, &[1, 2, 3]);
         let state = QuorumState {
             leader_epoch: EPOCH,
             leader: Some(NodeId(2)),
             voted: None,
-            form: Form::StaticVoters(Vec::new()),
+            form: QuorumStateFormat::StaticVoters(Vec::new()),
         };
-        let found = Found {
+        let recovered = RecoveredState {
             log: LogOutline::default(),
             high_watermark: Offset(0),
             voters: VoterHistory::new(config.voters.clone()),
             quorum_state: Some(state),
         };
-        let (raft, effects) = Raft::start(config, found, at(0));
+        let (raft, effects) = Raft::start(config, recovered, at(0));
         let mut follower = Follower {
             raft,
             update,
             updates: 0,
             fetch: None,
         };
-        follower.carry_out(0, effects);
+        follower.execute(0, effects);
         follower
     }
 
     fn step(&mut self, millis: u64, input: Input) {
         let effects = self.raft.step(at(millis), input);
-        self.carry_out(millis, effects);
+        self.execute(millis, effects);
     }
 
-    fn carry_out(&mut self, millis: u64, effects: Vec<Effect>) {
+    fn execute(&mut self, millis: u64, effects: Vec<Effect>) {
         for effect in effects {
             let Effect::Send { id, request, .. } = effect else {
                 continue;
@@ -81,8 +81,8 @@ fn at(millis: u64) -> Now {
     }
 }
 
-/// No news, from the leader.
-fn nothing_new() -> AnyResponse {
+/// Builds an empty Fetch response from the leader.
+fn empty_fetch_response() -> AnyResponse {
     let partition = FetchPartitionResponse {
         current_leader: LeaderIdAndEpoch {
             leader_id: Some(NodeId(2)),
@@ -98,18 +98,18 @@ fn nothing_new() -> AnyResponse {
 }
 
 #[test]
-fn a_leader_that_has_no_use_for_what_a_static_voter_says_is_told_once() {
-    let by_kafka_3_9 = AnyResponse::UpdateRaftVoter(UpdateRaftVoterResponse {
+fn unsupported_update_voter_is_sent_only_once() {
+    let from_kafka_3_9 = AnyResponse::UpdateRaftVoter(UpdateRaftVoterResponse {
         error_code: ErrorCode::UnsupportedVersion,
         ..Default::default()
     });
-    for update in [Ok(by_kafka_3_9), Err(NoAnswer::Unsupported)] {
+    for update in [Ok(from_kafka_3_9), Err(RequestFailure::Unsupported)] {
         let mut follower = Follower::start(update.clone());
         for millis in (0..30_000).step_by(500) {
             let fetch = follower.fetch.take();
             follower.step(millis, Input::Tick);
             if let Some(id) = fetch {
-                let outcome = Ok(nothing_new());
+                let outcome = Ok(empty_fetch_response());
                 follower.step(millis, Input::Response { id, outcome });
             }
         }

@@ -1,4 +1,4 @@
-//! Static voters that become dynamic ones while the quorum runs.
+//! Tests for upgrading a live static quorum to a dynamic one.
 
 use std::time::Duration;
 
@@ -7,30 +7,30 @@ use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 
-use crate::quorum::membership::NotUpgraded;
-use crate::quorum::membership::upgrade::Lack;
-use crate::quorum::testing::Cluster;
+use crate::quorum::membership::UpgradeError;
+use crate::quorum::membership::upgrade::UpgradeBlocker;
+use crate::quorum::testing::TestQuorum;
 use crate::quorum::testing_setup::{add_voter, dynamic_voters};
 use crate::quorum::{AppendId, Input};
-use crate::storage::quorum_state::Form;
+use crate::storage::quorum_state::QuorumStateFormat;
 
-const A_SECOND: Duration = Duration::from_secs(1);
+const SECOND: Duration = Duration::from_secs(1);
 
-/// A static quorum whose voters had time to say what they are.
-fn settled() -> (Cluster, i32, Epoch) {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[4]);
+/// Returns a static quorum whose voters have reported their entries, with its leader and epoch.
+fn static_quorum() -> (TestQuorum, i32, Epoch) {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[4]);
     let leader = cluster.elect();
-    cluster.run(5 * A_SECOND);
+    cluster.run(5 * SECOND);
     let epoch = cluster.node(leader).raft().epoch();
     (cluster, leader, epoch)
 }
 
 fn upgrade(
-    cluster: &mut Cluster,
+    cluster: &mut TestQuorum,
     id: i32,
     epoch: Epoch,
     version: i16,
-) -> Result<(Offset, Offset), NotUpgraded> {
+) -> Result<(Offset, Offset), UpgradeError> {
     let input = Input::UpgradeKRaftVersion {
         id: AppendId(0),
         epoch,
@@ -38,12 +38,12 @@ fn upgrade(
         validate_only: false,
     };
     cluster.step(id, input);
-    cluster.upgraded.pop().expect("an outcome")
+    cluster.upgraded.pop().expect("the upgrade has a result")
 }
 
-/// The control records of a node's log with their offsets, batch by batch.
-fn controls(cluster: &Cluster, id: i32) -> Vec<Vec<(Offset, ControlRecord)>> {
-    let bytes = cluster.bytes(id);
+/// Returns the control records of a node's log with their offsets, grouped by batch.
+fn controls(cluster: &TestQuorum, id: i32) -> Vec<Vec<(Offset, ControlRecord)>> {
+    let bytes = cluster.log_bytes(id);
     let mut rest = &bytes[..];
     let mut batches = Vec::new();
     while !rest.is_empty() {
@@ -64,14 +64,14 @@ fn controls(cluster: &Cluster, id: i32) -> Vec<Vec<(Offset, ControlRecord)>> {
 }
 
 #[test]
-fn the_version_and_the_voters_with_their_directories_are_written_as_one_batch() {
-    let (mut cluster, leader, epoch) = settled();
+fn upgrade_appends_version_and_voters_in_one_batch() {
+    let (mut cluster, leader, epoch) = static_quorum();
 
     assert_eq!(
         upgrade(&mut cluster, leader, epoch, 1),
         Ok((Offset(1), Offset(3)))
     );
-    cluster.run(A_SECOND);
+    cluster.run(SECOND);
 
     for id in 1..=4 {
         let batches = controls(&cluster, id);
@@ -89,7 +89,7 @@ fn the_version_and_the_voters_with_their_directories_are_written_as_one_batch() 
         assert_eq!(*voters, dynamic_voters(&[1, 2, 3]).record());
         let state = cluster.node(id).log().quorum_state().unwrap();
         assert!(
-            matches!(state.form, Form::DynamicVoters { .. }),
+            matches!(state.form, QuorumStateFormat::DynamicVoters { .. }),
             "node {id}: {state:?}"
         );
         assert_eq!(cluster.node(id).raft().high_watermark(), Offset(3), "node {id}");
@@ -97,14 +97,14 @@ fn the_version_and_the_voters_with_their_directories_are_written_as_one_batch() 
 }
 
 #[test]
-fn after_the_upgrade_voters_come_and_go_and_restarts_keep_them() {
-    let (mut cluster, leader, epoch) = settled();
+fn voter_added_after_upgrade_survives_restart() {
+    let (mut cluster, leader, epoch) = static_quorum();
     upgrade(&mut cluster, leader, epoch, 1).unwrap();
-    cluster.run(A_SECOND);
-    let call = cluster.ask(leader, AnyRequest::AddRaftVoter(add_voter(4)));
-    cluster.run(A_SECOND);
-    let Some(AnyResponse::AddRaftVoter(response)) = cluster.answer(call) else {
-        panic!("no answer")
+    cluster.run(SECOND);
+    let call = cluster.send(leader, AnyRequest::AddRaftVoter(add_voter(4)));
+    cluster.run(SECOND);
+    let Some(AnyResponse::AddRaftVoter(response)) = cluster.take_response(call) else {
+        panic!("no response")
     };
     assert_eq!(response.error_code, ErrorCode::None);
 
@@ -113,7 +113,7 @@ fn after_the_upgrade_voters_come_and_go_and_restarts_keep_them() {
         cluster.start(id);
     }
     cluster.elect();
-    cluster.run(5 * A_SECOND);
+    cluster.run(5 * SECOND);
     for id in 1..=4 {
         assert_eq!(
             *cluster.node(id).raft().voters().current(),
@@ -124,63 +124,63 @@ fn after_the_upgrade_voters_come_and_go_and_restarts_keep_them() {
 }
 
 #[test]
-fn a_voter_that_did_not_say_what_it_is_holds_the_upgrade_up_and_is_named() {
-    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+fn unreported_voter_blocks_upgrade_and_is_named() {
+    let mut cluster = TestQuorum::new(&[1, 2, 3], &[]);
     let leader = cluster.elect();
-    let silent = leader % 3 + 1;
-    cluster.crash(silent);
-    cluster.run(5 * A_SECOND);
+    let stopped = leader % 3 + 1;
+    cluster.crash(stopped);
+    cluster.run(5 * SECOND);
     let epoch = cluster.node(leader).raft().epoch();
 
-    let refused = upgrade(&mut cluster, leader, epoch, 1).unwrap_err();
+    let error = upgrade(&mut cluster, leader, epoch, 1).unwrap_err();
 
-    let lacking = vec![(NodeId(silent), Lack::NotReported)];
-    assert_eq!(refused, NotUpgraded::VotersLack { version: 1, lacking });
+    let blockers = vec![(NodeId(stopped), UpgradeBlocker::NotReported)];
+    assert_eq!(error, UpgradeError::VotersNotReady { version: 1, blockers });
     assert!(
-        refused
+        error
             .to_string()
-            .contains(&format!("voter {silent} has not reported")),
-        "{refused}"
+            .contains(&format!("voter {stopped} has not reported")),
+        "{error}"
     );
-    cluster.start(silent);
-    cluster.run(5 * A_SECOND);
+    cluster.start(stopped);
+    cluster.run(5 * SECOND);
     assert!(upgrade(&mut cluster, leader, epoch, 1).is_ok());
 }
 
 #[test]
-fn only_the_leader_raises_the_version_to_one_that_there_is_and_never_lowers_it() {
-    let (mut cluster, leader, epoch) = settled();
+fn upgrade_rejects_non_leader_unknown_level_and_downgrade() {
+    let (mut cluster, leader, epoch) = static_quorum();
     let follower = leader % 3 + 1;
     let end = cluster.node(leader).raft().log().end;
 
     assert_eq!(
         upgrade(&mut cluster, follower, epoch, 1),
-        Err(NotUpgraded::NotLeader)
+        Err(UpgradeError::NotLeader)
     );
     assert_eq!(
         upgrade(&mut cluster, leader, Epoch(0), 1),
-        Err(NotUpgraded::NotLeader)
+        Err(UpgradeError::NotLeader)
     );
     assert_eq!(
         upgrade(&mut cluster, leader, epoch, 2),
-        Err(NotUpgraded::Unknown { version: 2 })
+        Err(UpgradeError::UnsupportedVersion { version: 2 })
     );
     assert_eq!(
         upgrade(&mut cluster, leader, epoch, 0),
         Ok((end, end)),
-        "it is so already"
+        "the level is already set"
     );
     upgrade(&mut cluster, leader, epoch, 1).unwrap();
-    let lower = NotUpgraded::Lower {
+    let downgrade = UpgradeError::Downgrade {
         current: 1,
         version: 0,
     };
-    assert_eq!(upgrade(&mut cluster, leader, epoch, 0), Err(lower));
+    assert_eq!(upgrade(&mut cluster, leader, epoch, 0), Err(downgrade));
 }
 
 #[test]
-fn an_upgrade_that_is_only_judged_writes_nothing() {
-    let (mut cluster, leader, epoch) = settled();
+fn validate_only_upgrade_appends_nothing() {
+    let (mut cluster, leader, epoch) = static_quorum();
     let end = cluster.node(leader).raft().log().end;
     let input = Input::UpgradeKRaftVersion {
         id: AppendId(0),
@@ -195,27 +195,30 @@ fn an_upgrade_that_is_only_judged_writes_nothing() {
 }
 
 #[test]
-fn an_upgrade_that_was_not_committed_is_taken_back() {
-    let (mut cluster, first, epoch) = settled();
-    cluster.cut.insert(first);
+fn uncommitted_upgrade_is_reverted_by_truncation() {
+    let (mut cluster, first, epoch) = static_quorum();
+    cluster.isolated.insert(first);
     upgrade(&mut cluster, first, epoch, 1).unwrap();
     assert_eq!(cluster.node(first).raft().voters().kraft_version(), 1);
     cluster.elect();
-    cluster.run(5 * A_SECOND);
-    cluster.cut.clear();
-    cluster.run(5 * A_SECOND);
+    cluster.run(5 * SECOND);
+    cluster.isolated.clear();
+    cluster.run(5 * SECOND);
 
     let raft = cluster.node(first).raft();
     assert_eq!((raft.voters().kraft_version(), raft.is_voter()), (0, true));
     let state = cluster.node(first).log().quorum_state().unwrap();
-    assert!(matches!(state.form, Form::StaticVoters(_)), "{state:?}");
+    assert!(
+        matches!(state.form, QuorumStateFormat::StaticVoters(_)),
+        "{state:?}"
+    );
 }
 
-/// As Kafka 4.3 begins the log of a quorum that was formatted with its voters.
+/// Kafka 4.3 starts the log of a quorum formatted with initial voters in the same way.
 #[test]
-fn the_first_epoch_of_formatted_voters_begins_with_leader_version_and_voters_at_offsets_0_to_2() {
-    let mut cluster = Cluster::dynamic(&[1], &[]);
-    cluster.run(A_SECOND);
+fn first_batch_has_leader_change_version_and_voters() {
+    let mut cluster = TestQuorum::dynamic(&[1], &[]);
+    cluster.run(SECOND);
 
     let batches = controls(&cluster, 1);
     let [first] = &batches[..] else {

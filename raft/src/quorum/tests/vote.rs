@@ -1,4 +1,4 @@
-//! What a vote binds its voter to, across restarts.
+//! Tests for granting and persisting votes, including across restarts.
 
 use std::time::Duration;
 
@@ -9,9 +9,11 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, Timestamp};
 
 use crate::log::LogOutline;
-use crate::quorum::testing_setup::{asked, config, replica, voter, voters};
-use crate::quorum::{Answer, CallId, Effect, Found, Input, Raft, RaftConfig, VoterHistory, VoterSet};
-use crate::storage::quorum_state::{Form, QuorumState};
+use crate::quorum::testing_setup::{config, inbound, replica, voter, voters};
+use crate::quorum::{
+    CallId, Effect, Input, Raft, RaftConfig, RaftResponse, RecoveredState, VoterHistory, VoterSet,
+};
+use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 
 const START: Now = Now {
     elapsed: Duration::ZERO,
@@ -19,18 +21,18 @@ const START: Now = Now {
 };
 
 fn start(config: RaftConfig, quorum_state: Option<QuorumState>) -> Raft {
-    let found = Found {
+    let recovered = RecoveredState {
         log: LogOutline::default(),
         high_watermark: Offset(0),
         voters: VoterHistory::new(config.voters.clone()),
         quorum_state,
     };
-    Raft::start(config, found, START).0
+    Raft::start(config, recovered, START).0
 }
 
 fn request(raft: &mut Raft, elapsed: Duration, request: AnyRequest) -> Vec<Effect> {
     let call = CallId(1);
-    raft.step(Now { elapsed, ..START }, asked(call, request))
+    raft.step(Now { elapsed, ..START }, inbound(call, request))
 }
 
 fn vote(candidate: i32, epoch: Epoch) -> AnyRequest {
@@ -67,8 +69,8 @@ fn persisted(effects: &[Effect]) -> Option<QuorumState> {
 
 fn is_granted(effects: &[Effect]) -> bool {
     effects.iter().any(|effect| match effect {
-        Effect::Answer {
-            answer: Answer::Whole(AnyResponse::Vote(response)),
+        Effect::Respond {
+            response: RaftResponse::Complete(AnyResponse::Vote(response)),
             ..
         } => response.topics[0].partitions[0].vote_granted,
         _ => false,
@@ -76,13 +78,13 @@ fn is_granted(effects: &[Effect]) -> bool {
 }
 
 #[test]
-fn a_vote_is_remembered_after_a_restart_even_where_the_leader_it_made_is_lost() {
+fn vote_survives_restart_and_loss_of_the_leader() {
     let epoch = Epoch(5);
     let mut raft = start(config(1, &[1, 2, 3]), None);
     assert!(is_granted(&request(&mut raft, Duration::ZERO, vote(2, epoch))));
     let state = persisted(&request(&mut raft, Duration::ZERO, begin(2, epoch)));
 
-    // The record that made it a voter did not reach its log yet.
+    // The record that made it a voter has not reached its log yet.
     let mut raft = start(config(1, &[2, 3]), state);
     let later = Duration::from_secs(10);
     raft.step(
@@ -95,40 +97,43 @@ fn a_vote_is_remembered_after_a_restart_even_where_the_leader_it_made_is_lost() 
 
     assert!(
         !is_granted(&request(&mut raft, later, vote(3, epoch))),
-        "one vote an epoch"
+        "at most one vote per epoch"
     );
     assert!(is_granted(&request(&mut raft, later, vote(3, Epoch(6)))));
 }
 
-/// A JVM that goes on with the directory would ask for votes in that epoch again.
+/// Otherwise Apache Kafka, started on this directory, would request votes in that epoch again.
 #[test]
-fn whoever_stood_itself_has_voted_for_the_winner_once_it_knows_of_one() {
+fn defeated_candidate_persists_a_vote_for_the_winner() {
     let epoch = Epoch(5);
-    let stood = QuorumState {
+    let candidate_state = QuorumState {
         leader_epoch: epoch,
         leader: None,
         voted: Some(NodeId(1)),
-        form: Form::DynamicVoters {
+        form: QuorumStateFormat::DynamicVoters {
             voted_directory: replica(1).directory,
         },
     };
-    let mut raft = start(config(1, &[1, 2, 3]), Some(stood));
+    let mut raft = start(config(1, &[1, 2, 3]), Some(candidate_state));
     let state = persisted(&request(&mut raft, Duration::ZERO, begin(2, epoch))).unwrap();
     assert_eq!((state.leader, state.voted), (Some(NodeId(2)), Some(NodeId(2))));
 }
 
 #[test]
-fn a_static_voters_state_names_the_voters() {
+fn static_quorum_state_lists_the_voters() {
     let mut raft = start(config(1, &[1, 2, 3]), None);
     let state = persisted(&request(&mut raft, Duration::ZERO, vote(2, Epoch(1)))).unwrap();
 
     assert_eq!(state.voted, Some(NodeId(2)));
-    assert_eq!(state.form, Form::StaticVoters(voters(&[1, 2, 3]).ids().collect()));
+    assert_eq!(
+        state.form,
+        QuorumStateFormat::StaticVoters(voters(&[1, 2, 3]).ids().collect())
+    );
 }
 
-/// Node 2 is gone for good, and node 3 was made where it had been: without its vote nobody can lead.
+/// Node 2 is permanently gone and node 3 has its address. No leader can be elected without node 3's vote.
 #[test]
-fn voters_at_one_address_are_each_asked_for_their_vote() {
+fn voters_sharing_an_endpoint_each_get_a_vote_request() {
     let addresses = [(1, 1), (2, 3), (3, 3)];
     let voters = VoterSet::new(addresses.map(|(id, address)| (NodeId(id), voter(address))));
     let mut raft = start(
@@ -142,12 +147,12 @@ fn voters_at_one_address_are_each_asked_for_their_vote() {
     let elapsed = Duration::from_secs(10);
     let effects = raft.step(Now { elapsed, ..START }, Input::Tick);
 
-    let asked = effects.iter().filter_map(|effect| match effect {
+    let recipients = effects.iter().filter_map(|effect| match effect {
         Effect::Send {
             request: AnyRequest::Vote(request),
             ..
         } => request.voter_id,
         _ => None,
     });
-    assert_eq!(asked.collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
+    assert_eq!(recipients.collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
 }

@@ -1,12 +1,12 @@
-//! Leads brokers that are still in ZooKeeper mode, while a cluster is migrated online.
+//! Sends control requests to brokers in ZooKeeper mode during an online migration.
 //!
 //! ```text
-//!  Telling::tell ─▶ the newest image alone ─▶ LegacyBrokers ─ due ─▶ a task for each errand ─▶ Peers ─▶ broker
-//!                                                   ▲                           │
-//!                                                   └─── outcome, after a pause if it failed
+//!  Propagator ─▶ latest image only ─▶ per-broker state ─ due ─▶ one task per batch ─▶ peer pool ─▶ broker
+//!                                            ▲                         │
+//!                                            └─── outcome, after a backoff on failure
 //! ```
 //!
-//! What is to be told, and when everything has to be told again, `migration` decides.
+//! The `migration` crate decides what to send, and when to resend the full state.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,10 +16,11 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ListenerRecord;
 use kraft_bridge_migration::online::control_requests::{
-    ClaimedImage, Errand, ErrandId, LegacyBrokers, Outcome, Trial, Unheeded, objection, refusal, trials,
+    BatchOutcome, BrokerProbe, ClaimedImage, ControlRequestBatch, LegacyBrokers, ProbeError, RequestBatchId,
+    broker_probes, first_error, probe_error_code,
 };
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::Peers;
+use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, ControlRequestType, ErrorCode};
@@ -30,259 +31,272 @@ use tokio::time::{sleep, timeout};
 
 use crate::ServeError;
 
-/// After an errand that failed, at least.
-const RETRY: Duration = Duration::from_secs(1);
-/// After a login that was refused, before it is tried again.
-const AFTER_REFUSED_LOGIN: Duration = Duration::from_mins(1);
-/// So many brokers are sent the whole cluster's metadata at a time: with a million partitions, 50 MB for each.
-const WHOLE_CLUSTERS_MAX: usize = 4;
+/// Minimum backoff after a failed batch of requests.
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
+/// Backoff after a broker rejects authentication.
+const AUTH_FAILURE_BACKOFF: Duration = Duration::from_mins(1);
+/// Maximum number of concurrent full UpdateMetadata requests. Each is 50 MB with a million partitions.
+const FULL_UPDATES_MAX: usize = 4;
 
-/// Each broker with the offset of the last image that it has acknowledged, if there is one.
+/// The offset of the last image that each broker acknowledged, if any.
 type Acknowledged = BTreeMap<NodeId, Option<Offset>>;
 
-/// Tells brokers in ZooKeeper mode what is so. Dropping it ends all that is under way.
-pub(crate) struct Telling {
-    peers: Arc<Peers>,
-    /// Name of the listener by which brokers are reached.
+/// Propagates metadata to brokers in ZooKeeper mode. Dropping it cancels all requests in flight.
+pub(crate) struct Propagator {
+    peers: Arc<PeerPool>,
+    /// Name of the brokers' listener for control requests.
     listener: String,
-    now: watch::Sender<Option<ClaimedImage>>,
+    latest: watch::Sender<Option<ClaimedImage>>,
     acknowledged: watch::Receiver<Acknowledged>,
-    /// Since when a broker refuses the login.
-    refused: Mutex<Option<(Clock, Unheeded)>>,
+    /// The last authentication failure, with a clock started at that time.
+    auth_failure: Mutex<Option<(Clock, ProbeError)>>,
 }
 
-impl Telling {
-    /// Tells nothing yet. Must be called on a tokio runtime, which the connections belong to.
+impl Propagator {
+    /// Starts an idle propagator. Must be called on a tokio runtime, which then owns the connections.
     ///
     /// # Errors
     ///
-    /// [`ServeError`] if the configuration does not say how brokers are reached.
-    pub(crate) fn start(config: &KafkaConfig) -> Result<Telling, ServeError> {
-        let (listener, client) = config.brokers()?;
-        let peers = Arc::new(Peers::brokers(&client)?);
-        let (now, told) = watch::channel(None);
-        let (acknowledging, acknowledged) = watch::channel(Acknowledged::new());
-        let teller = Teller {
+    /// [`ServeError`] if the inter-broker client settings are invalid.
+    pub(crate) fn start(config: &KafkaConfig) -> Result<Propagator, ServeError> {
+        let (listener, client) = config.broker_client()?;
+        let peers = Arc::new(PeerPool::for_brokers(&client)?);
+        let (latest, latest_rx) = watch::channel(None);
+        let (acks_tx, acknowledged) = watch::channel(Acknowledged::new());
+        let task = PropagatorTask {
             peers: Arc::clone(&peers),
             brokers: LegacyBrokers::new(listener.clone()),
-            now: told,
-            acknowledged: acknowledging,
-            errands: JoinSet::new(),
-            under_way: BTreeMap::new(),
-            whole_clusters: Arc::new(Semaphore::new(WHOLE_CLUSTERS_MAX)),
+            latest: latest_rx,
+            acknowledged: acks_tx,
+            batches: JoinSet::new(),
+            in_flight: BTreeMap::new(),
+            full_updates: Arc::new(Semaphore::new(FULL_UPDATES_MAX)),
         };
-        tokio::spawn(teller.run());
-        Ok(Telling {
+        tokio::spawn(task.run());
+        Ok(Propagator {
             peers,
             listener,
-            now,
+            latest,
             acknowledged,
-            refused: Mutex::default(),
+            auth_failure: Mutex::default(),
         })
     }
 
-    /// What tells whether brokers would heed this node; see [`trials`].
-    pub(crate) fn trials(&self, image: &MetadataImage, own: NodeId) -> Result<Vec<Trial>, Unheeded> {
-        trials(image, &self.listener, own)
+    /// Builds the probes that test whether brokers would accept this node as their controller; see
+    /// [`trials`].
+    pub(crate) fn probes(
+        &self,
+        image: &MetadataImage,
+        node_id: NodeId,
+    ) -> Result<Vec<BrokerProbe>, ProbeError> {
+        broker_probes(image, &self.listener, node_id)
     }
 
-    /// Whether all of them would. A login that one has refused is not tried again for a while: it may be the brokers' own, and locked
-    /// after too many attempts.
+    /// Sends all probes. After an authentication failure, backs off: the credentials may be the brokers' own,
+    /// and repeated attempts could lock the account.
     ///
     /// # Errors
     ///
-    /// [`Unheeded`] names one that would not.
-    pub(crate) async fn try_out(&self, trials: Vec<Trial>) -> Result<(), Unheeded> {
-        let refused = || self.refused.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((since, unheeded)) = &*refused()
-            && since.elapsed() < AFTER_REFUSED_LOGIN
+    /// [`ProbeError`] for one of the brokers that would reject this node.
+    pub(crate) async fn run_probes(&self, probes: Vec<BrokerProbe>) -> Result<(), ProbeError> {
+        let auth_failure = || self.auth_failure.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((since, error)) = &*auth_failure()
+            && since.elapsed() < AUTH_FAILURE_BACKOFF
         {
-            return Err(unheeded.clone());
+            return Err(error.clone());
         }
-        let mut asked = JoinSet::new();
-        for trial in trials {
-            asked.spawn(try_one(trial, Arc::clone(&self.peers)));
+        let mut tasks = JoinSet::new();
+        for probe in probes {
+            tasks.spawn(probe_broker(probe, Arc::clone(&self.peers)));
         }
-        // Each is waited for: a connection with a question that is given up would have to be opened anew.
-        let tried = asked.join_all().await;
-        let objections: Vec<Objection> = tried.into_iter().filter_map(Result::err).collect();
-        let of_login = objections.iter().find(|objection| objection.is_of_login);
-        *refused() = of_login.map(|objection| (Clock::start(), objection.unheeded.clone()));
-        match objections.into_iter().next() {
-            Some(objection) => Err(objection.unheeded),
+        // Wait for all probes, since cancelling a request closes its connection.
+        let results = tasks.join_all().await;
+        let failures: Vec<ProbeFailure> = results.into_iter().filter_map(Result::err).collect();
+        let rejected = failures.iter().find(|failure| failure.is_auth_failure);
+        *auth_failure() = rejected.map(|failure| (Clock::start(), failure.error.clone()));
+        match failures.into_iter().next() {
+            Some(failure) => Err(failure.error),
             None => Ok(()),
         }
     }
 
-    /// Says that this is so. Every broker hears of it that has to.
-    pub(crate) fn tell(&self, now: ClaimedImage) {
-        self.now.send_replace(Some(now));
+    /// Publishes a new image, which is sent to all brokers that need it.
+    pub(crate) fn publish(&self, latest: ClaimedImage) {
+        self.latest.send_replace(Some(latest));
     }
 
-    /// Leaves brokers alone: another controller tells them by now, or none need be told.
-    pub(crate) fn rest(&self) {
-        self.now.send_replace(None);
+    /// Stops sending requests, because another controller has taken over or no broker needs them.
+    pub(crate) fn stop(&self) {
+        self.latest.send_replace(None);
     }
 
-    /// Waits until every broker has acknowledged what was so up to there, or that long; returns whether all have.
-    pub(crate) async fn is_known(&self, end: Offset, patience: Duration) -> bool {
+    /// Waits until all brokers have acknowledged the image at `end`. Returns `false` on timeout.
+    pub(crate) async fn wait_for_acks(&self, end: Offset, max_wait: Duration) -> bool {
         let mut acknowledged = self.acknowledged.clone();
-        let is_known = |brokers: &Acknowledged| brokers.values().all(|offset| *offset >= Some(end));
+        let all_acked = |brokers: &Acknowledged| brokers.values().all(|offset| *offset >= Some(end));
         matches!(
-            timeout(patience, acknowledged.wait_for(is_known)).await,
+            timeout(max_wait, acknowledged.wait_for(all_acked)).await,
             Ok(Ok(_))
         )
     }
 
-    /// Brokers that have acknowledged nothing yet.
-    pub(crate) fn untold(&self) -> Vec<NodeId> {
+    /// Returns the brokers that have not acknowledged any image.
+    pub(crate) fn pending_ack(&self) -> Vec<NodeId> {
         let acknowledged = self.acknowledged.borrow();
-        let untold = acknowledged.iter().filter(|(_, offset)| offset.is_none());
-        untold.map(|(broker, _)| *broker).collect()
+        let pending = acknowledged.iter().filter(|(_, offset)| offset.is_none());
+        pending.map(|(broker, _)| *broker).collect()
     }
 }
 
-struct Teller {
-    peers: Arc<Peers>,
+struct PropagatorTask {
+    peers: Arc<PeerPool>,
     brokers: LegacyBrokers,
-    now: watch::Receiver<Option<ClaimedImage>>,
+    latest: watch::Receiver<Option<ClaimedImage>>,
     acknowledged: watch::Sender<Acknowledged>,
-    errands: JoinSet<(NodeId, ErrandId, Outcome)>,
-    under_way: BTreeMap<(NodeId, ErrandId), AbortHandle>,
-    whole_clusters: Arc<Semaphore>,
+    batches: JoinSet<(NodeId, RequestBatchId, BatchOutcome)>,
+    in_flight: BTreeMap<(NodeId, RequestBatchId), AbortHandle>,
+    full_updates: Arc<Semaphore>,
 }
 
-impl Teller {
-    /// Runs until nobody has anything to tell any more.
+impl PropagatorTask {
+    /// Runs until the [`Propagator`] is dropped.
     async fn run(mut self) {
         loop {
             tokio::select! {
-                changed = self.now.changed() => {
+                changed = self.latest.changed() => {
                     if changed.is_err() {
                         return;
                     }
-                    match self.now.borrow_and_update().clone() {
-                        Some(now) => self.brokers.tell(now),
-                        None => self.brokers.rest(),
+                    match self.latest.borrow_and_update().clone() {
+                        Some(latest) => self.brokers.publish(latest),
+                        None => self.brokers.stop(),
                     }
                 }
-                Some(ended) = self.errands.join_next() => {
-                    // One that was given up has no outcome.
-                    if let Ok((broker, errand, outcome)) = ended {
-                        self.brokers.answered(broker, errand, outcome);
+                Some(joined) = self.batches.join_next() => {
+                    // A cancelled task has no outcome.
+                    if let Ok((broker, batch, outcome)) = joined {
+                        self.brokers.handle_outcome(broker, batch, outcome);
                     }
                 }
             }
-            self.go();
+            self.dispatch();
         }
     }
 
-    /// Gives up errands that nobody waits for any more, and sends off those that are due.
-    fn go(&mut self) {
-        self.under_way.retain(|(broker, errand), task| {
-            let is_awaited = self.brokers.waits_for(*broker, *errand);
+    /// Cancels obsolete batches and starts those that are due.
+    fn dispatch(&mut self) {
+        self.in_flight.retain(|(broker, batch), task| {
+            let is_awaited = self.brokers.is_in_flight(*broker, *batch);
             if !is_awaited {
                 task.abort();
             }
             is_awaited
         });
-        for errand in self.brokers.due() {
-            let id = (errand.broker, errand.id);
-            let (peers, turns) = (Arc::clone(&self.peers), Arc::clone(&self.whole_clusters));
-            let task = self.errands.spawn(run(errand, peers, turns));
-            self.under_way.insert(id, task);
+        for batch in self.brokers.poll() {
+            let id = (batch.broker, batch.id);
+            let (peers, permits) = (Arc::clone(&self.peers), Arc::clone(&self.full_updates));
+            let task = self.batches.spawn(run_batch(batch, peers, permits));
+            self.in_flight.insert(id, task);
         }
         self.acknowledged
             .send_replace(self.brokers.acknowledged().collect());
     }
 }
 
-/// Why a broker would not heed this node.
-struct Objection {
-    unheeded: Unheeded,
-    is_of_login: bool,
+/// A failed probe.
+struct ProbeFailure {
+    error: ProbeError,
+    is_auth_failure: bool,
 }
 
-/// Whether a broker would heed this node.
-async fn try_one(trial: Trial, peers: Arc<Peers>) -> Result<(), Objection> {
-    let endpoint = reached_at(trial.endpoint);
-    let (problem, is_of_login) = match peers.ask(&endpoint, trial.request).await {
-        Ok(response) => match objection(&response) {
+/// Tests whether one broker would accept this node as its controller.
+async fn probe_broker(probe: BrokerProbe, peers: Arc<PeerPool>) -> Result<(), ProbeFailure> {
+    let endpoint = endpoint_of(probe.endpoint);
+    let (problem, is_auth_failure) = match peers.send(&endpoint, probe.request).await {
+        Ok(response) => match probe_error_code(&response) {
             Some(error) => (error.to_string(), false),
             None => return Ok(()),
         },
         Err(error) => (
             error.to_string(),
-            matches!(error, ConnectionError::LoginRefused { .. }),
+            matches!(error, ConnectionError::AuthenticationFailed { .. }),
         ),
     };
-    Err(Objection {
-        unheeded: Unheeded {
-            broker: trial.broker,
+    Err(ProbeFailure {
+        error: ProbeError {
+            broker: probe.broker,
             problem: format!("{endpoint}: {problem}"),
         },
-        is_of_login,
+        is_auth_failure,
     })
 }
 
-fn reached_at(listener: ListenerRecord) -> Endpoint {
+fn endpoint_of(listener: ListenerRecord) -> Endpoint {
     Endpoint {
         host: listener.host,
         port: listener.port,
     }
 }
 
-/// What keeps a broker from knowing what it was told.
-struct Trouble {
+/// A failure to deliver a batch of control requests.
+struct SendFailure {
     problem: String,
-    outcome: Outcome,
+    outcome: BatchOutcome,
 }
 
-/// Runs an errand.
-async fn run(errand: Errand, peers: Arc<Peers>, turns: Arc<Semaphore>) -> (NodeId, ErrandId, Outcome) {
+/// Sends a batch, and backs off if it fails.
+async fn run_batch(
+    batch: ControlRequestBatch,
+    peers: Arc<PeerPool>,
+    permits: Arc<Semaphore>,
+) -> (NodeId, RequestBatchId, BatchOutcome) {
     let clock = Clock::start();
-    let (id, broker) = (errand.id, errand.broker);
-    let Err(Trouble { problem, outcome }) = ask(errand, &peers, &turns).await else {
-        return (broker, id, Outcome::Done);
+    let (id, broker) = (batch.id, batch.broker);
+    let Err(SendFailure { problem, outcome }) = send_batch(batch, &peers, &permits).await else {
+        return (broker, id, BatchOutcome::Done);
     };
-    tracing::warn!(%broker, problem, "may not know what it was told, and will be told everything");
-    // A broker that keeps failing costs half of its time at most.
-    sleep(clock.elapsed().max(RETRY)).await;
+    tracing::warn!(%broker, problem, "Control request failed; resending the full state to the broker");
+    // Back off for as long as the attempt took, so that a failing broker is busy at most half the time.
+    sleep(clock.elapsed().max(RETRY_BACKOFF)).await;
     (broker, id, outcome)
 }
 
-/// Sends one request after the other. One that is refused keeps none of the others back.
-async fn ask(errand: Errand, peers: &Peers, turns: &Semaphore) -> Result<(), Trouble> {
-    let endpoint = reached_at(errand.endpoint);
-    let mut trouble = Ok(());
-    for request in errand.requests {
-        let (api, names_all_replicas) = (request.api().name, names_all_replicas(&request));
-        let _turn = match is_of_whole_cluster(&request) {
-            true => turns.acquire().await.ok(),
+/// Sends a batch's requests in order. An error response does not stop the remaining requests.
+async fn send_batch(
+    batch: ControlRequestBatch,
+    peers: &PeerPool,
+    permits: &Semaphore,
+) -> Result<(), SendFailure> {
+    let endpoint = endpoint_of(batch.endpoint);
+    let mut result = Ok(());
+    for request in batch.requests {
+        let (api, is_full) = (request.api().name, is_full_leader_and_isr(&request));
+        let _permit = match is_full_update_metadata(&request) {
+            true => permits.acquire().await.ok(),
             false => None,
         };
-        let response = peers.ask(&endpoint, request).await;
-        let response = response.map_err(|error| Trouble {
+        let response = peers.send(&endpoint, request).await;
+        let response = response.map_err(|error| SendFailure {
             problem: format!("{endpoint}: {api}: {error}"),
-            outcome: Outcome::Uncertain,
+            outcome: BatchOutcome::Uncertain,
         })?;
-        if let Some(error) = refusal(&response) {
+        if let Some(error) = first_error(&response) {
             let outcome = match error {
-                ErrorCode::UnknownServerError if names_all_replicas => Outcome::FailedAtWhole,
-                _ => Outcome::Uncertain,
+                ErrorCode::UnknownServerError if is_full => BatchOutcome::FullRequestFailed,
+                _ => BatchOutcome::Uncertain,
             };
             let problem = format!("{endpoint}: {api}: {error}");
-            trouble = trouble.and(Err(Trouble { problem, outcome }));
+            result = result.and(Err(SendFailure { problem, outcome }));
         }
     }
-    trouble
+    result
 }
 
-fn names_all_replicas(request: &AnyRequest) -> bool {
+fn is_full_leader_and_isr(request: &AnyRequest) -> bool {
     matches!(request, AnyRequest::LeaderAndIsr(request) if request.request_type == ControlRequestType::Full)
 }
 
-fn is_of_whole_cluster(request: &AnyRequest) -> bool {
+fn is_full_update_metadata(request: &AnyRequest) -> bool {
     matches!(request, AnyRequest::UpdateMetadata(request) if request.request_type == ControlRequestType::Full)
 }
 

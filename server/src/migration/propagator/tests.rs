@@ -1,4 +1,4 @@
-//! A broker that notes what it is asked, behind a real listener.
+//! Tests of the propagator against a fake broker behind a real listener.
 
 use std::path::Path;
 
@@ -9,40 +9,42 @@ use kraft_bridge_metadata::records::{
     ListenerRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, ScramMechanism, TopicRecord,
 };
 use kraft_bridge_migration::online::control_requests::Claim;
-use kraft_bridge_network::listener::{Caller, Features, Handler, LoginToken, Server};
-use kraft_bridge_protocol::rpc::{AnyResponse, Api, ApiVersion, ErrorCode, with_error};
+use kraft_bridge_network::listener::{
+    FeatureInfo, RequestContext, RequestHandler, SocketServer, TokenCredential,
+};
+use kraft_bridge_protocol::rpc::{AnyResponse, Api, ApiVersion, ErrorCode, error_response};
 use kraft_bridge_protocol::{Epoch, OffsetAndEpoch, PartitionId, Uuid};
 use tokio::time::timeout;
 
 use super::*;
 
-/// For what comes at once, if it comes.
-const SOON: Duration = Duration::from_secs(30);
+/// Timeout for events that are expected immediately.
+const TIMEOUT: Duration = Duration::from_secs(30);
 const BROKER: NodeId = NodeId(1);
 
 #[derive(Default)]
-struct Broker {
-    asked: Mutex<Vec<&'static str>>,
-    /// What the next request is refused with.
-    refuses: Mutex<Option<ErrorCode>>,
+struct FakeBroker {
+    received: Mutex<Vec<&'static str>>,
+    /// The error code for the next request.
+    next_error: Mutex<Option<ErrorCode>>,
 }
 
-impl Broker {
-    fn asked(&self) -> Vec<&'static str> {
-        std::mem::take(&mut *self.asked.lock().unwrap_or_else(PoisonError::into_inner))
+impl FakeBroker {
+    fn take_received(&self) -> Vec<&'static str> {
+        std::mem::take(&mut *self.received.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-impl Handler for Broker {
+impl RequestHandler for FakeBroker {
     fn apis(&self) -> Vec<ApiVersion> {
         [4, 5, 6]
             .iter()
-            .filter_map(|key| Api::of(*key)?.versions())
+            .filter_map(|key| Api::from_key(*key)?.versions())
             .collect()
     }
 
-    fn features(&self) -> Features {
-        Features::default()
+    fn features(&self) -> FeatureInfo {
+        FeatureInfo::default()
     }
 
     fn authorizer(&self) -> Option<Arc<Authorizer>> {
@@ -57,19 +59,19 @@ impl Handler for Broker {
         None
     }
 
-    fn login_token(&self, _: &str) -> Option<LoginToken> {
+    fn token_credential(&self, _: &str) -> Option<TokenCredential> {
         None
     }
 
-    async fn handle(&self, _: &Caller, _: i16, request: AnyRequest) -> AnyResponse {
-        self.asked.lock().unwrap().push(request.api().name);
-        let error = self.refuses.lock().unwrap().take();
-        with_error(&request, error.unwrap_or(ErrorCode::None))
+    async fn handle(&self, _: &RequestContext, _: i16, request: AnyRequest) -> AnyResponse {
+        self.received.lock().unwrap().push(request.api().name);
+        let error = self.next_error.lock().unwrap().take();
+        error_response(&request, error.unwrap_or(ErrorCode::None))
     }
 }
 
 const PLAIN: &str = "listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT\n";
-/// The broker knows another password.
+/// Settings in which the controller's password does not match the broker's.
 const WITH_WRONG_PASSWORD: &str = r#"listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,INSIDE:SASL_PLAINTEXT
 sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.controller.protocol=PLAIN
@@ -78,7 +80,7 @@ listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security
 listener.name.inside.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="wrong";
 "#;
 
-/// The configuration of a controller with this security. The listener that it has plays the broker's.
+/// Returns a controller configuration with the given security settings. The fake broker uses its listener.
 fn config(security: &str) -> KafkaConfig {
     let text = format!(
         "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n\
@@ -88,32 +90,32 @@ fn config(security: &str) -> KafkaConfig {
     KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap()).unwrap()
 }
 
-struct Pair {
-    broker: Arc<Broker>,
-    telling: Telling,
+struct Fixture {
+    broker: Arc<FakeBroker>,
+    propagator: Propagator,
     image: MetadataImage,
     offset: i64,
-    server: Server,
+    server: SocketServer,
 }
 
-impl Pair {
-    async fn new() -> Pair {
-        Pair::with(PLAIN).await
+impl Fixture {
+    async fn new() -> Fixture {
+        Fixture::with_security(PLAIN).await
     }
 
-    async fn with(security: &str) -> Pair {
-        let (config, broker) = (config(security), Arc::new(Broker::default()));
+    async fn with_security(security: &str) -> Fixture {
+        let (config, broker) = (config(security), Arc::new(FakeBroker::default()));
         let listener = config.controller_listeners().unwrap().remove(0);
-        let server = Server::bind(listener, Arc::clone(&broker)).await.unwrap();
-        let mut pair = Pair {
+        let server = SocketServer::bind(listener, Arc::clone(&broker)).await.unwrap();
+        let mut fixture = Fixture {
             broker,
-            telling: Telling::start(&config).unwrap(),
+            propagator: Propagator::start(&config).unwrap(),
             image: MetadataImage::default(),
             offset: 0,
             server,
         };
-        let port = pair.server.address().port();
-        pair.write(RegisterBrokerRecord {
+        let port = fixture.server.address().port();
+        fixture.write(RegisterBrokerRecord {
             broker_id: BROKER,
             is_migrating_zk_broker: true,
             end_points: vec![ListenerRecord {
@@ -125,7 +127,7 @@ impl Pair {
             fenced: false,
             ..Default::default()
         });
-        pair
+        fixture
     }
 
     fn write(&mut self, record: impl Into<MetadataRecord>) {
@@ -133,10 +135,11 @@ impl Pair {
         self.offset += 1;
     }
 
-    /// Tells what is so, and waits until the broker has acknowledged it; returns what it was asked.
-    async fn tell(&mut self) -> Vec<&'static str> {
+    /// Publishes the image and waits for the broker's acknowledgement. Returns the APIs that the broker
+    /// received.
+    async fn publish(&mut self) -> Vec<&'static str> {
         let offset = Offset(self.offset);
-        self.telling.tell(ClaimedImage {
+        self.propagator.publish(ClaimedImage {
             image: Arc::new(self.image.clone()),
             end: OffsetAndEpoch {
                 epoch: Epoch(1),
@@ -148,28 +151,33 @@ impl Pair {
             },
             inherited: Arc::default(),
         });
-        let is_told = |acknowledged: &Acknowledged| acknowledged.get(&BROKER) == Some(&Some(offset));
-        let told = self.telling.acknowledged.wait_for(is_told);
-        drop(timeout(SOON, told).await.expect("it is told by now").unwrap());
-        assert_eq!(self.telling.untold(), []);
-        self.broker.asked()
+        let is_acked = |acknowledged: &Acknowledged| acknowledged.get(&BROKER) == Some(&Some(offset));
+        let acked = self.propagator.acknowledged.wait_for(is_acked);
+        drop(
+            timeout(TIMEOUT, acked)
+                .await
+                .expect("the broker acknowledges in time")
+                .unwrap(),
+        );
+        assert_eq!(self.propagator.pending_ack(), []);
+        self.broker.take_received()
     }
 }
 
-const EVERYTHING: [&str; 3] = ["UpdateMetadata", "UpdateMetadata", "LeaderAndIsr"];
+const FULL_STATE: [&str; 3] = ["UpdateMetadata", "UpdateMetadata", "LeaderAndIsr"];
 
 #[tokio::test]
-async fn a_broker_is_told_everything_and_then_what_changes() {
-    let mut pair = Pair::new().await;
-    assert_eq!(pair.tell().await, EVERYTHING);
+async fn broker_gets_full_state_then_incremental_updates() {
+    let mut fixture = Fixture::new().await;
+    assert_eq!(fixture.publish().await, FULL_STATE);
 
     let topic_id = Uuid([7; 16]);
-    pair.write(TopicRecord {
+    fixture.write(TopicRecord {
         name: "orders".to_owned(),
         topic_id,
         ..Default::default()
     });
-    pair.write(PartitionRecord {
+    fixture.write(PartitionRecord {
         partition_id: PartitionId(0),
         topic_id,
         replicas: [BROKER].into(),
@@ -177,59 +185,59 @@ async fn a_broker_is_told_everything_and_then_what_changes() {
         leader: Some(BROKER),
         ..Default::default()
     });
-    assert_eq!(pair.tell().await, ["UpdateMetadata", "LeaderAndIsr"]);
+    assert_eq!(fixture.publish().await, ["UpdateMetadata", "LeaderAndIsr"]);
 }
 
 #[tokio::test]
-async fn a_controller_that_claims_anew_tells_everything_again() {
-    let mut pair = Pair::new().await;
-    assert_eq!(pair.tell().await, EVERYTHING);
-    pair.telling.rest();
-    let forgotten = pair.telling.acknowledged.wait_for(Acknowledged::is_empty);
+async fn new_claim_resends_full_state() {
+    let mut fixture = Fixture::new().await;
+    assert_eq!(fixture.publish().await, FULL_STATE);
+    fixture.propagator.stop();
+    let cleared = fixture.propagator.acknowledged.wait_for(Acknowledged::is_empty);
     drop(
-        timeout(SOON, forgotten)
+        timeout(TIMEOUT, cleared)
             .await
-            .expect("it forgets at once")
+            .expect("stopping clears the acknowledgements")
             .unwrap(),
     );
-    assert_eq!(pair.tell().await, EVERYTHING);
+    assert_eq!(fixture.publish().await, FULL_STATE);
 }
 
 #[tokio::test]
-async fn a_broker_that_refuses_a_request_is_told_everything_again() {
-    let mut pair = Pair::new().await;
-    *pair.broker.refuses.lock().unwrap() = Some(ErrorCode::StaleBrokerEpoch);
-    assert_eq!(pair.tell().await, [EVERYTHING, EVERYTHING].concat());
+async fn error_response_triggers_full_resend() {
+    let mut fixture = Fixture::new().await;
+    *fixture.broker.next_error.lock().unwrap() = Some(ErrorCode::StaleBrokerEpoch);
+    assert_eq!(fixture.publish().await, [FULL_STATE, FULL_STATE].concat());
 }
 
 #[tokio::test]
-async fn brokers_are_asked_whether_they_would_heed_this_node_before_it_is_their_controller() {
-    let pair = Pair::new().await;
-    let tried = |error: ErrorCode| {
-        *pair.broker.refuses.lock().unwrap() = Some(error);
-        let trials = pair.telling.trials(&pair.image, NodeId(3000)).unwrap();
-        pair.telling.try_out(trials)
+async fn probe_detects_authorization_failure() {
+    let fixture = Fixture::new().await;
+    let probe = |error: ErrorCode| {
+        *fixture.broker.next_error.lock().unwrap() = Some(error);
+        let probes = fixture.propagator.probes(&fixture.image, NodeId(3000)).unwrap();
+        fixture.propagator.run_probes(probes)
     };
-    // As a broker answers whom it would heed.
-    assert_eq!(tried(ErrorCode::StaleBrokerEpoch).await, Ok(()));
-    let unheeded = tried(ErrorCode::ClusterAuthorizationFailed).await.unwrap_err();
-    assert_eq!(unheeded.broker, BROKER);
-    assert!(unheeded.to_string().contains("super.users"), "{unheeded}");
+    // A broker that accepts the controller responds with this error.
+    assert_eq!(probe(ErrorCode::StaleBrokerEpoch).await, Ok(()));
+    let failure = probe(ErrorCode::ClusterAuthorizationFailed).await.unwrap_err();
+    assert_eq!(failure.broker, BROKER);
+    assert!(failure.to_string().contains("super.users"), "{failure}");
 }
 
-/// The brokers' own user would be locked where logins are counted.
+/// Repeated failures could lock the brokers' own account.
 #[tokio::test]
-async fn a_login_that_was_refused_is_not_tried_again_at_once() {
-    let Pair {
-        telling,
+async fn authentication_failure_is_not_retried_immediately() {
+    let Fixture {
+        propagator,
         image,
         server,
         ..
-    } = Pair::with(WITH_WRONG_PASSWORD).await;
-    let trials = || telling.trials(&image, NodeId(3000)).unwrap();
-    let refused = telling.try_out(trials()).await.unwrap_err();
-    assert!(refused.problem.contains("broker"), "{refused}");
-    // Whoever asked again would be told that nobody is there.
+    } = Fixture::with_security(WITH_WRONG_PASSWORD).await;
+    let probes = || propagator.probes(&image, NodeId(3000)).unwrap();
+    let failure = propagator.run_probes(probes()).await.unwrap_err();
+    assert!(failure.problem.contains("broker"), "{failure}");
+    // A retry would now fail with a connection error instead.
     drop(server);
-    assert_eq!(telling.try_out(trials()).await, Err(refused));
+    assert_eq!(propagator.run_probes(probes()).await, Err(failure));
 }

@@ -1,13 +1,13 @@
-//! Kafka's own migration, to be tried by hand: `dual-write DIR` starts it and then obeys its standard input.
+//! Runs Kafka's own migration for manual testing. `dual-write DIR` starts it and reads commands from stdin.
 //!
 //! ```text
-//! churn SECONDS SEED   changes of all kinds          settle     waits until ZooKeeper has what is committed
-//! tools                changes by command line       move ID    restarts a broker in KRaft mode
-//! lose-a-quota         what dual write loses         finalize   restarts the controller without ZooKeeper
-//! roll-back            back to ZooKeeper mode; the servers go on until the input ends
+//! churn SECONDS SEED   random metadata changes       settle     wait until ZooKeeper has caught up
+//! tools                changes with Kafka's tools    move ID    restart a broker in KRaft mode
+//! lose-a-quota         a change dual write loses     finalize   restart the controller without ZooKeeper
+//! roll-back            return to ZooKeeper mode; the servers run until stdin is closed
 //! ```
 
-#![expect(clippy::print_stdout, reason = "a program of its own, whose answer this is")]
+#![expect(clippy::print_stdout, reason = "a standalone binary that prints its results")]
 
 use std::path::Path;
 use std::time::Duration;
@@ -35,7 +35,7 @@ fn main() -> anyhow::Result<()> {
             rolled_back = Some(cluster.roll_back()?);
             break;
         }
-        match obey(&mut cluster, &line) {
+        match execute(&mut cluster, &line) {
             Ok(()) => println!("done: {line}"),
             Err(error) => println!("failed: {line}: {error:#}"),
         }
@@ -47,7 +47,7 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn obey(cluster: &mut DualWrite, line: &str) -> anyhow::Result<()> {
+fn execute(cluster: &mut DualWrite, line: &str) -> anyhow::Result<()> {
     let brokers = cluster.legacy.brokers.clone();
     let words: Vec<&str> = line.split_whitespace().collect();
     match words[..] {
@@ -62,16 +62,16 @@ fn obey(cluster: &mut DualWrite, line: &str) -> anyhow::Result<()> {
             .run(&brokers)?;
             println!("{}", changes.join("\n"));
         }
-        ["tools"] => churn::by_command_line(&brokers)?,
-        ["lose-a-quota"] => churn::lose_a_quota(&brokers)?,
-        ["settle"] => cluster.settle()?,
+        ["tools"] => churn::with_cli_tools(&brokers)?,
+        ["lose-a-quota"] => churn::set_and_remove_quota(&brokers)?,
+        ["settle"] => cluster.wait_until_synced()?,
         ["move", id] => {
             let id: i32 = id.parse()?;
             let broker = brokers.members.iter().find(|broker| broker.id == id);
             cluster.move_broker(broker.context("no such broker")?)?;
         }
         ["finalize"] => cluster.finalize()?,
-        _ => bail!("no such command: {line}"),
+        _ => bail!("unknown command: {line}"),
     }
     Ok(())
 }

@@ -1,20 +1,20 @@
-//! Makes a ZooKeeper-mode cluster with all that its release can have, and stops it: `stopped-cluster VERSION DIR`.
+//! Creates, populates and stops a ZooKeeper-mode cluster: `stopped-cluster VERSION DIR`.
 //!
-//! Prints what Kafka's tools said about it before the stop. For fixtures, and for trying commands by hand.
+//! Prints the description by Kafka's tools from before the shutdown. Used for fixtures and manual testing.
 
-#![expect(clippy::print_stdout, reason = "a program of its own, whose answer this is")]
+#![expect(clippy::print_stdout, reason = "a standalone binary that prints its results")]
 
 use std::path::Path;
 
 use anyhow::bail;
-use kraft_bridge_harness::{Shutdown, Stopped};
+use kraft_bridge_harness::{Shutdown, StoppedCluster};
 
 fn main() -> anyhow::Result<()> {
     let arguments: Vec<String> = std::env::args().collect();
     let [_, version, dir] = arguments.as_slice() else {
         bail!("usage: stopped-cluster VERSION DIR");
     };
-    let stopped = Stopped::make(version, Path::new(dir), Shutdown::Abrupt)?;
+    let stopped = StoppedCluster::create(version, Path::new(dir), Shutdown::Abrupt)?;
     print!("{}", stopped.before.description);
     Ok(())
 }

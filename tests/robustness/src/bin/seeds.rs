@@ -1,6 +1,9 @@
-//! Writes the seeds of every kind below a directory, one file each: the corpora that fuzzing begins with.
+//! Writes the initial fuzzing corpora: one directory per kind of input, one file per seed.
 
-#![expect(clippy::unwrap_used, reason = "a part of the tests, which fail by panicking")]
+#![expect(
+    clippy::unwrap_used,
+    reason = "this binary is part of the tests, which fail by panicking"
+)]
 
 use std::fs;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! What nodes of a quorum send each other, and an observer that is answered by it.
+//! Entry points for quorum requests and responses, and for the observer that handles fetch responses.
 
 use std::time::Duration;
 
@@ -8,18 +8,18 @@ use kraft_bridge_protocol::wire::{Reader, WireError};
 use kraft_bridge_raft::observer::{Observer, ObserverError, ObserverOptions};
 use kraft_bridge_raft::storage::batch_reader::Entry;
 
-use super::{ENCODED_BYTES_MAX, Outcome, of_wire};
+use super::{ENCODED_BYTES_MAX, Outcome, check_wire_error};
 
-/// What a frame begins with.
+/// Size of a frame's length prefix.
 const FRAME_LENGTH_BYTES: usize = 4;
 
-/// A request of any version, with its header. Written again, it reads the same.
+/// Decodes a request of any version, with its header, and checks that it round-trips.
 ///
 /// # Errors
 ///
-/// The reader's.
+/// Returns the decoder's error message.
 pub fn request(bytes: &[u8]) -> Outcome {
-    let (header, request) = decode_request(bytes).map_err(of_wire)?;
+    let (header, request) = decode_request(bytes).map_err(check_wire_error)?;
     if bytes.len() > ENCODED_BYTES_MAX {
         return Ok(());
     }
@@ -30,49 +30,49 @@ pub fn request(bytes: &[u8]) -> Outcome {
             header.client_id.as_deref(),
         )
         .unwrap();
-    let again = decode_request(&frame[FRAME_LENGTH_BYTES..]).unwrap();
-    assert_eq!(again, (header, request));
+    let decoded = decode_request(&frame[FRAME_LENGTH_BYTES..]).unwrap();
+    assert_eq!(decoded, (header, request));
     Ok(())
 }
 
 fn decode_request(content: &[u8]) -> Result<(RequestHeader, AnyRequest), WireError> {
-    let mut reader = Reader::of_frame(content);
+    let mut reader = Reader::for_frame(content);
     let header = RequestHeader::decode(&mut reader)?;
     let request = AnyRequest::decode(&header, &mut reader)?;
     Ok((header, request))
 }
 
-/// An answer without its header, behind two bytes: the API's key, and the version. Written again, it reads the same. An
-/// observer takes those to Fetch and FetchSnapshot.
+/// Decodes a response and checks that it round-trips. The input is the API key, the version (one byte each)
+/// and the body. Fetch and FetchSnapshot responses are also passed to an observer.
 ///
 /// # Errors
 ///
-/// The reader's, or the observer's.
+/// Returns the decoder's or the observer's error message.
 pub fn answer(bytes: &[u8]) -> Outcome {
-    let [to, version, body @ ..] = bytes else {
-        return Err("an answer has an API and a version".to_owned());
+    let [api_key, version, body @ ..] = bytes else {
+        return Err("missing API key and version".to_owned());
     };
-    let (to, version) = (i16::from(*to), i16::from(*version));
-    let answer = AnyResponse::decode(to, version, &mut Reader::new(body)).map_err(of_wire)?;
+    let (api_key, version) = (i16::from(*api_key), i16::from(*version));
+    let answer = AnyResponse::decode(api_key, version, &mut Reader::new(body)).map_err(check_wire_error)?;
     if body.len() <= ENCODED_BYTES_MAX {
         let frame = answer.frame(version, 0).unwrap();
-        let body = &frame[FRAME_LENGTH_BYTES + answer_header_bytes(to, version)..];
-        let again = AnyResponse::decode(to, version, &mut Reader::new(body)).unwrap();
-        assert_eq!(again, answer);
+        let body = &frame[FRAME_LENGTH_BYTES + response_header_bytes(api_key, version)..];
+        let decoded = AnyResponse::decode(api_key, version, &mut Reader::new(body)).unwrap();
+        assert_eq!(decoded, answer);
     }
     observe(&answer)
 }
 
-/// Length of an answer's header without unknown tags: one to who asks for versions has never a tagged section.
-pub(crate) fn answer_header_bytes(api_key: i16, version: i16) -> usize {
-    let api = Api::of(api_key).unwrap();
+/// Returns the size of a response header without tagged fields. ApiVersions never has a tag section.
+pub(crate) fn response_header_bytes(api_key: i16, version: i16) -> usize {
+    let api = Api::from_key(api_key).unwrap();
     match version >= api.flexible_since && api.name != "ApiVersions" {
         true => 5,
         false => 4,
     }
 }
 
-fn observe(answer: &AnyResponse) -> Outcome {
+fn observe(response: &AnyResponse) -> Outcome {
     let server = Endpoint {
         host: "c1".to_owned(),
         port: 9093,
@@ -80,22 +80,24 @@ fn observe(answer: &AnyResponse) -> Outcome {
     let mut observer = Observer::new(ObserverOptions {
         servers: vec![server.clone()],
         cluster_id: None,
-        patience: Duration::from_secs(1),
+        timeout: Duration::from_secs(1),
     });
     let now = Duration::ZERO;
     let each = |_, _: Entry<'_>| Ok::<_, ObserverError>(());
-    let taken = match answer {
-        AnyResponse::Fetch(answer) => observer.fetched(now, &server, answer, each),
-        AnyResponse::FetchSnapshot(answer) => observer.checkpoint_fetched(now, &server, answer, each),
+    let result = match response {
+        AnyResponse::Fetch(response) => observer.handle_fetch_response(now, &server, response, each),
+        AnyResponse::FetchSnapshot(response) => {
+            observer.handle_snapshot_response(now, &server, response, each)
+        }
         _ => Ok(()),
     };
-    match taken.and_then(|()| observer.next(now).map(|_| ())) {
-        Err(error @ (ObserverError::Read(_) | ObserverError::Unsound { .. })) => {
+    match result.and_then(|()| observer.next(now).map(|_| ())) {
+        Err(error @ (ObserverError::Read(_) | ObserverError::InvalidResponse { .. })) => {
             let text = error.to_string();
             assert!(text.contains("c1:9093"), "{text:?} does not name the server");
             Err(text)
         }
-        // A refusal is as sound an answer as any.
+        // An error response is a valid response.
         Ok(()) | Err(_) => Ok(()),
     }
 }

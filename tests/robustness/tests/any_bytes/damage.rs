@@ -1,19 +1,19 @@
-//! What happens to files: bits flip, ends are missing, lengths go wild, pieces come twice.
+//! Kinds of corruption: flipped bits, truncation, invalid lengths, and repeated or removed ranges.
 
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-/// One damage.
+/// One corruption of a byte string.
 #[derive(Clone, Debug)]
 pub(crate) enum Damage {
     Flip {
         at: Index,
         bits: u8,
     },
-    CutOff {
+    Truncate {
         at: Index,
     },
-    /// Four bytes that are a length somewhere.
+    /// Overwrites four bytes, which may be a length field.
     Number {
         at: Index,
         value: u32,
@@ -35,24 +35,24 @@ impl Damage {
             return;
         }
         let size = bytes.len();
-        let piece = |from: &Index, length: &Index| {
+        let range = |from: &Index, length: &Index| {
             let from = from.index(size);
             from..(from + length.index(200) + 1).min(size)
         };
         match self {
             Damage::Flip { at, bits } => bytes[at.index(size)] ^= bits,
-            Damage::CutOff { at } => bytes.truncate(at.index(size)),
+            Damage::Truncate { at } => bytes.truncate(at.index(size)),
             Damage::Number { at, value } => {
                 let at = at.index(size);
                 let end = size.min(at + 4);
                 bytes[at..end].copy_from_slice(&value.to_be_bytes()[..end - at]);
             }
             Damage::Repeat { from, length, to } => {
-                let copy = bytes[piece(from, length)].to_vec();
+                let copy = bytes[range(from, length)].to_vec();
                 let to = to.index(size);
                 bytes.splice(to..to, copy);
             }
-            Damage::Remove { from, length } => drop(bytes.drain(piece(from, length))),
+            Damage::Remove { from, length } => drop(bytes.drain(range(from, length))),
         }
     }
 }
@@ -68,7 +68,7 @@ pub(crate) fn any_damage() -> impl Strategy<Value = Damage> {
     ];
     prop_oneof![
         (any::<Index>(), 1..=255u8).prop_map(|(at, bits)| Damage::Flip { at, bits }),
-        any::<Index>().prop_map(|at| Damage::CutOff { at }),
+        any::<Index>().prop_map(|at| Damage::Truncate { at }),
         (any::<Index>(), number).prop_map(|(at, value)| Damage::Number { at, value }),
         any::<[Index; 3]>().prop_map(|[from, length, to]| Damage::Repeat { from, length, to }),
         any::<[Index; 2]>().prop_map(|[from, length]| Damage::Remove { from, length }),

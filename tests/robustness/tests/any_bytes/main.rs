@@ -1,4 +1,4 @@
-//! Any bytes at all, and damaged files of real servers: an answer or an error that names the place, and little memory.
+//! Arbitrary bytes and corrupted real files must parse or fail with a location, in bounded memory.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,12 +14,12 @@ use std::sync::LazyLock;
 
 use damage::any_damage;
 use kraft_bridge_protocol::rpc::APIS;
-use kraft_bridge_robustness::{ANSWER, KINDS, Kind, REQUEST, SEALED_CAPTURE};
-use memory::{allowed, alone, peak};
+use kraft_bridge_robustness::{ANSWER, InputKind, KINDS, REQUEST, SEALED_CAPTURE};
+use memory::{allowed, measurement_lock, peak};
 use proptest::prelude::*;
 
-/// Feeds the bytes, and fails if that takes more memory than it may.
-fn feed(kind: &Kind, bytes: &[u8]) -> Result<(), String> {
+/// Feeds the bytes and asserts that the memory limit is not exceeded.
+fn feed(kind: &InputKind, bytes: &[u8]) -> Result<(), String> {
     let mut outcome = Ok(());
     let peak = peak(|| outcome = (kind.feed)(bytes));
     let allowed = allowed(kind, bytes.len());
@@ -32,15 +32,15 @@ fn feed(kind: &Kind, bytes: &[u8]) -> Result<(), String> {
     outcome
 }
 
-/// Sound inputs of each kind, made once: a sealed one takes a while.
-fn seeds(kind: &Kind) -> &'static [Vec<u8>] {
+/// Returns the cached seeds of a kind. Creating an encrypted capture is slow.
+fn seeds(kind: &InputKind) -> &'static [Vec<u8>] {
     static SEEDS: LazyLock<BTreeMap<&str, Vec<Vec<u8>>>> =
         LazyLock::new(|| KINDS.iter().map(|kind| (kind.name, (kind.seeds)())).collect());
     &SEEDS[kind.name]
 }
 
-fn any_kind() -> impl Strategy<Value = Kind> {
-    // Each sealed capture costs the derivation of a key.
+fn any_kind() -> impl Strategy<Value = InputKind> {
+    // Each encrypted capture costs a key derivation.
     let cheap = KINDS.into_iter().filter(|kind| kind.name != SEALED_CAPTURE.name);
     prop_oneof![
         1 => Just(SEALED_CAPTURE),
@@ -49,8 +49,8 @@ fn any_kind() -> impl Strategy<Value = Kind> {
 }
 
 #[test]
-fn the_undamaged_files_of_real_servers_are_read_to_their_end() {
-    let _alone = alone();
+fn valid_seeds_are_accepted() {
+    let _guard = measurement_lock();
     for kind in KINDS
         .iter()
         .filter(|kind| !["data_dir", "znode"].contains(&kind.name))
@@ -63,7 +63,7 @@ fn the_undamaged_files_of_real_servers_are_read_to_their_end() {
 }
 
 #[test]
-fn every_version_of_every_request_and_answer_is_among_the_seeds() {
+fn seeds_cover_every_api_version() {
     let known: BTreeSet<(i16, i16)> = APIS
         .iter()
         .filter_map(|api| Some((i16::try_from(api.key).unwrap(), api.known.clone()?)))
@@ -75,17 +75,17 @@ fn every_version_of_every_request_and_answer_is_among_the_seeds() {
         .map(|seed| (number(&seed[..2]), number(&seed[2..4])))
         .collect();
     assert_eq!(requests, known);
-    let answers = seeds(&ANSWER).iter();
-    let answers: BTreeSet<_> = answers
+    let responses = seeds(&ANSWER).iter();
+    let responses: BTreeSet<_> = responses
         .map(|seed| (i16::from(seed[0]), i16::from(seed[1])))
         .collect();
-    assert_eq!(answers, known);
+    assert_eq!(responses, known);
 }
 
-/// `found/KIND/NAME`: inputs that a reader once failed at.
+/// `found/KIND/NAME` holds inputs that once made a parser fail.
 #[test]
-fn what_was_found_once_is_not_found_again() {
-    let _alone = alone();
+fn regression_inputs_are_handled() {
+    let _guard = measurement_lock();
     let found = Path::new(env!("CARGO_MANIFEST_DIR")).join("found");
     for directory in fs::read_dir(&found).unwrap() {
         let directory = directory.unwrap();
@@ -93,7 +93,7 @@ fn what_was_found_once_is_not_found_again() {
         let kind = KINDS
             .iter()
             .find(|kind| *kind.name == *name)
-            .expect("named after a kind");
+            .expect("each directory is named after a kind");
         for file in fs::read_dir(directory.path()).unwrap() {
             let _outcome = feed(kind, &fs::read(file.unwrap().path()).unwrap());
         }
@@ -101,19 +101,19 @@ fn what_was_found_once_is_not_found_again() {
 }
 
 #[test]
-fn mending_leaves_alone_what_is_sound() {
+fn fixing_checksums_preserves_valid_input() {
     for kind in KINDS {
         for seed in seeds(&kind) {
-            let mut mended = seed.clone();
-            (kind.mend)(&mut mended);
-            assert!(mended == *seed, "{}", kind.name);
+            let mut repaired = seed.clone();
+            (kind.fix_checksums)(&mut repaired);
+            assert!(repaired == *seed, "{}", kind.name);
         }
     }
 }
 
 #[test]
-fn files_that_are_cut_off_are_read_or_refused_with_the_place() {
-    let _alone = alone();
+fn truncated_input_fails_cleanly() {
+    let _guard = measurement_lock();
     for kind in KINDS {
         let seeds = seeds(&kind).iter().step_by(1 + seeds(&kind).len() / 10);
         for seed in seeds {
@@ -128,26 +128,26 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn any_bytes_are_read_or_refused_with_the_place(
+    fn arbitrary_bytes_fail_cleanly(
         kind in any_kind(),
         bytes in proptest::collection::vec(any::<u8>(), 0..2_000),
     ) {
-        let _alone = alone();
+        let _guard = measurement_lock();
         let _outcome = feed(&kind, &bytes);
     }
 
     #[test]
-    fn damaged_files_of_real_servers_are_read_or_refused_with_the_place(
+    fn corrupted_seeds_fail_cleanly(
         kind in any_kind(),
         seed: prop::sample::Index,
         damages in proptest::collection::vec(any_damage(), 1..6),
-        mend: bool,
+        should_fix: bool,
     ) {
-        let _alone = alone();
+        let _guard = measurement_lock();
         let mut bytes = seed.get(seeds(&kind)).clone();
         damages.iter().for_each(|damage| damage.apply(&mut bytes));
-        if mend {
-            (kind.mend)(&mut bytes);
+        if should_fix {
+            (kind.fix_checksums)(&mut bytes);
         }
         let _outcome = feed(&kind, &bytes);
     }

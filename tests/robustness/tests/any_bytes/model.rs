@@ -1,22 +1,22 @@
-//! The worst for the legacy model, which holds what was decoded: bounds of its own.
+//! Worst cases for the legacy model, which retains what it decodes and has its own memory limits.
 //!
-//! A payload is decoded in one piece, through JSON values, and what comes of it stays. ZooKeeper lets no payload be
-//! longer than a mebibyte unless it is told to, and one is decoded at a time.
+//! Payloads are decoded one at a time, through JSON values. By default, ZooKeeper limits a payload to 1 MiB.
 
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
-use kraft_bridge_robustness::{DATA_DIR, mend};
+use kraft_bridge_robustness::{DATA_DIR, checksums};
 
-use crate::memory::{alone, peak};
+use crate::memory::{measurement_lock, peak};
 use crate::worst::{log_of, numbers};
 
 const MEBIBYTE: usize = 1024 * 1024;
-/// Bytes of memory for each byte of a payload. Worst are objects of one short key: a map has room for eleven.
+/// Bytes of memory per payload byte. The worst case is objects with one short key, since a map node has room
+/// for eleven.
 const PAYLOAD_FACTOR: usize = 112;
-/// Bytes of memory for each path that a transaction touches, besides the path and the payload.
+/// Bytes of memory per path that a transaction touches, in addition to the path and the payload.
 const TOUCHED_BYTES: usize = 1024;
 
-/// `head`, then `each` as often as makes a payload of a mebibyte, separated by commas, then `tail`.
+/// Builds a 1 MiB payload: `head`, comma-separated repetitions of `each`, and `tail`.
 fn payload(head: &str, each: impl Fn(usize) -> String, tail: &str) -> String {
     let mut text = head.to_owned();
     for index in 0.. {
@@ -30,8 +30,8 @@ fn payload(head: &str, each: impl Fn(usize) -> String, tail: &str) -> String {
 }
 
 #[test]
-fn payloads_of_many_small_parts() {
-    let _alone = alone();
+fn payloads_with_many_small_elements_are_bounded() {
+    let _guard = measurement_lock();
     let one = |_| "1".to_owned();
     let object = |_| r#"{"":1}"#.to_owned();
     let key = |index| format!(r#""{index:x}":1"#);
@@ -79,8 +79,8 @@ fn payloads_of_many_small_parts() {
 }
 
 #[test]
-fn a_log_that_touches_a_path_with_each_of_its_shortest_transactions() {
-    let _alone = alone();
+fn txn_log_with_many_touched_paths_is_bounded() {
+    let _guard = measurement_lock();
     let count = 50_000;
     let delete = |index: i32| {
         let path = format!("/{index:x}");
@@ -89,7 +89,7 @@ fn a_log_that_touches_a_path_with_each_of_its_shortest_transactions() {
     };
     let parts: Vec<u8> = (0..count).flat_map(delete).collect();
     let log = log_of(&[[numbers(&[14, count]), parts].concat()]);
-    let dir = mend::file("log.1", &log);
+    let dir = checksums::file("log.1", &log);
     let peak = peak(|| drop((DATA_DIR.feed)(&dir)));
     let touched = usize::try_from(count).unwrap() * TOUCHED_BYTES;
     assert!(peak <= 2 * dir.len() + MEBIBYTE + touched, "{peak}");

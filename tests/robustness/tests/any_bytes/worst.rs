@@ -1,22 +1,22 @@
-//! Inputs made to take as much memory as they can: little that says much, much that is little on disk.
+//! Inputs crafted to maximize the parsers' memory use: large declared sizes and high compression ratios.
 
 use std::io::Write;
 
-use kraft_bridge_migration::capture::Summary;
-use kraft_bridge_migration::capture::file::{CaptureFileWriter, Secrets};
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use kraft_bridge_robustness::feed::PASSPHRASE;
 use kraft_bridge_robustness::{
     BATCH, CAPTURE, CHECKPOINT, CONTROL_RECORD, META_PROPERTIES, METADATA_RECORD, QUORUM_STATE, REQUEST,
-    SEALED_CAPTURE, SEGMENT, SNAPSHOT, TXN_LOG, mend,
+    SEALED_CAPTURE, SEGMENT, SNAPSHOT, TXN_LOG, checksums,
 };
 
 use crate::feed;
-use crate::memory::alone;
+use crate::memory::measurement_lock;
 
 const MEBIBYTE: usize = 1024 * 1024;
 
-/// Bytes that compress badly, and the same ones each time.
+/// Returns deterministic, incompressible bytes.
 fn noise(length: usize) -> Vec<u8> {
     let mut state = 1u64;
     let mut next = || {
@@ -28,7 +28,7 @@ fn noise(length: usize) -> Vec<u8> {
     (0..length).map(|_| next()).collect()
 }
 
-fn capture_of(secrets: Secrets<'_>, payloads: &[Vec<u8>]) -> Vec<u8> {
+fn capture_of(secrets: SecretsMode<'_>, payloads: &[Vec<u8>]) -> Vec<u8> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("capture");
     let mut writer = CaptureFileWriter::create(&path, secrets).unwrap();
@@ -42,17 +42,17 @@ fn capture_of(secrets: Secrets<'_>, payloads: &[Vec<u8>]) -> Vec<u8> {
             })
             .unwrap();
     }
-    let summary = Summary {
+    let summary = CaptureSummary {
         source: "the test".to_owned(),
         chroot: "/".to_owned(),
         consistent_cut: true,
-        ..Summary::default()
+        ..CaptureSummary::default()
     };
     writer.finish(&summary).unwrap();
     std::fs::read(path).unwrap()
 }
 
-/// Large and small payloads that compress well, badly, and half.
+/// Returns large and small payloads with high, low and medium compressibility.
 fn payloads() -> Vec<Vec<u8>> {
     let mut half = noise(3 * MEBIBYTE);
     half.iter_mut().for_each(|byte| *byte &= 0x0f);
@@ -62,21 +62,24 @@ fn payloads() -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn a_capture_of_large_payloads() {
-    let _alone = alone();
+fn capture_with_large_payloads_is_bounded() {
+    let _guard = measurement_lock();
     for payload in payloads() {
-        assert_eq!(feed(&CAPTURE, &capture_of(Secrets::Included, &[payload])), Ok(()));
+        assert_eq!(
+            feed(&CAPTURE, &capture_of(SecretsMode::Included, &[payload])),
+            Ok(())
+        );
     }
     assert_eq!(
-        feed(&CAPTURE, &capture_of(Secrets::Included, &payloads())),
+        feed(&CAPTURE, &capture_of(SecretsMode::Included, &payloads())),
         Ok(())
     );
 }
 
 #[test]
-fn a_sealed_capture_of_large_payloads() {
-    let _alone = alone();
-    let secrets = Secrets::Sealed {
+fn encrypted_capture_with_large_payloads_is_bounded() {
+    let _guard = measurement_lock();
+    let secrets = SecretsMode::Encrypted {
         passphrase: PASSPHRASE,
         salt: [1; 16],
     };
@@ -85,29 +88,29 @@ fn a_sealed_capture_of_large_payloads() {
     assert_eq!(feed(&SEALED_CAPTURE, &capture_of(secrets, &payloads)), Ok(()));
 }
 
-/// A capture whose one frame says it expands to this many bytes.
-fn capture_that_promises(events: u32, body: &[u8]) -> Vec<u8> {
-    let mut bytes = capture_of(Secrets::Included, &[])[..49].to_vec();
+/// Builds a capture with one frame that declares a decompressed size of `events` bytes.
+fn capture_with_declared_size(events: u32, body: &[u8]) -> Vec<u8> {
+    let mut bytes = capture_of(SecretsMode::Included, &[])[..49].to_vec();
     bytes.push(2);
     bytes.extend(events.to_be_bytes());
     bytes.extend(u32::try_from(body.len()).unwrap().to_be_bytes());
     bytes.extend([0; 4]);
     bytes.extend(body);
-    mend::capture(&mut bytes);
+    checksums::capture(&mut bytes);
     bytes
 }
 
 #[test]
-fn a_capture_that_expands_to_more_than_it_says_or_than_it_may() {
-    let _alone = alone();
+fn capture_decompression_bomb_is_rejected() {
+    let _guard = measurement_lock();
     let bomb = zstd::bulk::compress(&vec![0; 60 * MEBIBYTE], 3).unwrap();
-    for promise in [0, 100, 300_000, 1_000_000, 60 * 1024 * 1024, u32::MAX] {
-        let error = feed(&CAPTURE, &capture_that_promises(promise, &bomb)).unwrap_err();
+    for declared in [0, 100, 300_000, 1_000_000, 60 * 1024 * 1024, u32::MAX] {
+        let error = feed(&CAPTURE, &capture_with_declared_size(declared, &bomb)).unwrap_err();
         assert!(error.contains("offset 49"), "{error}");
     }
 }
 
-/// A snapshot of the root with children.
+/// Builds a ZooKeeper snapshot with these znodes.
 fn snapshot_of(znodes: &[(&str, &[u8])]) -> Vec<u8> {
     let mut bytes = b"ZKSN\0\0\0\x02\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0".to_vec();
     for (path, data) in znodes {
@@ -118,21 +121,21 @@ fn snapshot_of(znodes: &[(&str, &[u8])]) -> Vec<u8> {
         bytes.extend([0; 68]);
     }
     bytes.extend(b"\0\0\0\x01/\0\0\0\0\0\0\0\0\0\0\0\x01/");
-    mend::snapshot(&mut bytes);
+    checksums::snapshot(&mut bytes);
     bytes
 }
 
 #[test]
-fn a_snapshot_of_large_payloads() {
-    let _alone = alone();
+fn snapshot_with_large_payloads_is_bounded() {
+    let _guard = measurement_lock();
     let (small, large, larger) = (noise(2 * MEBIBYTE), noise(3 * MEBIBYTE), noise(10 * MEBIBYTE));
     let znodes = [("", &[][..]), ("/a", &small), ("/b", &large), ("/c", &larger)];
     assert_eq!(feed(&SNAPSHOT, &snapshot_of(&znodes)), Ok(()));
 }
 
 #[test]
-fn a_snapshot_that_claims_more_than_is_there() {
-    let _alone = alone();
+fn snapshot_with_excessive_length_is_rejected() {
+    let _guard = measurement_lock();
     for claim in [1000u32, 64 * 1024 * 1024, 0x7fff_ffff] {
         let mut bytes = snapshot_of(&[("", &noise(100))]);
         bytes[28..32].copy_from_slice(&claim.to_be_bytes());
@@ -140,12 +143,12 @@ fn a_snapshot_that_claims_more_than_is_there() {
     }
 }
 
-/// What a compressed snapshot holds counts as its size: a payload of this length is in one piece.
+/// The limit for a compressed snapshot is based on its longest payload, which is held in one buffer.
 #[test]
-fn a_compressed_snapshot_takes_memory_for_its_longest_payload_alone() {
-    let _alone = alone();
+fn compressed_snapshot_is_bounded_by_longest_payload() {
+    let _guard = measurement_lock();
     let payload = vec![0; 16 * MEBIBYTE];
-    let whole = snapshot_of(&[
+    let uncompressed = snapshot_of(&[
         ("", &[]),
         ("/a", &payload),
         ("/b", &payload),
@@ -153,7 +156,7 @@ fn a_compressed_snapshot_takes_memory_for_its_longest_payload_alone() {
         ("/d", &payload),
     ]);
     let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-    gzip.write_all(&whole).unwrap();
+    gzip.write_all(&uncompressed).unwrap();
     let compressed = gzip.finish().unwrap();
     assert!(compressed.len() < MEBIBYTE);
     let peak = crate::memory::peak(|| assert_eq!((SNAPSHOT.feed)(&compressed), Ok(())));
@@ -161,8 +164,8 @@ fn a_compressed_snapshot_takes_memory_for_its_longest_payload_alone() {
 }
 
 #[test]
-fn a_snappy_block_that_expands_to_more_than_a_block() {
-    let _alone = alone();
+fn oversized_snappy_block_is_rejected() {
+    let _guard = measurement_lock();
     let block = snap::raw::Encoder::new()
         .compress_vec(&vec![0; 60 * MEBIBYTE])
         .unwrap();
@@ -176,7 +179,7 @@ fn a_snappy_block_that_expands_to_more_than_a_block() {
     );
 }
 
-/// A log of one transaction with this body, after the header.
+/// Builds a transaction log with one transaction per body.
 pub(crate) fn log_of(bodies: &[Vec<u8>]) -> Vec<u8> {
     let mut bytes = b"ZKLG\0\0\0\x02\0\0\0\0\0\0\0\0".to_vec();
     for (zxid, body) in (1i64..).zip(bodies) {
@@ -189,7 +192,7 @@ pub(crate) fn log_of(bodies: &[Vec<u8>]) -> Vec<u8> {
         bytes.extend(txn);
         bytes.push(b'B');
     }
-    mend::txn_log(&mut bytes);
+    checksums::txn_log(&mut bytes);
     bytes
 }
 
@@ -197,7 +200,7 @@ pub(crate) fn numbers(numbers: &[i32]) -> Vec<u8> {
     numbers.iter().flat_map(|number| number.to_be_bytes()).collect()
 }
 
-/// `setData` of `/a`.
+/// Builds a `setData` transaction for `/a`.
 fn set_data(data: &[u8]) -> Vec<u8> {
     let length = i32::try_from(data.len()).unwrap();
     [
@@ -211,8 +214,8 @@ fn set_data(data: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_log_of_large_transactions() {
-    let _alone = alone();
+fn txn_log_with_large_transactions_is_bounded() {
+    let _guard = measurement_lock();
     let bodies = [
         set_data(&noise(2 * MEBIBYTE)),
         set_data(&noise(3 * MEBIBYTE)),
@@ -222,8 +225,8 @@ fn a_log_of_large_transactions() {
 }
 
 #[test]
-fn a_transaction_of_many_small_ones() {
-    let _alone = alone();
+fn multi_with_many_operations_is_bounded() {
+    let _guard = measurement_lock();
     let count = 200_000;
     let check = [numbers(&[13, 0])].concat();
     let body = [
@@ -235,8 +238,8 @@ fn a_transaction_of_many_small_ones() {
 }
 
 #[test]
-fn a_session_that_closes_with_many_short_paths() {
-    let _alone = alone();
+fn close_session_with_many_paths_is_bounded() {
+    let _guard = measurement_lock();
     let count = 500_000;
     let path = [numbers(&[1]), b"/".to_vec()].concat();
     let body = [
@@ -247,7 +250,7 @@ fn a_session_that_closes_with_many_short_paths() {
     assert_eq!(feed(&TXN_LOG, &log_of(&[body])), Ok(()));
 }
 
-/// A batch of one record, control or data.
+/// Builds a batch with one control or data record.
 fn batch_of(key: Option<&[u8]>, value: &[u8]) -> Vec<u8> {
     use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
     use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
@@ -261,15 +264,15 @@ fn batch_of(key: Option<&[u8]>, value: &[u8]) -> Vec<u8> {
     })
 }
 
-/// An unsigned varint.
+/// Encodes an unsigned varint.
 fn varint(value: usize) -> Vec<u8> {
     let mut bytes = Vec::new();
     kraft_bridge_protocol::wire::write_unsigned_varint(&mut bytes, value as u64);
     bytes
 }
 
-/// A metadata record (client quota) with as many empty entities as fit.
-fn quota_of_nobody(count: usize) -> Vec<u8> {
+/// Builds a client quota record with `count` empty entities.
+fn quota_with_empty_entities(count: usize) -> Vec<u8> {
     let mut bytes = vec![1, 14, 0];
     bytes.extend(varint(count + 1));
     bytes.extend([1, 0, 0].repeat(count));
@@ -277,8 +280,8 @@ fn quota_of_nobody(count: usize) -> Vec<u8> {
     bytes
 }
 
-/// A metadata record (no-op) with as many unknown tags as fit.
-fn tags_of_nothing(count: usize) -> Vec<u8> {
+/// Builds a no-op record with `count` unknown tagged fields.
+fn no_op_with_tags(count: usize) -> Vec<u8> {
     let mut bytes = vec![1, 20, 0];
     bytes.extend(varint(count));
     for tag in 0..count {
@@ -288,7 +291,7 @@ fn tags_of_nothing(count: usize) -> Vec<u8> {
     bytes
 }
 
-/// The value of a leader change with as many voters as fit.
+/// Builds the value of a leader change record with `count` voters.
 fn voters(count: usize) -> Vec<u8> {
     let mut bytes = vec![0, 0, 0, 0, 0, 1];
     bytes.extend(varint(count + 1));
@@ -298,11 +301,11 @@ fn voters(count: usize) -> Vec<u8> {
 }
 
 #[test]
-fn records_of_many_small_parts() {
-    let _alone = alone();
+fn records_with_many_small_elements_are_bounded() {
+    let _guard = measurement_lock();
     let control_key = [0, 0, 0, 2];
     for count in [1_000, 100_000, 1_000_000] {
-        for record in [quota_of_nobody(count), tags_of_nothing(count)] {
+        for record in [quota_with_empty_entities(count), no_op_with_tags(count)] {
             let _outcome = feed(&METADATA_RECORD, &record);
             let _outcome = feed(&SEGMENT, &batch_of(None, &record));
         }
@@ -313,8 +316,8 @@ fn records_of_many_small_parts() {
     }
 }
 
-/// A CreateTopics request of version 7 with as many topics without name, assignments or configs as fit.
-fn topics_of_nothing(count: usize) -> Vec<u8> {
+/// Builds a CreateTopics v7 request with `count` topics that have no name, assignments or configs.
+fn request_with_empty_topics(count: usize) -> Vec<u8> {
     let mut bytes = vec![0, 19, 0, 7, 0, 0, 0, 1, 255, 255, 0];
     bytes.extend(varint(count + 1));
     bytes.extend([1, 0, 0, 0, 1, 0, 1, 1, 1, 0].repeat(count));
@@ -323,16 +326,16 @@ fn topics_of_nothing(count: usize) -> Vec<u8> {
 }
 
 #[test]
-fn requests_of_many_small_parts() {
-    let _alone = alone();
-    assert_eq!(feed(&REQUEST, &topics_of_nothing(10_000)), Ok(()));
-    let refused = feed(&REQUEST, &topics_of_nothing(1_000_000)).unwrap_err();
-    assert!(refused.contains("topics has more elements"), "{refused}");
+fn requests_with_many_small_elements_are_bounded() {
+    let _guard = measurement_lock();
+    assert_eq!(feed(&REQUEST, &request_with_empty_topics(10_000)), Ok(()));
+    let error = feed(&REQUEST, &request_with_empty_topics(1_000_000)).unwrap_err();
+    assert!(error.contains("topics has more elements"), "{error}");
 }
 
 #[test]
-fn batches_that_grow() {
-    let _alone = alone();
+fn growing_batches_are_bounded() {
+    let _guard = measurement_lock();
     let sizes = [2 * MEBIBYTE, 3 * MEBIBYTE, 7 * MEBIBYTE];
     let bytes: Vec<u8> = sizes
         .iter()
@@ -343,18 +346,18 @@ fn batches_that_grow() {
 }
 
 #[test]
-fn text_files_of_many_keys() {
-    let _alone = alone();
+fn text_files_with_many_keys_are_bounded() {
+    let _guard = measurement_lock();
     let keys: String = (0..300_000).map(|key| format!("{key:x}\n")).collect();
     let _outcome = feed(&META_PROPERTIES, keys.as_bytes());
     let ones = "1,".repeat(500_000);
     let array = format!(r#"{{"data_version":0,"currentVoters":[{ones}1]}}"#);
     let voters = r#"{"voterId":1},"#.repeat(100_000);
-    let sound = format!(
+    let well_formed = format!(
         r#"{{"leaderId":-1,"leaderEpoch":1,"votedId":-1,"currentVoters":[{voters}{{"voterId":1}}],"data_version":0}}"#
     );
     feed(&QUORUM_STATE, array.as_bytes()).unwrap_err();
-    feed(&QUORUM_STATE, sound.as_bytes()).unwrap_err();
+    feed(&QUORUM_STATE, well_formed.as_bytes()).unwrap_err();
     let allowed = &array.as_bytes()[..16 * 1024];
     feed(&QUORUM_STATE, allowed).unwrap_err();
     feed(&META_PROPERTIES, &keys.as_bytes()[..8 * 1024]).unwrap();

@@ -1,32 +1,37 @@
-//! What producers were told is there, and so must never be lost.
+//! The records acknowledged to producers, which must never be lost.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::{LeaderEpoch, Uuid};
 
-use super::Key;
+use super::PartitionKey;
 
-/// A record of a partition: the epoch of the leader that wrote it, and what.
+/// A partition record: the epoch of the leader that wrote it, and its value.
 pub(super) type Entry = (LeaderEpoch, u64);
 
 /// The acknowledged records of every partition.
 #[derive(Debug, Default)]
 pub(super) struct Acked {
-    logs: BTreeMap<Key, Vec<Entry>>,
-    /// Where records were given up for a leader: what earlier leaders say from then on is void.
-    given_up: BTreeMap<Key, LeaderEpoch>,
-    /// Records that were acknowledged.
+    logs: BTreeMap<PartitionKey, Vec<Entry>>,
+    /// The epoch of each partition's last unclean election. Acknowledgements from earlier epochs are ignored.
+    unclean_epochs: BTreeMap<PartitionKey, LeaderEpoch>,
+    /// Number of acknowledged records.
     pub(super) count: u64,
 }
 
 impl Acked {
-    /// A leader says that all of this is there.
+    /// Records that a leader acknowledged this log prefix.
     ///
     /// # Errors
     ///
-    /// A sentence, when it lacks what was acknowledged before.
-    pub(super) fn extend(&mut self, key: Key, epoch: LeaderEpoch, log: &[Entry]) -> Result<(), String> {
-        if self.given_up.get(&key).is_some_and(|since| epoch < *since) {
+    /// Returns a message if it conflicts with earlier acknowledgements.
+    pub(super) fn extend(
+        &mut self,
+        key: PartitionKey,
+        epoch: LeaderEpoch,
+        log: &[Entry],
+    ) -> Result<(), String> {
+        if self.unclean_epochs.get(&key).is_some_and(|since| epoch < *since) {
             return Ok(());
         }
         let known = self.logs.entry(key).or_default();
@@ -43,26 +48,26 @@ impl Acked {
         Ok(())
     }
 
-    /// Whether a replica has all of it.
-    pub(super) fn is_in(&self, key: Key, log: &[Entry]) -> bool {
+    /// Returns true if a replica's log contains all acknowledged records.
+    pub(super) fn is_in(&self, key: PartitionKey, log: &[Entry]) -> bool {
         self.logs.get(&key).is_none_or(|acked| log.starts_with(acked))
     }
 
-    /// An unclean leader was elected: what it lacks is given up.
-    pub(super) fn give_up(&mut self, key: Key, epoch: LeaderEpoch, log: &[Entry]) {
+    /// Handles an unclean election by discarding the records that the new leader does not have.
+    pub(super) fn truncate_to_leader(&mut self, key: PartitionKey, epoch: LeaderEpoch, log: &[Entry]) {
         let acked = self.logs.entry(key).or_default();
         acked.truncate(common_prefix(acked, log));
-        self.given_up.insert(key, epoch);
+        self.unclean_epochs.insert(key, epoch);
     }
 
-    /// A topic is deleted.
-    pub(super) fn forget(&mut self, topic: Uuid) {
-        self.logs.retain(|(of, _), _| *of != topic);
-        self.given_up.retain(|(of, _), _| *of != topic);
+    /// Removes a deleted topic.
+    pub(super) fn remove_topic(&mut self, topic: Uuid) {
+        self.logs.retain(|(topic_id, _), _| *topic_id != topic);
+        self.unclean_epochs.retain(|(topic_id, _), _| *topic_id != topic);
     }
 }
 
-/// How many records two logs begin with alike.
+/// Returns the length of the common prefix of two logs.
 pub(super) fn common_prefix(one: &[Entry], other: &[Entry]) -> usize {
     one.iter()
         .zip(other)

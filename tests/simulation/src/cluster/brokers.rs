@@ -1,4 +1,4 @@
-//! A broker: what it has on disk, how far it has read the metadata log, and what it waits for.
+//! A modeled broker: its replicas, its position in the metadata log and its pending requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,41 +9,41 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
-use super::Key;
+use super::PartitionKey;
 use super::acked::Entry;
 use super::metadata_log::MetadataLog;
 use super::partitions::{Leadership, Replica};
 use super::plan::ELR;
-use crate::host::CLUSTER;
+use crate::host::CLUSTER_ID;
 
-/// How long a broker waits for an answer.
-const PATIENCE: Duration = Duration::from_millis(800);
+/// Timeout of a broker's requests.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// A broker.
 #[derive(Debug)]
 pub(super) struct Broker {
     pub(super) id: NodeId,
-    /// How often it was started.
-    pub(super) run: u32,
+    /// Number of starts.
+    pub(super) incarnation: u32,
     pub(super) phase: Phase,
-    /// Until when it stands still.
+    /// Simulation time until which the broker is paused.
     pub(super) paused_until: Duration,
-    /// Whether it wants to stop.
-    pub(super) wants_to_stop: bool,
-    /// The epoch of its last run, if that ended well.
+    /// Whether a controlled shutdown is in progress.
+    pub(super) is_shutting_down: bool,
+    /// The previous broker epoch after a clean shutdown, otherwise −1.
     pub(super) previous_epoch: BrokerEpoch,
-    /// What it knows of the cluster.
+    /// The broker's view of the metadata.
     pub(super) view: Replay,
-    /// Records of the log that it knows.
+    /// Number of metadata records replayed.
     read: usize,
     read_offset: Offset,
     pub(super) next_heartbeat: Duration,
-    asked: BTreeMap<u64, (Asked, Duration)>,
-    pub(super) replicas: BTreeMap<Key, Replica>,
-    pub(super) leads: BTreeMap<Key, Leadership>,
+    pending: BTreeMap<u64, (RequestKind, Duration)>,
+    pub(super) replicas: BTreeMap<PartitionKey, Replica>,
+    pub(super) leaderships: BTreeMap<PartitionKey, Leadership>,
 }
 
-/// What it is doing.
+/// The lifecycle state of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Down,
@@ -51,65 +51,65 @@ pub(super) enum Phase {
     Registered(BrokerEpoch),
 }
 
-/// What it waits for an answer to.
+/// The kind of a pending request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Asked {
+pub(super) enum RequestKind {
     Registration,
     Heartbeat,
     ProducerIds,
-    Isr(Key),
+    Isr(PartitionKey),
 }
 
 impl Broker {
     pub(super) fn new(index: usize) -> Broker {
         Broker {
             id: super::id(index),
-            run: 0,
+            incarnation: 0,
             phase: Phase::Down,
             paused_until: Duration::ZERO,
-            wants_to_stop: false,
+            is_shutting_down: false,
             previous_epoch: BrokerEpoch(-1),
             view: Replay::default(),
             read: 0,
             read_offset: Offset(0),
             next_heartbeat: Duration::ZERO,
-            asked: BTreeMap::new(),
+            pending: BTreeMap::new(),
             replicas: BTreeMap::new(),
-            leads: BTreeMap::new(),
+            leaderships: BTreeMap::new(),
         }
     }
 
-    /// Whether it does anything at this moment.
-    pub(super) fn acts(&self, time: Duration) -> bool {
+    /// Returns true if the broker is neither down nor paused.
+    pub(super) fn is_active(&self, time: Duration) -> bool {
         self.phase != Phase::Down && self.paused_until <= time
     }
 
-    /// Whether this run of it is the one that the controller knows. What happened to one that is over the controller learns
-    /// from the next.
-    pub(super) fn is_run(&self, epoch: BrokerEpoch) -> bool {
+    /// Returns true if this incarnation is registered with `epoch`. The controller learns what happened to a
+    /// stopped incarnation only from the next registration.
+    pub(super) fn has_epoch(&self, epoch: BrokerEpoch) -> bool {
         self.phase == Phase::Registered(epoch)
     }
 
-    /// What a replica of its holds.
-    pub(super) fn records(&self, key: Key) -> &[Entry] {
+    /// Returns the log of one of the broker's replicas.
+    pub(super) fn records(&self, key: PartitionKey) -> &[Entry] {
         self.replicas.get(&key).map_or(&[], |replica| &replica.log)
     }
 
-    /// Behind the last record of the metadata log that it has read.
-    pub(super) fn has_read(&self) -> Offset {
+    /// Returns the offset after the last replayed metadata record.
+    pub(super) fn metadata_offset(&self) -> Offset {
         self.read_offset
     }
 
-    /// Records that it has not read yet.
+    /// Returns the number of metadata records that are not replayed yet.
     pub(super) fn unread(&self, log: &MetadataLog) -> usize {
         log.records.len() - self.read
     }
 
-    /// Reads on, by so many records.
-    pub(super) fn read_on(&mut self, log: &MetadataLog, records: usize) {
+    /// Replays the given number of metadata records.
+    pub(super) fn replay(&mut self, log: &MetadataLog, records: usize) {
         for (offset, record) in &log.records[self.read..self.read + records] {
             let pushed = self.view.push(*offset, record.clone());
-            pushed.expect("the log has taken it");
+            pushed.expect("the reference log replayed this record");
             self.read_offset = Offset(offset.0 + 1);
         }
         self.read += records;
@@ -118,7 +118,7 @@ impl Broker {
         }
     }
 
-    /// Its epoch, once it has read that it is registered with it.
+    /// Returns the broker epoch, once the broker has replayed its own registration.
     pub(super) fn epoch_in_view(&self) -> Option<BrokerEpoch> {
         let Phase::Registered(epoch) = self.phase else {
             return None;
@@ -127,34 +127,35 @@ impl Broker {
         (known.broker_epoch == epoch).then_some(epoch)
     }
 
-    /// Whether it waits for such an answer; one that is late is not waited for any more.
-    pub(super) fn waits_for(&mut self, what: Asked, time: Duration) -> bool {
-        self.asked.retain(|_, (_, since)| *since + PATIENCE > time);
-        self.asked.values().any(|(asked, _)| *asked == what)
+    /// Drops timed-out requests and returns true if one of this kind is still pending.
+    pub(super) fn is_pending(&mut self, kind: RequestKind, time: Duration) -> bool {
+        self.pending
+            .retain(|_, (_, since)| *since + REQUEST_TIMEOUT > time);
+        self.pending.values().any(|(pending, _)| *pending == kind)
     }
 
-    pub(super) fn asks(&mut self, call: u64, what: Asked, time: Duration) {
-        self.asked.insert(call, (what, time));
+    pub(super) fn add_pending(&mut self, call: u64, kind: RequestKind, time: Duration) {
+        self.pending.insert(call, (kind, time));
     }
 
-    /// What an answer is to, if it is waited for.
-    pub(super) fn is_answered(&mut self, call: u64) -> Option<Asked> {
-        self.asked.remove(&call).map(|(asked, _)| asked)
+    /// Removes a pending request and returns its kind.
+    pub(super) fn take_pending(&mut self, call: u64) -> Option<RequestKind> {
+        self.pending.remove(&call).map(|(kind, _)| kind)
     }
 
-    /// A process begins: what it waited for and led before is forgotten.
+    /// Starts a new incarnation, without pending requests or leaderships.
     pub(super) fn start(&mut self) {
-        self.run += 1;
+        self.incarnation += 1;
         self.phase = Phase::Registering;
-        self.wants_to_stop = false;
-        self.asked.clear();
-        self.leads.clear();
+        self.is_shutting_down = false;
+        self.pending.clear();
+        self.leaderships.clear();
     }
 
-    /// The process ends; it may lose what it wrote last.
-    pub(super) fn stop(&mut self, well: bool, lost: usize) {
+    /// Stops the broker and drops the last `lost` records of each replica.
+    pub(super) fn stop(&mut self, is_clean: bool, lost: usize) {
         self.previous_epoch = match self.phase {
-            Phase::Registered(epoch) if well => epoch,
+            Phase::Registered(epoch) if is_clean => epoch,
             _ => BrokerEpoch(-1),
         };
         self.phase = Phase::Down;
@@ -167,13 +168,13 @@ impl Broker {
 
     pub(super) fn registration(&self) -> AnyRequest {
         let feature = |name: &str, min, max| SupportedFeature::new(name, min, max);
-        let own = u128::try_from(self.id.0).expect("ids are not negative");
+        let id = u128::try_from(self.id.0).expect("ids are not negative");
         AnyRequest::BrokerRegistration(BrokerRegistrationRequest {
             broker_id: self.id,
-            cluster_id: CLUSTER.to_owned(),
-            incarnation_id: Uuid::from_u128(1000 * u128::from(self.run) + own + 1),
+            cluster_id: CLUSTER_ID.to_owned(),
+            incarnation_id: Uuid::from_u128(1000 * u128::from(self.incarnation) + id + 1),
             features: vec![feature("metadata.version", 1, 30), feature(ELR, 0, 1)],
-            log_dirs: vec![Uuid::from_u128(1_000_000 + own)],
+            log_dirs: vec![Uuid::from_u128(1_000_000 + id)],
             previous_broker_epoch: self.previous_epoch,
             ..Default::default()
         })
@@ -184,7 +185,7 @@ impl Broker {
             broker_id: self.id,
             broker_epoch: epoch,
             current_metadata_offset: Offset(self.read_offset.0 - 1),
-            want_shut_down: self.wants_to_stop,
+            want_shut_down: self.is_shutting_down,
             ..Default::default()
         })
     }

@@ -1,4 +1,4 @@
-//! Clients: each has topics of its own, which nobody else changes, and remembers what it was told.
+//! Modeled admin clients. Each one changes only its own topics and tracks the acknowledged state.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,19 +12,19 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, PartitionId};
 
-use super::{Cluster, Happening, Who, id};
+use super::{Cluster, ClusterEvent, Sender, id};
 use crate::invariants::Violation;
 use crate::world::{Event, World};
 
-/// How long a client waits for an answer.
-const PATIENCE: Duration = Duration::from_secs(3);
-/// Replicas of a partition at most.
+/// Timeout of a client's requests.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum replication factor.
 const REPLICAS_MAX: usize = 3;
-/// Topics that a client has at once.
+/// Number of topics that each client maintains.
 const TOPICS: usize = 3;
 /// The config that clients change.
 const CONFIG: &str = "retention.ms";
-/// Kinds of resources and elections, and what to do with a config, as requests name them.
+/// Wire codes of the resource type, config operation and election types.
 const TOPIC: i8 = 2;
 const SET: i8 = 0;
 const PREFERRED: i8 = 0;
@@ -34,38 +34,38 @@ const UNCLEAN: i8 = 1;
 #[derive(Debug)]
 pub(super) struct Client {
     index: usize,
-    named: u64,
-    /// Its topics, as it was told.
+    topic_count: u64,
+    /// The client's topics, as acknowledged.
     topics: BTreeMap<String, Topic>,
-    waits: Option<(u64, Duration, Wish)>,
+    pending: Option<(u64, Duration, AdminOperation)>,
 }
 
-/// A topic as its owner was told that it is.
+/// The acknowledged state of a topic.
 #[derive(Clone, Debug)]
 struct Topic {
     partitions: i32,
     config: Option<String>,
 }
 
-/// What a client has asked for.
+/// An operation that a client requested.
 #[derive(Clone, Debug)]
-enum Wish {
+enum AdminOperation {
     Create(String, i32),
     Delete(String),
     Configure(String, String),
     Grow(String, i32),
-    /// Something that is good whatever comes of it.
+    /// A reassignment or election, for which any outcome is valid.
     Move(String),
 }
 
-impl Wish {
+impl AdminOperation {
     fn topic(&self) -> &str {
         match self {
-            Wish::Create(name, _)
-            | Wish::Delete(name)
-            | Wish::Configure(name, _)
-            | Wish::Grow(name, _)
-            | Wish::Move(name) => name,
+            AdminOperation::Create(name, _)
+            | AdminOperation::Delete(name)
+            | AdminOperation::Configure(name, _)
+            | AdminOperation::Grow(name, _)
+            | AdminOperation::Move(name) => name,
         }
     }
 }
@@ -74,65 +74,65 @@ impl Client {
     pub(super) fn new(index: usize) -> Client {
         Client {
             index,
-            named: 0,
+            topic_count: 0,
             topics: BTreeMap::new(),
-            waits: None,
+            pending: None,
         }
     }
 }
 
 impl World {
-    /// A client asks for something, if it waits for nothing, and again after a while.
-    pub(super) fn client_acts(&mut self, cluster: &mut Cluster, index: usize) {
+    /// Sends the client's next request unless one is pending, and schedules the next tick.
+    pub(super) fn tick_client(&mut self, cluster: &mut Cluster, index: usize) {
         if self.is_healed {
             return;
         }
-        let delay = self.random.millis(1, cluster.plan.ask_millis * 2);
-        self.after(delay, Event::Cluster(Happening::ClientActs(index)));
+        let delay = self.random.millis(1, cluster.plan.request_millis * 2);
+        self.schedule(delay, Event::Cluster(ClusterEvent::ClientTick(index)));
         let client = &mut cluster.clients[index];
-        match &client.waits {
-            Some((_, since, _)) if *since + PATIENCE > self.time => return,
-            // It never knows what came of that, and leaves the topic alone from now on.
-            Some((_, _, Wish::Move(_))) | None => {}
-            Some((_, _, wish)) => drop(client.topics.remove(wish.topic())),
+        match &client.pending {
+            Some((_, since, _)) if *since + REQUEST_TIMEOUT > self.time => return,
+            // After a timeout the outcome is unknown, so the client stops tracking the topic.
+            Some((_, _, AdminOperation::Move(_))) | None => {}
+            Some((_, _, operation)) => drop(client.topics.remove(operation.topic())),
         }
-        let (wish, request) = self.wish(cluster, index);
-        let call = cluster.next_call(Who::Client(index));
-        cluster.clients[index].waits = Some((call.id, self.time, wish));
-        self.ask(call, request);
+        let (operation, request) = self.random_operation(cluster, index);
+        let call = cluster.next_call(Sender::Client(index));
+        cluster.clients[index].pending = Some((call.id, self.time, operation));
+        self.send_to_controller(call, request);
     }
 
-    fn wish(&mut self, cluster: &mut Cluster, index: usize) -> (Wish, AnyRequest) {
+    fn random_operation(&mut self, cluster: &mut Cluster, index: usize) -> (AdminOperation, AnyRequest) {
         let brokers = cluster.brokers.len();
         let client = &mut cluster.clients[index];
         let names: Vec<&String> = client.topics.keys().collect();
         if names.len() < TOPICS {
-            client.named += 1;
-            let name = format!("topic-{}-{}", client.index, client.named);
-            return self.wish_for_topic(name, cluster.plan.replicas_min(), brokers);
+            client.topic_count += 1;
+            let name = format!("topic-{}-{}", client.index, client.topic_count);
+            return self.random_create(name, cluster.plan.replicas_min(), brokers);
         }
         let name = names[self.random.index(names.len())].clone();
         let topic = client.topics[&name].clone();
         match self.random.between(0, 9) {
-            0 => (Wish::Delete(name.clone()), delete(&name)),
+            0 => (AdminOperation::Delete(name.clone()), delete(&name)),
             1..=2 => {
                 let value = self.random.between(1000, 100_000).to_string();
                 let request = configure(&name, &value);
-                (Wish::Configure(name, value), request)
+                (AdminOperation::Configure(name, value), request)
             }
             3 => {
                 let count = topic.partitions + 1;
                 let request = grow(&name, count);
-                (Wish::Grow(name, count), request)
+                (AdminOperation::Grow(name, count), request)
             }
-            4..=7 if !(cluster.plan.has_elr && cluster.is_moving(&name)) => {
+            4..=7 if !(cluster.plan.has_elr && cluster.is_reassigning(&name)) => {
                 let number = PartitionId(self.random_partition(&topic));
                 let replicas = self
                     .random
                     .chance(850)
-                    .then(|| self.some_brokers(cluster.plan.replicas_min(), brokers));
+                    .then(|| self.random_replicas(cluster.plan.replicas_min(), brokers));
                 let request = reassign(&name, number, replicas);
-                (Wish::Move(name), request)
+                (AdminOperation::Move(name), request)
             }
             _ => {
                 let number = PartitionId(self.random_partition(&topic));
@@ -142,19 +142,24 @@ impl World {
                     PREFERRED
                 };
                 let request = elect(&name, number, kind);
-                (Wish::Move(name), request)
+                (AdminOperation::Move(name), request)
             }
         }
     }
 
     fn random_partition(&mut self, topic: &Topic) -> i32 {
-        let count = u64::try_from(topic.partitions).expect("there are some");
+        let count = u64::try_from(topic.partitions).expect("a topic has at least one partition");
         i32::try_from(self.random.between(0, count - 1)).expect("few")
     }
 
-    fn wish_for_topic(&mut self, name: String, replicas_min: usize, brokers: usize) -> (Wish, AnyRequest) {
+    fn random_create(
+        &mut self,
+        name: String,
+        replicas_min: usize,
+        brokers: usize,
+    ) -> (AdminOperation, AnyRequest) {
         let partitions = i32::try_from(self.random.between(1, 3)).expect("few");
-        let replicas = self.some_count(replicas_min, brokers);
+        let replicas = self.random_replica_count(replicas_min, brokers);
         let topic = CreatableTopic {
             name: name.clone(),
             num_partitions: partitions,
@@ -165,97 +170,109 @@ impl World {
             topics: vec![topic],
             ..Default::default()
         };
-        (Wish::Create(name, partitions), AnyRequest::CreateTopics(request))
+        (
+            AdminOperation::Create(name, partitions),
+            AnyRequest::CreateTopics(request),
+        )
     }
 
-    fn some_count(&mut self, least: usize, brokers: usize) -> usize {
-        least + self.random.index(REPLICAS_MAX.min(brokers) - least + 1)
+    fn random_replica_count(&mut self, min: usize, brokers: usize) -> usize {
+        min + self.random.index(REPLICAS_MAX.min(brokers) - min + 1)
     }
 
-    fn some_brokers(&mut self, least: usize, brokers: usize) -> Vec<NodeId> {
+    fn random_replicas(&mut self, min: usize, brokers: usize) -> Vec<NodeId> {
         let mut left: Vec<NodeId> = (0..brokers).map(id).collect();
-        let count = self.some_count(least, brokers);
+        let count = self.random_replica_count(min, brokers);
         (0..count)
             .map(|_| left.swap_remove(self.random.index(left.len())))
             .collect()
     }
 
-    pub(super) fn client_is_answered(
+    pub(super) fn on_client_response(
         &mut self,
         cluster: &mut Cluster,
         index: usize,
         call: u64,
-        answer: Option<AnyResponse>,
+        response: Option<AnyResponse>,
     ) -> Result<(), Violation> {
         let client = &mut cluster.clients[index];
-        let Some((_, _, wish)) = client.waits.take_if(|(id, _, _)| *id == call) else {
+        let Some((_, _, operation)) = client.pending.take_if(|(id, _, _)| *id == call) else {
             return Ok(());
         };
-        let error = answer.as_ref().map(error_of);
-        self.history.note(self.time, &("client is answered", index), || {
-            format!("client {index} is told of {wish:?}: {error:?}")
+        let error = response.as_ref().map(error_of);
+        self.history.record(self.time, &("client response", index), || {
+            format!("client {index} gets the result of {operation:?}: {error:?}")
         });
         let is_done = error == Some(ErrorCode::None);
-        // Its request may have been decided upon before the leader lost its place.
+        // The request may have been committed before the leader resigned.
         let is_unknown = error.is_none();
-        match &wish {
-            Wish::Create(name, partitions) if is_done => {
+        match &operation {
+            AdminOperation::Create(name, partitions) if is_done => {
                 let (partitions, config) = (*partitions, None);
                 client.topics.insert(name.clone(), Topic { partitions, config });
             }
-            Wish::Delete(name) if is_done || is_unknown => drop(client.topics.remove(name)),
-            Wish::Configure(name, value) if is_done => {
-                client.topics.get_mut(name).expect("it is its own").config = Some(value.clone());
+            AdminOperation::Delete(name) if is_done || is_unknown => drop(client.topics.remove(name)),
+            AdminOperation::Configure(name, value) if is_done => {
+                client
+                    .topics
+                    .get_mut(name)
+                    .expect("the client tracks this topic")
+                    .config = Some(value.clone());
             }
-            Wish::Grow(name, count) if is_done => {
-                client.topics.get_mut(name).expect("it is its own").partitions = *count;
+            AdminOperation::Grow(name, count) if is_done => {
+                client
+                    .topics
+                    .get_mut(name)
+                    .expect("the client tracks this topic")
+                    .partitions = *count;
             }
-            Wish::Configure(name, _) | Wish::Grow(name, _) if is_unknown => {
+            AdminOperation::Configure(name, _) | AdminOperation::Grow(name, _) if is_unknown => {
                 drop(client.topics.remove(name));
             }
             _ => {}
         }
-        if let (Wish::Delete(name), true) = (&wish, is_done)
+        if let (AdminOperation::Delete(name), true) = (&operation, is_done)
             && cluster.log.image().topics.get(name).is_some()
         {
-            return Err(lost(format!("{name} was deleted, and is there")));
+            return Err(lost_change(format!("{name} was deleted but still exists")));
         }
         cluster.check_client(index)
     }
 }
 
 impl Cluster {
-    /// Whether partitions of a topic are on their way to other brokers. To cancel that, or to begin anew, takes replicas away
-    /// that are in sync, down to one that may have died and lost something: nothing that a controller could know.
-    fn is_moving(&self, name: &str) -> bool {
+    /// Returns true if a topic has a reassignment in progress. Cancelling or replacing it can shrink the ISR
+    /// to a single replica that has crashed and lost records, which a controller cannot detect.
+    fn is_reassigning(&self, name: &str) -> bool {
         let topic = self.log.image().topics.get(name);
         let mut partitions = topic.into_iter().flat_map(|topic| topic.partitions.values());
         partitions.any(|partition| partition.reassignment.is_some())
     }
 
-    /// Whether everything that a client was told of is so.
+    /// Checks that every change acknowledged to a client is in the image.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
+    /// Returns a [`Violation`] if one is missing.
     pub(super) fn check_client(&self, index: usize) -> Result<(), Violation> {
         let client = &self.clients[index];
-        let under_way = client.waits.as_ref().map(|(_, _, wish)| wish.topic());
+        let in_flight = client.pending.as_ref().map(|(_, _, operation)| operation.topic());
         let image = self.log.image();
         let known = client
             .topics
             .iter()
-            .filter(|(name, _)| Some(name.as_str()) != under_way);
-        for (name, told) in known {
+            .filter(|(name, _)| Some(name.as_str()) != in_flight);
+        for (name, expected) in known {
             let Some(topic) = image.topics.get(name) else {
-                return Err(lost(format!("{name} was created, and is not there")));
+                return Err(lost_change(format!("{name} was created but does not exist")));
             };
             let partitions = i32::try_from(topic.partitions.len()).expect("few");
             let configs = image.configs.get(ConfigResource::Topic, name);
             let config = configs.and_then(|configs| configs.get(CONFIG));
-            if partitions != told.partitions || config != told.config.as_ref() {
-                return Err(lost(format!(
-                    "{name} was said to be {told:?}, and has {partitions} partitions and {CONFIG}={config:?}"
+            if partitions != expected.partitions || config != expected.config.as_ref() {
+                return Err(lost_change(format!(
+                    "{name} was acknowledged as {expected:?}, but has {partitions} partitions and \
+                     {CONFIG}={config:?}"
                 )));
             }
         }
@@ -263,19 +280,19 @@ impl Cluster {
     }
 }
 
-fn lost(problem: String) -> Violation {
-    Violation::new("a change that was acknowledged stays", problem)
+fn lost_change(problem: String) -> Violation {
+    Violation::new("an acknowledged change is never lost", problem)
 }
 
-fn error_of(answer: &AnyResponse) -> ErrorCode {
-    match answer {
-        AnyResponse::CreateTopics(answer) => answer.topics[0].error_code,
-        AnyResponse::DeleteTopics(answer) => answer.responses[0].error_code,
-        AnyResponse::IncrementalAlterConfigs(answer) => answer.responses[0].error_code,
-        AnyResponse::CreatePartitions(answer) => answer.results[0].error_code,
-        AnyResponse::AlterPartitionReassignments(answer) => answer.error_code,
-        AnyResponse::ElectLeaders(answer) => answer.error_code,
-        other => unreachable!("no client asks for {other:?}"),
+fn error_of(response: &AnyResponse) -> ErrorCode {
+    match response {
+        AnyResponse::CreateTopics(response) => response.topics[0].error_code,
+        AnyResponse::DeleteTopics(response) => response.responses[0].error_code,
+        AnyResponse::IncrementalAlterConfigs(response) => response.responses[0].error_code,
+        AnyResponse::CreatePartitions(response) => response.results[0].error_code,
+        AnyResponse::AlterPartitionReassignments(response) => response.error_code,
+        AnyResponse::ElectLeaders(response) => response.error_code,
+        other => unreachable!("no client receives {other:?}"),
     }
 }
 

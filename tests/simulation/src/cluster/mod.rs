@@ -1,22 +1,22 @@
-//! Brokers and clients around a quorum whose leader decides for them.
+//! Modeled brokers and clients, served by the quorum's active controller.
 //!
 //! ```text
 //!  clients ─ topics, configs, reassignments ─┐
-//!  brokers ─ registrations, heartbeats, ISRs ┴▶ Seat: the controller of a host that leads ─ records ─▶ node
+//!  brokers ─ registrations, heartbeats, ISRs ┴▶ SimController: the active controller ───── records ─▶ node
 //!     ▲ │                                                                                    │ committed
-//!     │ └── replicas: what each has on disk, and what is acknowledged ◀── invariants ◀── MetadataLog
-//!     └──────────────────────────── views: how far each broker has read it ◀──────────────────┘
+//!     │ └── replicas: logs on disk, and acknowledged records ◀─────────── invariants ◀── MetadataLog
+//!     └──────────────────────────── views: each broker's replay position ◀───────────────────┘
 //! ```
 //!
-//! The controller is the very one that serves, in the place that the node gives it. Brokers are models of Kafka's: they
-//! lead and follow partitions with a log each, and everything that producers were told is there is remembered.
+//! The controller is the production one, driven as on a real node. The brokers model Kafka's: they lead and
+//! follow partitions, each with its own log. Every record acknowledged to a producer is tracked.
 
 mod acked;
 mod brokers;
 mod clients;
-mod healed;
+mod convergence;
 mod invariants;
-mod life;
+mod lifecycle;
 mod metadata_log;
 mod partitions;
 mod plan;
@@ -28,20 +28,20 @@ use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
 use metadata_log::MetadataLog;
-use plan::Plan;
+use plan::ClusterPlan;
 
+use crate::controller::ControllerConfig;
 use crate::invariants::Violation;
 use crate::random::Random;
-use crate::seat::Office;
 use crate::world::{Event, World};
 
-/// A partition of a topic.
-type Key = (Uuid, PartitionId);
+/// A topic id and partition index.
+type PartitionKey = (Uuid, PartitionId);
 
-/// All that is not of the quorum itself.
+/// The brokers, clients and committed metadata.
 #[derive(Debug)]
 pub struct Cluster {
-    plan: Plan,
+    plan: ClusterPlan,
     brokers: Vec<Broker>,
     clients: Vec<Client>,
     log: MetadataLog,
@@ -49,53 +49,53 @@ pub struct Cluster {
     calls: u64,
 }
 
-/// Something that happens to the cluster.
+/// A broker or client event.
 #[derive(Debug)]
-pub enum Happening {
+pub enum ClusterEvent {
     /// A request arrives at a host.
-    Asked {
-        /// The host.
-        at: usize,
-        /// Who waits.
+    Request {
+        /// Index of the host.
+        host: usize,
+        /// The call that awaits the response.
         call: Call,
-        /// What.
+        /// The request.
         request: AnyRequest,
     },
-    /// An answer arrives; without one the host is not the active controller.
-    Answered(Call, Box<Option<AnyResponse>>),
-    /// A broker does what it has to.
-    Acts {
-        /// Which.
+    /// A response arrives. `None` means that the host is not the active controller.
+    Response(Call, Box<Option<AnyResponse>>),
+    /// A broker does its periodic work.
+    BrokerTick {
+        /// Index of the broker.
         broker: usize,
-        /// In which run.
-        run: u32,
+        /// The broker's incarnation.
+        incarnation: u32,
     },
-    /// A client asks for something.
-    ClientActs(usize),
-    /// A broker suffers.
+    /// A client sends its next request.
+    ClientTick(usize),
+    /// A broker fault is injected.
     Fault,
-    /// A broker is started, if it does not run.
+    /// A broker is started if it is not running.
     Start(usize),
 }
 
-/// Who waits for an answer.
+/// Identifies a request from a broker or client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Call {
-    who: Who,
+    sender: Sender,
     id: u64,
 }
 
-/// Who asks.
+/// The sender of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Who {
-    Broker { index: usize, run: u32 },
+enum Sender {
+    Broker { index: usize, incarnation: u32 },
     Client(usize),
 }
 
 impl Cluster {
-    /// A cluster that has not begun.
+    /// Creates a cluster that has not been started.
     pub fn new(random: &mut Random) -> Cluster {
-        let plan = Plan::draw(random);
+        let plan = ClusterPlan::generate(random);
         Cluster {
             brokers: (0..plan.brokers).map(Broker::new).collect(),
             clients: (0..plan.clients).map(Client::new).collect(),
@@ -106,76 +106,83 @@ impl Cluster {
         }
     }
 
-    /// What its controllers begin with.
-    pub fn office(&self) -> Office {
-        Office {
+    /// Returns the controller configuration for this cluster.
+    pub fn controller_config(&self) -> ControllerConfig {
+        ControllerConfig {
             settings: self.plan.settings(),
             bootstrap: self.plan.bootstrap(),
         }
     }
 
-    fn next_call(&mut self, who: Who) -> Call {
+    fn next_call(&mut self, sender: Sender) -> Call {
         self.calls += 1;
-        Call { who, id: self.calls }
+        Call {
+            sender,
+            id: self.calls,
+        }
     }
 }
 
-impl Happening {
-    /// The host that has to do something.
+impl ClusterEvent {
+    /// Returns the host that handles the event, if any.
     pub(crate) fn host(&self) -> Option<usize> {
         match self {
-            Happening::Asked { at, .. } => Some(*at),
+            ClusterEvent::Request { host, .. } => Some(*host),
             _ => None,
         }
     }
 }
 
 impl World {
-    /// Lets brokers and clients begin.
+    /// Schedules the startup of the brokers and clients.
     pub(crate) fn begin_cluster(&mut self) {
         let Some(cluster) = &self.cluster else { return };
         let (brokers, clients) = (cluster.brokers.len(), cluster.clients.len());
         let text = format!("{:?}", cluster.plan);
-        self.history.note(self.time, "plan", || text);
+        self.history.record(self.time, "plan", || text);
         for broker in 0..brokers {
             let delay = self.random.millis(0, 2000);
-            self.after(delay, Event::Cluster(Happening::Start(broker)));
+            self.schedule(delay, Event::Cluster(ClusterEvent::Start(broker)));
         }
         for client in 0..clients {
             let delay = self.random.millis(0, 4000);
-            self.after(delay, Event::Cluster(Happening::ClientActs(client)));
+            self.schedule(delay, Event::Cluster(ClusterEvent::ClientTick(client)));
         }
-        self.after(Default::default(), Event::Cluster(Happening::Fault));
+        self.schedule(Default::default(), Event::Cluster(ClusterEvent::Fault));
     }
 
-    pub(crate) fn happen_to_cluster(&mut self, happening: Happening) -> Result<(), Violation> {
-        match happening {
-            Happening::Asked { at, call, request } => {
-                self.decide(at, &request, move |world, answer| world.give(call, answer))
+    pub(crate) fn handle_cluster_event(&mut self, event: ClusterEvent) -> Result<(), Violation> {
+        match event {
+            ClusterEvent::Request { host, call, request } => {
+                self.handle_controller_request(host, &request, move |world, response| {
+                    world.send_from_controller(call, response)
+                })
             }
-            Happening::Answered(call, answer) => self.with_cluster(|world, cluster| match call.who {
-                Who::Broker { index, run } => world.broker_is_answered(cluster, index, run, call.id, *answer),
-                Who::Client(index) => world.client_is_answered(cluster, index, call.id, *answer),
+            ClusterEvent::Response(call, response) => self.with_cluster(|world, cluster| match call.sender {
+                Sender::Broker { index, incarnation } => {
+                    world.on_broker_response(cluster, index, incarnation, call.id, *response)
+                }
+                Sender::Client(index) => world.on_client_response(cluster, index, call.id, *response),
             }),
-            Happening::Acts { broker, run } => {
-                self.with_cluster(|world, cluster| world.broker_acts(cluster, broker, run))
+            ClusterEvent::BrokerTick { broker, incarnation } => {
+                self.with_cluster(|world, cluster| world.tick_broker(cluster, broker, incarnation))
             }
-            Happening::ClientActs(client) => self.with_cluster(|world, cluster| {
-                world.client_acts(cluster, client);
+            ClusterEvent::ClientTick(client) => self.with_cluster(|world, cluster| {
+                world.tick_client(cluster, client);
                 Ok(())
             }),
-            Happening::Fault => self.with_cluster(|world, cluster| {
-                world.break_a_broker(cluster);
+            ClusterEvent::Fault => self.with_cluster(|world, cluster| {
+                world.inject_broker_fault(cluster);
                 Ok(())
             }),
-            Happening::Start(broker) => self.with_cluster(|world, cluster| {
+            ClusterEvent::Start(broker) => self.with_cluster(|world, cluster| {
                 world.start_broker(cluster, broker);
                 Ok(())
             }),
         }
     }
 
-    /// Brokers and clients never step a node themselves: what they ask arrives later.
+    /// Lends out the cluster. Brokers and clients never step a node directly; their requests are queued.
     fn with_cluster(
         &mut self,
         act: impl FnOnce(&mut World, &mut Cluster) -> Result<(), Violation>,
@@ -183,46 +190,52 @@ impl World {
         let Some(mut cluster) = self.cluster.take() else {
             return Ok(());
         };
-        let done = act(self, &mut cluster);
+        let result = act(self, &mut cluster);
         self.cluster = Some(cluster);
-        done
+        result
     }
 
-    /// Sends a request to whoever leads, or to somebody else.
-    fn ask(&mut self, call: Call, request: AnyRequest) {
-        let leaders: Vec<usize> = self.leading().collect();
-        let at = match leaders.is_empty() || self.random.chance(100) {
+    /// Sends a request to a leader, or occasionally to a random voter.
+    fn send_to_controller(&mut self, call: Call, request: AnyRequest) {
+        let leaders: Vec<usize> = self.leaders().collect();
+        let host = match leaders.is_empty() || self.random.chance(100) {
             true => self.random.index(self.scenario.voters),
             false => self.random.pick(&leaders),
         };
-        self.history.note(self.time, "ask", || {
-            format!("{call:?} asks host{at}: {request:?}")
+        self.history.record(self.time, "ask", || {
+            format!("{call:?} sends to host{host}: {request:?}")
         });
-        if self.random.chance(self.network.quality.lost) {
+        if self.random.chance(self.network.quality.loss_rate) {
             return;
         }
         let delay = self.network.delay(&mut self.random);
-        self.after(delay, Event::Cluster(Happening::Asked { at, call, request }));
+        self.schedule(
+            delay,
+            Event::Cluster(ClusterEvent::Request { host, call, request }),
+        );
     }
 
-    /// Sends an answer.
-    fn give(&mut self, call: Call, answer: Option<AnyResponse>) {
-        if self.random.chance(self.network.quality.lost) {
+    /// Sends a response to a broker or client.
+    fn send_from_controller(&mut self, call: Call, response: Option<AnyResponse>) {
+        if self.random.chance(self.network.quality.loss_rate) {
             return;
         }
         let delay = self.network.delay(&mut self.random);
-        self.after(delay, Event::Cluster(Happening::Answered(call, Box::new(answer))));
+        self.schedule(
+            delay,
+            Event::Cluster(ClusterEvent::Response(call, Box::new(response))),
+        );
     }
 }
 
-/// A partition in an image.
-fn partition(image: &MetadataImage, key: Key) -> Option<&Partition> {
+/// Looks up a partition in an image.
+fn partition(image: &MetadataImage, key: PartitionKey) -> Option<&Partition> {
     let topic = image.topics.get(image.topics.name(key.0)?)?;
     topic.partitions.get(&key.1)
 }
 
-/// Every partition of an image.
-fn partitions(image: &MetadataImage) -> impl Iterator<Item = (Key, &Partition)> {
+/// Iterates over all partitions in an image.
+fn partitions(image: &MetadataImage) -> impl Iterator<Item = (PartitionKey, &Partition)> {
     let topics = image.topics.iter();
     topics.flat_map(|(_, topic)| {
         let partitions = topic.partitions.iter();
@@ -230,12 +243,12 @@ fn partitions(image: &MetadataImage) -> impl Iterator<Item = (Key, &Partition)> 
     })
 }
 
-/// A broker's id.
+/// Returns the id of the broker at an index.
 fn id(index: usize) -> NodeId {
-    NodeId(i32::try_from(index).expect("few brokers"))
+    NodeId(i32::try_from(index).expect("there are few brokers"))
 }
 
-/// The broker of an id.
-fn index(id: NodeId) -> usize {
+/// Returns the index of the broker with an id.
+fn broker_index(id: NodeId) -> usize {
     usize::try_from(id.0).expect("ids are not negative")
 }

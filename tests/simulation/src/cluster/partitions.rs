@@ -1,12 +1,12 @@
-//! What brokers do for partitions: leaders take records, followers fetch them, leaders tell who is in sync.
+//! Partition replication: leaders append records, followers fetch them, and leaders maintain the ISR.
 //!
 //! ```text
 //!  producer ─▶ leader's log ─▶ follower's log       all in the ISR have it ─▶ high watermark ─▶ acknowledged
 //!                   └── a follower has caught up, or lags ─▶ AlterPartition ─▶ controller
 //! ```
 //!
-//! Source: KIP-101 (logs that part), KIP-497 (the larger ISR counts while a change is under way), KIP-966 (no high
-//! watermark below `min.insync.replicas`).
+//! Source: KIP-101 (diverging logs), KIP-497 (the maximal ISR applies while a change is pending), KIP-966
+//! (the high watermark does not advance below `min.insync.replicas`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,14 +20,14 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 
 use super::acked::{Entry, common_prefix};
-use super::brokers::{Asked, Broker};
-use super::{Cluster, Key, index, partitions};
+use super::brokers::{Broker, RequestKind};
+use super::{Cluster, PartitionKey, broker_index, partitions};
 use crate::invariants::Violation;
 use crate::world::World;
 
-/// How long a follower may lag and stay in the ISR.
+/// Maximum time that a follower can lag and remain in the ISR.
 const LAG_MAX: Duration = Duration::from_millis(600);
-/// Records that a fetch brings at most.
+/// Maximum number of records per fetch.
 const FETCHED_MAX: u64 = 5;
 
 /// A replica on a broker's disk.
@@ -37,34 +37,34 @@ pub(super) struct Replica {
     pub(super) high_watermark: usize,
 }
 
-/// What a broker knows of a partition that it leads.
+/// A broker's state for a partition that it leads.
 #[derive(Debug)]
 pub(super) struct Leadership {
     epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
     isr: Vec<NodeId>,
     recovery: LeaderRecovery,
-    /// Where its log ended when it began to lead.
-    since: usize,
-    /// The ISR that it has asked for and does not know the outcome of, and the run of each member that it means.
-    wanted: Option<Vec<(NodeId, BrokerEpoch)>>,
-    /// How often it has asked for that.
+    /// The log end offset at the start of the leader epoch.
+    epoch_start: usize,
+    /// The proposed ISR whose outcome is not known yet, with each member's broker epoch.
+    proposed: Option<Vec<(NodeId, BrokerEpoch)>>,
+    /// Number of times that the proposed ISR was sent.
     attempts: u32,
     followers: BTreeMap<NodeId, Follower>,
 }
 
-/// How far a follower has come.
+/// The replication progress of a follower.
 #[derive(Clone, Copy, Debug)]
 struct Follower {
     end: usize,
-    /// Its run.
+    /// The follower's broker epoch.
     epoch: BrokerEpoch,
-    /// When it had everything last.
+    /// The time at which the follower was last caught up.
     caught_up: Duration,
 }
 
 impl Leadership {
-    fn begin(partition: &Partition, end: usize, time: Duration) -> Leadership {
+    fn new(partition: &Partition, end: usize, time: Duration) -> Leadership {
         let unseen = Follower {
             end: 0,
             epoch: BrokerEpoch(-1),
@@ -75,36 +75,36 @@ impl Leadership {
             partition_epoch: partition.partition_epoch,
             isr: partition.isr.to_vec(),
             recovery: partition.recovery,
-            since: end,
-            wanted: None,
+            epoch_start: end,
+            proposed: None,
             attempts: 0,
             followers: partition.replicas.iter().map(|id| (*id, unseen)).collect(),
         }
     }
 
-    /// Takes over what a newer record says.
-    fn follow(&mut self, partition: &Partition) {
+    /// Applies the partition state if it is newer.
+    fn update(&mut self, partition: &Partition) {
         if partition.partition_epoch > self.partition_epoch {
             self.partition_epoch = partition.partition_epoch;
             self.isr = partition.isr.to_vec();
             self.recovery = partition.recovery;
-            self.wanted = None;
+            self.proposed = None;
         }
     }
 
-    /// Whom it waits for before it acknowledges.
-    fn counted(&self) -> impl Iterator<Item = NodeId> {
-        let wanted = self.wanted.iter().flatten().map(|(id, _)| *id);
-        self.isr.iter().copied().chain(wanted)
+    /// Returns the replicas that must have a record before it is acknowledged.
+    fn maximal_isr(&self) -> impl Iterator<Item = NodeId> {
+        let proposed = self.proposed.iter().flatten().map(|(id, _)| *id);
+        self.isr.iter().copied().chain(proposed)
     }
 }
 
 impl Broker {
-    /// The request for the ISR that it wants, if it leads.
-    pub(super) fn isr_request(&self, key: Key, broker_epoch: BrokerEpoch) -> Option<AnyRequest> {
-        let leadership = self.leads.get(&key)?;
-        let wanted = leadership.wanted.as_ref()?.iter();
-        let members = wanted.map(|(broker_id, broker_epoch)| InSyncReplica {
+    /// Builds the AlterPartition request for the proposed ISR, if there is one.
+    pub(super) fn isr_request(&self, key: PartitionKey, broker_epoch: BrokerEpoch) -> Option<AnyRequest> {
+        let leadership = self.leaderships.get(&key)?;
+        let proposed = leadership.proposed.as_ref()?.iter();
+        let members = proposed.map(|(broker_id, broker_epoch)| InSyncReplica {
             broker_id: *broker_id,
             broker_epoch: *broker_epoch,
             ..Default::default()
@@ -129,15 +129,15 @@ impl Broker {
         }))
     }
 
-    /// What came of it. What it does not know the outcome of it asks for again.
-    pub(super) fn take_isr(&mut self, key: Key, answer: Option<AnyResponse>) {
-        let Some(leadership) = self.leads.get_mut(&key) else {
+    /// Handles an AlterPartition response. If the outcome is unknown, the request is retried.
+    pub(super) fn on_isr_response(&mut self, key: PartitionKey, response: Option<AnyResponse>) {
+        let Some(leadership) = self.leaderships.get_mut(&key) else {
             return;
         };
-        let Some(AnyResponse::AlterPartition(answer)) = answer else {
+        let Some(AnyResponse::AlterPartition(response)) = response else {
             return;
         };
-        let altered = answer.topics.first().and_then(|topic| topic.partitions.first());
+        let altered = response.topics.first().and_then(|topic| topic.partitions.first());
         match altered {
             Some(AlteredPartition {
                 error_code: ErrorCode::None,
@@ -150,54 +150,54 @@ impl Broker {
                 leadership.isr.clone_from(isr);
                 leadership.partition_epoch = *partition_epoch;
                 let recovery = LeaderRecovery::from_code(*leader_recovery_state);
-                leadership.recovery = recovery.expect("it is one of two");
-                leadership.wanted = None;
+                leadership.recovery = recovery.expect("the recovery state is valid");
+                leadership.proposed = None;
             }
-            // An earlier attempt may still arrive.
-            Some(refused)
-                if refused.error_code == ErrorCode::IneligibleReplica && leadership.attempts == 1 =>
+            // Only a first attempt is safe to drop; otherwise an earlier attempt may still arrive.
+            Some(rejected)
+                if rejected.error_code == ErrorCode::IneligibleReplica && leadership.attempts == 1 =>
             {
-                leadership.wanted = None;
+                leadership.proposed = None;
             }
             _ => {}
         }
     }
 
-    /// Begins to lead, and ceases, as its view says; returns what it begins to lead.
-    fn assume_roles(&mut self, time: Duration) -> Vec<Key> {
-        let mut begun = Vec::new();
-        let mut leads = std::mem::take(&mut self.leads);
+    /// Updates leaderships from the broker's view. Returns the partitions that it newly leads.
+    fn update_leaderships(&mut self, time: Duration) -> Vec<PartitionKey> {
+        let mut newly_led = Vec::new();
+        let mut leaderships = std::mem::take(&mut self.leaderships);
         let mut replicas = std::mem::take(&mut self.replicas);
-        let own = |partition: &Partition| partition.replicas.contains(&self.id);
-        let view = partitions(self.view.image()).filter(|(_, partition)| own(partition));
+        let is_assigned = |partition: &Partition| partition.replicas.contains(&self.id);
+        let view = partitions(self.view.image()).filter(|(_, partition)| is_assigned(partition));
         for (key, partition) in view {
             let replica = replicas.remove(&key).unwrap_or_default();
-            let led = leads
+            let led = leaderships
                 .remove(&key)
                 .filter(|led| led.epoch >= partition.leader_epoch);
             let leadership = match led {
                 Some(mut led) if led.epoch == partition.leader_epoch => {
-                    led.follow(partition);
+                    led.update(partition);
                     Some(led)
                 }
                 Some(led) => Some(led),
                 None if partition.leader == Some(self.id) => {
-                    begun.push(key);
-                    Some(Leadership::begin(partition, replica.log.len(), time))
+                    newly_led.push(key);
+                    Some(Leadership::new(partition, replica.log.len(), time))
                 }
                 None => None,
             };
             if let Some(leadership) = leadership.filter(|_| partition.leader == Some(self.id)) {
-                self.leads.insert(key, leadership);
+                self.leaderships.insert(key, leadership);
             }
             self.replicas.insert(key, replica);
         }
-        begun
+        newly_led
     }
 
-    /// Moves the high watermark; returns what is acknowledged by then.
-    fn advance(&mut self, key: Key, needed: usize) -> Option<(LeaderEpoch, &[Entry])> {
-        let leadership = self.leads.get(&key)?;
+    /// Advances the high watermark and returns the acknowledged records.
+    fn advance(&mut self, key: PartitionKey, needed: usize) -> Option<(LeaderEpoch, &[Entry])> {
+        let leadership = self.leaderships.get(&key)?;
         let replica = self.replicas.get_mut(&key)?;
         if leadership.isr.len() < needed {
             return None;
@@ -206,60 +206,62 @@ impl Broker {
             true => replica.log.len(),
             false => leadership.followers.get(&id).map_or(0, |follower| follower.end),
         };
-        let common = leadership.counted().map(end_of).min()?;
-        // What earlier leaders wrote counts once something of this one would (KIP-101).
+        let common = leadership.maximal_isr().map(end_of).min()?;
+        // Records from earlier leaders commit once this leader's own would (KIP-101).
         replica.high_watermark = replica.high_watermark.max(common);
         Some((leadership.epoch, &replica.log[..replica.high_watermark]))
     }
 }
 
 impl Cluster {
-    /// Whoever begins to lead has everything that was acknowledged, unless it has been replaced by then.
-    fn check_leader(&self, at: usize, key: Key) -> Result<(), Violation> {
-        let broker = &self.brokers[at];
-        let now = super::partition(self.log.image(), key);
-        let is_current = now.is_some_and(|now| now.leader_epoch == broker.leads[&key].epoch);
+    /// Checks that a new leader has all acknowledged records, unless it has already been replaced.
+    fn check_leader(&self, index: usize, key: PartitionKey) -> Result<(), Violation> {
+        let broker = &self.brokers[index];
+        let current = super::partition(self.log.image(), key);
+        let is_current =
+            current.is_some_and(|current| current.leader_epoch == broker.leaderships[&key].epoch);
         match !is_current || self.acked.is_in(key, broker.records(key)) {
             true => Ok(()),
             false => {
-                let problem = format!("broker {at} begins to lead {key:?}, and lacks some");
-                Err(Violation::new(
-                    "a leader has everything that was acknowledged",
-                    problem,
-                ))
+                let problem =
+                    format!("broker {index} becomes leader of {key:?} without all acknowledged records");
+                Err(Violation::new("a leader has all acknowledged records", problem))
             }
         }
     }
 }
 
 impl World {
-    /// A broker does what its view says it has to.
-    pub(super) fn serve_partitions(&mut self, cluster: &mut Cluster, at: usize) -> Result<(), Violation> {
-        let broker = &mut cluster.brokers[at];
+    /// Leads or follows each partition according to the broker's view.
+    pub(super) fn serve_partitions(&mut self, cluster: &mut Cluster, index: usize) -> Result<(), Violation> {
+        let broker = &mut cluster.brokers[index];
         if broker.epoch_in_view().is_none() {
             return Ok(());
         }
-        let begun = broker.assume_roles(self.time);
+        let begun = broker.update_leaderships(self.time);
         for key in begun {
-            cluster.check_leader(at, key)?;
+            cluster.check_leader(index, key)?;
         }
-        let broker = &cluster.brokers[at];
-        let keys: Vec<Key> = broker.replicas.keys().copied().collect();
+        let broker = &cluster.brokers[index];
+        let keys: Vec<PartitionKey> = broker.replicas.keys().copied().collect();
         for key in keys {
-            match cluster.brokers[at].leads.contains_key(&key) {
-                true => self.lead(cluster, at, key)?,
-                false => self.fetch(cluster, at, key),
+            match cluster.brokers[index].leaderships.contains_key(&key) {
+                true => self.lead(cluster, index, key)?,
+                false => self.fetch(cluster, index, key),
             }
         }
         Ok(())
     }
 
-    fn lead(&mut self, cluster: &mut Cluster, at: usize, key: Key) -> Result<(), Violation> {
-        let broker = &mut cluster.brokers[at];
-        let leadership = broker.leads.get_mut(&key).expect("it leads");
-        let replica = broker.replicas.get_mut(&key).expect("it has one");
-        let is_taken = leadership.isr.len() >= cluster.plan.min_isr && replica.log.len() < 200;
-        if is_taken && !self.is_healed && self.random.chance(300) {
+    fn lead(&mut self, cluster: &mut Cluster, index: usize, key: PartitionKey) -> Result<(), Violation> {
+        let broker = &mut cluster.brokers[index];
+        let leadership = broker
+            .leaderships
+            .get_mut(&key)
+            .expect("the broker is the leader");
+        let replica = broker.replicas.get_mut(&key).expect("the leader has a replica");
+        let is_writable = leadership.isr.len() >= cluster.plan.min_isr && replica.log.len() < 200;
+        if is_writable && !self.is_healed && self.random.chance(300) {
             let entry = (leadership.epoch, self.random.number());
             replica.log.push(entry);
         }
@@ -269,21 +271,21 @@ impl World {
             1
         };
         if let Some((epoch, log)) = broker.advance(key, needed) {
-            let taken = cluster.acked.extend(key, epoch, log);
-            let wrong = |problem| Violation::new("what is acknowledged never changes", problem);
-            taken.map_err(|problem| wrong(format!("broker {at}: {problem}")))?;
+            let result = cluster.acked.extend(key, epoch, log);
+            let violation = |problem| Violation::new("acknowledged records never change", problem);
+            result.map_err(|problem| violation(format!("broker {index}: {problem}")))?;
         }
-        self.look_after_isr(cluster, at, key);
+        self.maybe_alter_isr(cluster, index, key);
         Ok(())
     }
 
-    /// Asks for another ISR, if it should be another.
-    fn look_after_isr(&mut self, cluster: &mut Cluster, at: usize, key: Key) {
-        let broker = &mut cluster.brokers[at];
-        if broker.waits_for(Asked::Isr(key), self.time) {
+    /// Proposes a new ISR if a change is needed.
+    fn maybe_alter_isr(&mut self, cluster: &mut Cluster, index: usize, key: PartitionKey) {
+        let broker = &mut cluster.brokers[index];
+        if broker.is_pending(RequestKind::Isr(key), self.time) {
             return;
         }
-        let (own, Some(epoch)) = (broker.id, broker.epoch_in_view()) else {
+        let (broker_id, Some(epoch)) = (broker.id, broker.epoch_in_view()) else {
             return;
         };
         let (end, high_watermark) = {
@@ -291,41 +293,46 @@ impl World {
             (replica.log.len(), replica.high_watermark)
         };
         let image = broker.view.image();
-        let leadership = broker.leads.get_mut(&key).expect("it leads");
-        let is_run = |(id, epoch): &(NodeId, BrokerEpoch)| {
+        let leadership = broker
+            .leaderships
+            .get_mut(&key)
+            .expect("the broker is the leader");
+        let is_current = |(id, epoch): &(NodeId, BrokerEpoch)| {
             let known = image.brokers.get(id);
             known.is_some_and(|known| known.broker_epoch == *epoch)
         };
-        // Of an ISR with a run that is over nothing can come any more.
-        leadership.wanted.take_if(|wanted| !wanted.iter().all(is_run));
-        if leadership.wanted.is_none() {
+        // A proposal with a stale broker epoch can never succeed.
+        leadership
+            .proposed
+            .take_if(|proposed| !proposed.iter().all(is_current));
+        if leadership.proposed.is_none() {
             leadership.attempts = 0;
-            let wanted = wanted_isr(leadership, own, self.time, |id, follower| {
-                let serves = image
+            let proposed = next_isr(leadership, broker_id, self.time, |id, follower| {
+                let is_unfenced = image
                     .brokers
                     .get(&id)
                     .is_some_and(|known| !known.fenced && known.broker_epoch == follower.epoch);
-                serves
+                is_unfenced
                     && follower.end >= high_watermark
-                    && follower.end >= leadership.since
+                    && follower.end >= leadership.epoch_start
                     && follower.end <= end
             });
-            let run_of = |id: NodeId| match leadership.followers.get(&id) {
-                Some(follower) if id != own => follower.epoch,
+            let epoch_of = |id: NodeId| match leadership.followers.get(&id) {
+                Some(follower) if id != broker_id => follower.epoch,
                 _ => epoch,
             };
-            leadership.wanted = wanted.map(|isr| isr.into_iter().map(|id| (id, run_of(id))).collect());
+            leadership.proposed = proposed.map(|isr| isr.into_iter().map(|id| (id, epoch_of(id))).collect());
         }
-        if leadership.wanted.is_some() {
+        if leadership.proposed.is_some() {
             leadership.attempts += 1;
-            self.broker_asks(cluster, at, Asked::Isr(key));
+            self.send_broker_request(cluster, index, RequestKind::Isr(key));
         }
     }
 
-    /// A follower fetches from whoever it takes for the leader, if that one leads the same epoch.
-    fn fetch(&mut self, cluster: &mut Cluster, at: usize, key: Key) {
-        let follower = &cluster.brokers[at];
-        let (own, Some(epoch)) = (follower.id, follower.epoch_in_view()) else {
+    /// Fetches from the leader in the follower's view, if that broker leads in the same epoch.
+    fn fetch(&mut self, cluster: &mut Cluster, follower_index: usize, key: PartitionKey) {
+        let follower = &cluster.brokers[follower_index];
+        let (broker_id, Some(epoch)) = (follower.id, follower.epoch_in_view()) else {
             return;
         };
         let Some(known) = super::partition(follower.view.image(), key) else {
@@ -334,27 +341,33 @@ impl World {
         let (leader_epoch, Some(leader)) = (known.leader_epoch, known.leader) else {
             return;
         };
-        let from = &cluster.brokers[index(leader)];
-        let leads = from.leads.get(&key).is_some_and(|led| led.epoch == leader_epoch);
-        if !leads || !from.acts(self.time) || self.random.chance(self.network.quality.lost) {
+        let from = &cluster.brokers[broker_index(leader)];
+        let is_leader = from
+            .leaderships
+            .get(&key)
+            .is_some_and(|led| led.epoch == leader_epoch);
+        if !is_leader || !from.is_active(self.time) || self.random.chance(self.network.quality.loss_rate) {
             return;
         }
         let Some(source) = from.replicas.get(&key).cloned() else {
             return;
         };
-        let replica = cluster.brokers[at].replicas.get_mut(&key).expect("it has one");
+        let replica = cluster.brokers[follower_index]
+            .replicas
+            .get_mut(&key)
+            .expect("the follower has a replica");
         let common = common_prefix(&replica.log, &source.log);
         replica.log.truncate(common);
         let fetched = usize::try_from(self.random.between(0, FETCHED_MAX)).expect("few");
         replica.log.extend(source.log[common..].iter().take(fetched));
         replica.high_watermark = source.high_watermark.min(replica.log.len());
-        let leadership = cluster.brokers[index(leader)]
-            .leads
+        let leadership = cluster.brokers[broker_index(leader)]
+            .leaderships
             .get_mut(&key)
-            .expect("it leads");
-        let earlier = leadership.followers.get(&own).map(|known| known.caught_up);
-        let is_level = common == source.log.len();
-        let caught_up = if is_level {
+            .expect("the broker is the leader");
+        let earlier = leadership.followers.get(&broker_id).map(|known| known.caught_up);
+        let is_caught_up = common == source.log.len();
+        let caught_up = if is_caught_up {
             self.time
         } else {
             earlier.unwrap_or_default()
@@ -364,29 +377,29 @@ impl World {
             epoch,
             caught_up,
         };
-        leadership.followers.insert(own, known);
+        leadership.followers.insert(broker_id, known);
     }
 }
 
-/// The ISR as it should be, if that is another: recovered leaders first, then who has caught up, then who lags.
-fn wanted_isr(
+/// Returns the next ISR, if a change is needed. Leader recovery comes first, then expansion, then shrinking.
+fn next_isr(
     leadership: &Leadership,
-    own: NodeId,
+    broker_id: NodeId,
     time: Duration,
-    may_join: impl Fn(NodeId, &Follower) -> bool,
+    can_join: impl Fn(NodeId, &Follower) -> bool,
 ) -> Option<Vec<NodeId>> {
     if leadership.recovery == LeaderRecovery::Recovering {
-        return Some(vec![own]);
+        return Some(vec![broker_id]);
     }
-    let mut others = leadership.followers.iter().filter(|(id, _)| **id != own);
+    let mut others = leadership.followers.iter().filter(|(id, _)| **id != broker_id);
     let is_in = |id: &NodeId| leadership.isr.contains(id);
     let joins = others
         .clone()
-        .find(|(id, follower)| !is_in(id) && may_join(**id, follower));
+        .find(|(id, follower)| !is_in(id) && can_join(**id, follower));
     if let Some((id, _)) = joins {
         return Some(leadership.isr.iter().copied().chain([*id]).collect());
     }
     let (lags, _) = others.find(|(id, follower)| is_in(id) && follower.caught_up + LAG_MAX < time)?;
-    let stay = leadership.isr.iter().copied().filter(|id| id != lags);
-    Some(stay.collect())
+    let remaining = leadership.isr.iter().copied().filter(|id| id != lags);
+    Some(remaining.collect())
 }

@@ -1,7 +1,7 @@
-//! A leader that no majority fetches from steps down: it would take appends that can never be committed.
+//! A leader resigns if a majority stops fetching. Otherwise it would accept appends that can never commit.
 //!
-//! By its own clock, and within a few times the time that it allows itself: a majority may have fetched right after the
-//! timer was set, and the voters that are to be heard may be others by now.
+//! The deadline is measured on the leader's clock and is several times its own timeout, because a majority
+//! may have fetched just after the timer was set, and the voter set may have changed since.
 //!
 //! Source: KIP-595; KAFKA-15489.
 
@@ -12,49 +12,53 @@ use kraft_bridge_protocol::rpc::AnyRequest;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use kraft_bridge_raft::quorum::RoleName;
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
-/// What each leader has heard.
+/// The fetch times observed at each leader.
 #[derive(Debug, Default)]
-pub(super) struct StepsDown {
-    tenures: BTreeMap<(usize, u32, Epoch), Heard>,
+pub(super) struct CheckQuorum {
+    leaders: BTreeMap<(usize, u32, Epoch), FetchTimes>,
 }
 
-/// Who fetches from a leader, by its own clock.
+/// The last fetch time of each replica, on the leader's clock.
 #[derive(Debug)]
-struct Heard {
-    /// When it was elected, or its voters changed.
+struct FetchTimes {
+    /// The time of the election or the last voter change.
     since: Duration,
     voters: Option<Offset>,
     fetched: BTreeMap<NodeId, Duration>,
 }
 
-impl Invariant for StepsDown {
-    fn sentence(&self) -> &'static str {
-        "a leader that no majority fetches from steps down"
+impl Invariant for CheckQuorum {
+    fn description(&self) -> &'static str {
+        "a leader resigns if a majority stops fetching"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        let raft = match seen {
-            Seen::Stepped | Seen::Asked { .. } if view.raft().role() == RoleName::Leader => view.raft(),
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        let raft = match event {
+            Observation::Stepped | Observation::RequestReceived { .. }
+                if context.raft().role() == RoleName::Leader =>
+            {
+                context.raft()
+            }
             _ => return Ok(()),
         };
-        let (now, epoch) = (view.host().clock.now(view.time).elapsed, raft.epoch());
-        let tenure = (view.at, view.host().incarnation, epoch);
-        let newest = raft.voters().newest_offset();
-        let begun = || Heard {
+        let (now, epoch) = (context.host().clock.now(context.time).elapsed, raft.epoch());
+        let key = (context.index, context.host().incarnation, epoch);
+        let newest = raft.voters().latest_offset();
+        let initial = || FetchTimes {
             since: now,
             voters: newest,
             fetched: BTreeMap::new(),
         };
-        let heard = self.tenures.entry(tenure).or_insert_with(begun);
-        if heard.voters != newest {
-            *heard = begun();
+        let times = self.leaders.entry(key).or_insert_with(initial);
+        if times.voters != newest {
+            *times = initial();
         }
-        if let Seen::Asked { request } = seen {
-            heard
+        if let Observation::RequestReceived { request } = event {
+            times
                 .fetched
-                .extend(fetching(request, epoch).map(|replica| (replica, now)));
+                .extend(fetching_replica(request, epoch).map(|replica| (replica, now)));
             return Ok(());
         }
         let voters = raft.voters().current();
@@ -62,34 +66,38 @@ impl Invariant for StepsDown {
             .ids()
             .map(|id| match id == raft.replica().id {
                 true => now,
-                false => heard.fetched.get(&id).copied().unwrap_or(heard.since),
+                false => times.fetched.get(&id).copied().unwrap_or(times.since),
             })
             .collect();
         last.sort();
         let majority = last.get(voters.len() - voters.majority()).copied().unwrap_or(now);
-        match now - majority > view.timeouts.fetch * PATIENCE {
+        match now - majority > context.timeouts.fetch * FETCH_TIMEOUTS_MAX {
             false => Ok(()),
             true => Err(format!(
-                "leads epoch {epoch}, and no majority fetched for {:?}",
+                "is the leader of epoch {epoch}, but no majority has fetched for {:?}",
                 now - majority
             )),
         }
     }
 }
 
-/// Fetch timeouts without a majority after which a leader that still leads is wrong; twice what two of its timers make.
-const PATIENCE: u32 = 6;
+/// Maximum number of fetch timeouts without a majority: twice the length of two check-quorum timers.
+const FETCH_TIMEOUTS_MAX: u32 = 6;
 
-/// The replica that fetches from the leader of this epoch.
-fn fetching(request: &AnyRequest, epoch: Epoch) -> Option<NodeId> {
+/// Returns the replica id if the request is a fetch in this epoch.
+fn fetching_replica(request: &AnyRequest, epoch: Epoch) -> Option<NodeId> {
     match request {
         AnyRequest::Fetch(request) => {
-            let asked = &request.topics[0].partitions[0];
-            request.replica().filter(|_| asked.current_leader_epoch == epoch)
+            let partition = &request.topics[0].partitions[0];
+            request
+                .replica()
+                .filter(|_| partition.current_leader_epoch == epoch)
         }
         AnyRequest::FetchSnapshot(request) => {
-            let asked = &request.topics[0].partitions[0];
-            request.replica_id.filter(|_| asked.current_leader_epoch == epoch)
+            let partition = &request.topics[0].partitions[0];
+            request
+                .replica_id
+                .filter(|_| partition.current_leader_epoch == epoch)
         }
         _ => None,
     }

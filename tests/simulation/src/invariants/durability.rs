@@ -1,7 +1,7 @@
-//! What is called committed is on the disks of a majority, what a disk is said to hold it holds after a crash, and whoever
-//! is elected has all that was ever committed.
+//! Committed records are durable on a majority, records reported as durable survive a crash, and every leader
+//! has all committed records.
 //!
-//! A directory that was wiped counts as it was: when it can be wiped is for the world to judge.
+//! A wiped directory still counts with its last contents. The simulation decides when a wipe is safe.
 //!
 //! Source: KIP-595; Raft (leader completeness).
 
@@ -9,83 +9,90 @@ use kraft_bridge_protocol::{Epoch, Offset, Uuid};
 use kraft_bridge_raft::log::LogOutline;
 use kraft_bridge_raft::quorum::{ReplicaKey, RoleName};
 
-use super::{Invariant, Seen, View};
-use crate::host::Kept;
+use super::{CheckContext, Invariant, Observation};
+use crate::host::DurableState;
 
 #[derive(Debug)]
-pub(super) struct OnMajority;
+pub(super) struct Durability;
 
-impl Invariant for OnMajority {
-    fn sentence(&self) -> &'static str {
+impl Invariant for Durability {
+    fn description(&self) -> &'static str {
         "committed records are durable on a majority, and leaders have them"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        match seen {
-            Seen::Started => check_start(view),
-            Seen::Stepped if view.raft().role() == RoleName::Leader => check_leader(view),
-            Seen::Published { end } if view.raft().role() == RoleName::Leader => check_majority(view, *end),
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        match event {
+            Observation::Started => check_start(context),
+            Observation::Stepped if context.raft().role() == RoleName::Leader => check_leader(context),
+            Observation::Published { end } if context.raft().role() == RoleName::Leader => {
+                check_majority(context, *end)
+            }
             _ => Ok(()),
         }
     }
 }
 
-/// Whether a log holds the record before `end`, and so, logs matching, all before it.
+/// Returns true if a log contains the record before `end`, and thus, by log matching, all earlier ones.
 fn reaches(log: &LogOutline, end: Offset, epoch: Option<Epoch>) -> bool {
     end == Offset(0) || log.start >= end || log.end >= end && log.epochs.at(Offset(end.0 - 1)) == epoch
 }
 
-/// What is on disk is there, unless a checkpoint of later records replaced it just when the process ended.
-fn check_start(view: &View<'_>) -> Result<(), String> {
-    let kept = &view.host().kept;
-    let end = kept.durable_end;
+/// Checks that durable records were recovered, unless a later snapshot replaced the log just before the
+/// crash.
+fn check_start(context: &CheckContext<'_>) -> Result<(), String> {
+    let durable = &context.host().durable;
+    let end = durable.durable_end;
     let epoch = (end > Offset(0))
-        .then(|| kept.log.epochs.at(Offset(end.0 - 1)))
+        .then(|| durable.log.epochs.at(Offset(end.0 - 1)))
         .flatten();
-    let found = view.raft().log();
-    let is_replaced = found
-        .newest_checkpoint
-        .is_some_and(|newest| newest > kept.log.end());
-    match reaches(found, end, epoch) || is_replaced || epoch.is_none() && found.end >= end {
+    let recovered = context.raft().log();
+    let is_replaced = recovered
+        .latest_snapshot
+        .is_some_and(|newest| newest > durable.log.end());
+    match reaches(recovered, end, epoch) || is_replaced || epoch.is_none() && recovered.end >= end {
         true => Ok(()),
         false => Err(format!(
-            "was said to hold all below {end} of epoch {epoch:?}, and holds {found:?}"
+            "reported records below {end} of epoch {epoch:?} as durable, but recovered {recovered:?}"
         )),
     }
 }
 
-fn check_leader(view: &View<'_>) -> Result<(), String> {
-    let committed = view.ledger.end();
-    let log = view.raft().log();
-    match reaches(log, committed.offset, Some(committed.epoch)) || view.raft().epoch() <= committed.epoch {
+fn check_leader(context: &CheckContext<'_>) -> Result<(), String> {
+    let committed = context.ledger.end();
+    let log = context.raft().log();
+    match reaches(log, committed.offset, Some(committed.epoch)) || context.raft().epoch() <= committed.epoch {
         true => Ok(()),
         false => Err(format!(
-            "leads epoch {} without {committed:?}: {log:?}",
-            view.raft().epoch()
+            "is the leader of epoch {} without {committed:?}: {log:?}",
+            context.raft().epoch()
         )),
     }
 }
 
-fn check_majority(view: &View<'_>, end: Offset) -> Result<(), String> {
-    let epoch = view.ledger.epoch_at(Offset(end.0 - 1));
-    let voters = view.raft().voters().current();
-    let has = |kept: &Kept, voter: ReplicaKey| {
-        let is_voter = voter.directory == Uuid::ZERO || voter.directory == kept.key.directory;
-        is_voter && kept.key.id == voter.id && kept.durable_end >= end && reaches(&kept.log, end, epoch)
+fn check_majority(context: &CheckContext<'_>, end: Offset) -> Result<(), String> {
+    let epoch = context.ledger.epoch_at(Offset(end.0 - 1));
+    let voters = context.raft().voters().current();
+    let has = |durable: &DurableState, voter: ReplicaKey| {
+        let is_voter = voter.directory == Uuid::ZERO || voter.directory == durable.key.directory;
+        is_voter
+            && durable.key.id == voter.id
+            && durable.durable_end >= end
+            && reaches(&durable.log, end, epoch)
     };
     let hosts = || {
-        view.hosts
+        context
+            .hosts
             .iter()
-            .flat_map(|host| host.wiped.iter().chain([&host.kept]))
+            .flat_map(|host| host.wiped.iter().chain([&host.durable]))
     };
     let holders = voters
         .keys()
-        .filter(|voter| hosts().any(|kept| has(kept, *voter)))
+        .filter(|voter| hosts().any(|durable| has(durable, *voter)))
         .count();
     match holders >= voters.majority() {
         true => Ok(()),
         false => Err(format!(
-            "all below {end} is called committed, and durable on {holders} of {} voters",
+            "high watermark {end} is durable on only {holders} of {} voters",
             voters.len()
         )),
     }

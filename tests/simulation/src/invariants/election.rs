@@ -1,6 +1,6 @@
-//! Election safety: one leader to an epoch, over all time, and one time of leading to a leader.
+//! Election safety: each epoch has at most one leader, with one uninterrupted term.
 //!
-//! A node that resigned, or was restarted, never leads an epoch again that it led before.
+//! A node that resigned or restarted never becomes the leader of the same epoch again.
 //!
 //! Source: KIP-595; KAFKA-10661, KAFKA-10527.
 
@@ -9,48 +9,48 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::{Epoch, NodeId};
 use kraft_bridge_raft::quorum::RoleName;
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
-/// Who led when.
+/// The leader of each epoch.
 #[derive(Debug, Default)]
-pub(super) struct OneLeader {
+pub(super) struct ElectionSafety {
     leaders: BTreeMap<Epoch, NodeId>,
-    /// The process that led an epoch, and whether it still does.
-    tenures: BTreeMap<Epoch, (usize, u32, bool)>,
+    /// The host and incarnation that led each epoch, and whether it is still the leader.
+    terms: BTreeMap<Epoch, (usize, u32, bool)>,
 }
 
-impl Invariant for OneLeader {
-    fn sentence(&self) -> &'static str {
-        "an epoch has one leader, once"
+impl Invariant for ElectionSafety {
+    fn description(&self) -> &'static str {
+        "each epoch has at most one leader, elected once"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        if !matches!(seen, Seen::Stepped) {
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        if !matches!(event, Observation::Stepped) {
             return Ok(());
         }
-        let raft = view.raft();
+        let raft = context.raft();
         let epoch = raft.epoch();
         if let Some(leader) = raft.leader() {
             let known = *self.leaders.entry(epoch).or_insert(leader);
             if known != leader {
-                return Err(format!("epoch {epoch} is led by {leader} and by {known}"));
+                return Err(format!("both {leader} and {known} are leaders in epoch {epoch}"));
             }
         }
-        let (at, incarnation) = (view.at, view.host().incarnation);
-        let leads = raft.role() == RoleName::Leader;
-        if leads {
-            let (who, process, still) = *self.tenures.entry(epoch).or_insert((at, incarnation, true));
-            if (who, process, still) != (at, incarnation, true) {
-                return Err(format!("leads epoch {epoch} again"));
+        let (index, incarnation) = (context.index, context.host().incarnation);
+        let is_leader = raft.role() == RoleName::Leader;
+        if is_leader {
+            let (host, process, is_current) = *self.terms.entry(epoch).or_insert((index, incarnation, true));
+            if (host, process, is_current) != (index, incarnation, true) {
+                return Err(format!("becomes the leader of epoch {epoch} again"));
             }
         }
-        // Whoever does not lead now has ended what it led.
-        let newest = self.tenures.range_mut(..=epoch).next_back();
-        if let Some((led, (who, _, still))) = newest
-            && *who == at
-            && !(leads && *led == epoch)
+        // Mark this host's last term as ended unless it is still the leader of that epoch.
+        let newest = self.terms.range_mut(..=epoch).next_back();
+        if let Some((led_epoch, (host, _, is_current))) = newest
+            && *host == index
+            && !(is_leader && *led_epoch == epoch)
         {
-            *still = false;
+            *is_current = false;
         }
         Ok(())
     }

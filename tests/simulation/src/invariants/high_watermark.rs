@@ -1,7 +1,7 @@
-//! The high watermark only rises: at a node while it runs, and from each leader to the next.
+//! The high watermark never decreases, either on a running node or from one leader to the next.
 //!
-//! A leader of a later epoch begins behind all that earlier ones ever called committed, and calls nothing committed
-//! itself before the first record of its own epoch is.
+//! A later epoch starts after everything that earlier leaders committed, and its leader commits nothing until
+//! the first record of its own epoch is committed.
 //!
 //! Source: KIP-595; KAFKA-12619 (own-epoch rule).
 
@@ -10,27 +10,27 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::{Epoch, Offset};
 use kraft_bridge_raft::quorum::RoleName;
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
-/// What was published.
+/// The reported high watermarks.
 #[derive(Debug, Default)]
 pub(super) struct Monotonic {
-    /// By process.
+    /// The last high watermark of each process.
     known: BTreeMap<(usize, u32), Offset>,
-    /// Where each leader's epoch begins, and what it called committed.
-    led: BTreeMap<Epoch, (Offset, Option<Offset>)>,
+    /// The start offset and last high watermark of each leader's epoch.
+    epochs: BTreeMap<Epoch, (Offset, Option<Offset>)>,
 }
 
 impl Invariant for Monotonic {
-    fn sentence(&self) -> &'static str {
-        "the high watermark never goes back, and lies in the leader's own epoch"
+    fn description(&self) -> &'static str {
+        "the high watermark never decreases and is within the leader's own epoch"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        match seen {
-            Seen::Stepped => self.check_node(view)?,
-            Seen::Published { end } if view.raft().role() == RoleName::Leader => {
-                self.check_leader(view, *end)?
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        match event {
+            Observation::Stepped => self.check_node(context)?,
+            Observation::Published { end } if context.raft().role() == RoleName::Leader => {
+                self.check_leader(context, *end)?
             }
             _ => {}
         }
@@ -39,47 +39,50 @@ impl Invariant for Monotonic {
 }
 
 impl Monotonic {
-    fn check_node(&mut self, view: &View<'_>) -> Result<(), String> {
-        let now = view.raft().high_watermark();
-        let process = (view.at, view.host().incarnation);
-        let known = self.known.entry(process).or_insert(now);
-        if now < *known {
-            return Err(format!("goes back from {known} to {now}"));
+    fn check_node(&mut self, context: &CheckContext<'_>) -> Result<(), String> {
+        let current = context.raft().high_watermark();
+        let process = (context.index, context.host().incarnation);
+        let known = self.known.entry(process).or_insert(current);
+        if current < *known {
+            return Err(format!("high watermark decreases from {known} to {current}"));
         }
-        if now > view.raft().log().end {
+        if current > context.raft().log().end {
             return Err(format!(
-                "is {now}, behind the end of the log {}",
-                view.raft().log().end
+                "high watermark {current} exceeds the log end offset {}",
+                context.raft().log().end
             ));
         }
-        *known = now;
+        *known = current;
         Ok(())
     }
 
-    fn check_leader(&mut self, view: &View<'_>, end: Offset) -> Result<(), String> {
-        let epoch = view.raft().epoch();
-        let start = view.running().told.and_then(|told| told.epoch_start);
-        let start = start.ok_or("a leader that does not know where its epoch begins")?;
+    fn check_leader(&mut self, context: &CheckContext<'_>, end: Offset) -> Result<(), String> {
+        let epoch = context.raft().epoch();
+        let start = context
+            .process()
+            .known_leader
+            .and_then(|leader| leader.epoch_start);
+        let start = start.ok_or("the leader does not know its epoch start offset")?;
         if end <= start {
             return Err(format!(
-                "{end} is called committed in epoch {epoch}, which begins at {start}"
+                "high watermark {end} in epoch {epoch} does not exceed the epoch start offset {start}"
             ));
         }
-        if let Some((before, (_, Some(published)))) = self.led.range(..epoch).next_back()
+        if let Some((before, (_, Some(published)))) = self.epochs.range(..epoch).next_back()
             && *published > start
         {
             return Err(format!(
                 "epoch {epoch} begins at {start}, epoch {before} committed up to {published}"
             ));
         }
-        if let Some((later, (start, _))) = self.led.range(Epoch(epoch.0 + 1)..).next()
+        if let Some((later, (start, _))) = self.epochs.range(Epoch(epoch.0 + 1)..).next()
             && end > *start
         {
             return Err(format!(
                 "epoch {epoch} commits up to {end}, epoch {later} begins at {start}"
             ));
         }
-        self.led.insert(epoch, (start, Some(end)));
+        self.epochs.insert(epoch, (start, Some(end)));
         Ok(())
     }
 }

@@ -1,13 +1,13 @@
-//! No answer says what ends the process of a JVM that asked: the rules by which it gives up, held to what our nodes say.
+//! No kraft-bridge response is fatal to a JVM controller that sent the request.
 //!
-//! | an answer | ends a JVM when |
+//! | response | is fatal to a JVM controller if |
 //! |---|---|
-//! | any | it is INVALID_REQUEST for the partition, names whoever asked as leader, or a leader that nobody can reach |
-//! | Fetch | the high watermark goes back, the logs part below it, the checkpoint is not ahead of the log |
-//! | FetchSnapshot | it is of another checkpoint or position, or an error that names a checkpoint |
-//! | Vote | it is another one than before in the same epoch |
+//! | any | the partition error is INVALID_REQUEST, or the leader is the requester or is unreachable |
+//! | Fetch | the high watermark decreases, the logs diverge below it, or the snapshot is not ahead of the log |
+//! | FetchSnapshot | the snapshot or position differs from the request, or an error includes a snapshot id |
+//! | Vote | it contradicts an earlier response in the same epoch |
 //!
-//! Source: behaviour of Kafka 3.9 and 4.3.
+//! Source: behavior of Kafka 3.9 and 4.3.
 
 use std::collections::BTreeMap;
 
@@ -18,45 +18,45 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use kraft_bridge_raft::quorum::{Raft, RoleName};
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
-/// A process that stood for election, the epoch, and who answered.
+/// The candidate's host and incarnation, the epoch, and the responding host.
 type Ballot = (usize, u32, Epoch, usize);
 
-/// The votes that each candidate was told.
+/// The vote responses that each candidate received.
 #[derive(Debug, Default)]
-pub(super) struct KillsNoPeer {
+pub(super) struct SafeForJvmPeers {
     ballots: BTreeMap<Ballot, bool>,
 }
 
-/// What every answer says.
+/// The fields that all quorum responses have.
 struct Common {
     error: ErrorCode,
     epoch: Epoch,
     leader: Option<NodeId>,
-    names_endpoint: bool,
+    has_endpoint: bool,
 }
 
-impl Invariant for KillsNoPeer {
-    fn sentence(&self) -> &'static str {
-        "no answer ends the process of a JVM that asked"
+impl Invariant for SafeForJvmPeers {
+    fn description(&self) -> &'static str {
+        "no response is fatal to a JVM controller"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        let Seen::Receives {
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        let Observation::ResponseReceived {
             from,
             request,
             response,
-        } = seen
+        } = event
         else {
             return Ok(());
         };
-        let raft = view.raft();
+        let raft = context.raft();
         let Some(common) = common(response) else {
             return Ok(());
         };
-        // Once it has lost its directory a JVM that led ends whatever anybody says.
-        if view.host().wiped.is_empty() {
+        // A former JVM leader that lost its directory fails regardless of the response.
+        if context.host().wiped.is_empty() {
             check_common(raft, &common)?;
         }
         if common.epoch != raft.epoch() {
@@ -66,21 +66,26 @@ impl Invariant for KillsNoPeer {
             (_, AnyResponse::Fetch(response)) if common.error == ErrorCode::None => {
                 check_fetch(raft, &response.responses[0].partitions[0])
             }
-            (AnyRequest::FetchSnapshot(request), AnyResponse::FetchSnapshot(response)) => check_piece(
-                &request.topics[0].partitions[0],
-                &response.topics[0].partitions[0],
-            ),
+            (AnyRequest::FetchSnapshot(request), AnyResponse::FetchSnapshot(response)) => {
+                check_snapshot_chunk(
+                    &request.topics[0].partitions[0],
+                    &response.topics[0].partitions[0],
+                )
+            }
             (AnyRequest::Vote(request), AnyResponse::Vote(response)) => {
-                let asked = &request.topics[0].partitions[0];
-                if common.error != ErrorCode::None || asked.pre_vote || asked.replica_epoch != common.epoch {
+                let requested = &request.topics[0].partitions[0];
+                if common.error != ErrorCode::None
+                    || requested.pre_vote
+                    || requested.replica_epoch != common.epoch
+                {
                     return Ok(());
                 }
                 let granted = response.topics[0].partitions[0].vote_granted;
-                let ballot = (view.at, view.host().incarnation, common.epoch, *from);
+                let ballot = (context.index, context.host().incarnation, common.epoch, *from);
                 match *self.ballots.entry(ballot).or_insert(granted) == granted {
                     true => Ok(()),
                     false => Err(format!(
-                        "host{from} answers a vote in epoch {} both ways",
+                        "host{from} both grants and rejects a vote in epoch {}",
                         common.epoch
                     )),
                 }
@@ -91,35 +96,35 @@ impl Invariant for KillsNoPeer {
 }
 
 fn common(response: &AnyResponse) -> Option<Common> {
-    let (error, epoch, leader, names_endpoint) = match response {
+    let (error, epoch, leader, has_endpoint) = match response {
         AnyResponse::Fetch(response) => {
-            let answer = &response.responses.first()?.partitions[0];
+            let partition = &response.responses.first()?.partitions[0];
             let LeaderIdAndEpoch {
                 leader_epoch,
                 leader_id,
                 ..
-            } = answer.current_leader;
-            let names_endpoint = !response.node_endpoints.is_empty();
-            (answer.error_code, leader_epoch, leader_id, names_endpoint)
+            } = partition.current_leader;
+            let has_endpoint = !response.node_endpoints.is_empty();
+            (partition.error_code, leader_epoch, leader_id, has_endpoint)
         }
         AnyResponse::FetchSnapshot(response) => {
-            let answer = &response.topics.first()?.partitions[0];
+            let partition = &response.topics.first()?.partitions[0];
             let LeaderIdAndEpoch {
                 leader_epoch,
                 leader_id,
                 ..
-            } = answer.current_leader;
-            let names_endpoint = !response.node_endpoints.is_empty();
-            (answer.error_code, leader_epoch, leader_id, names_endpoint)
+            } = partition.current_leader;
+            let has_endpoint = !response.node_endpoints.is_empty();
+            (partition.error_code, leader_epoch, leader_id, has_endpoint)
         }
         AnyResponse::Vote(response) => {
-            let answer = &response.topics.first()?.partitions[0];
-            let names_endpoint = !response.node_endpoints.is_empty();
+            let partition = &response.topics.first()?.partitions[0];
+            let has_endpoint = !response.node_endpoints.is_empty();
             (
-                answer.error_code,
-                answer.leader_epoch,
-                answer.leader_id,
-                names_endpoint,
+                partition.error_code,
+                partition.leader_epoch,
+                partition.leader_id,
+                has_endpoint,
             )
         }
         AnyResponse::BeginQuorumEpoch(BeginQuorumEpochResponse {
@@ -132,13 +137,13 @@ fn common(response: &AnyResponse) -> Option<Common> {
             node_endpoints,
             ..
         }) => {
-            let answer = &topics.first()?.partitions[0];
-            let names_endpoint = !node_endpoints.is_empty();
+            let partition = &topics.first()?.partitions[0];
+            let has_endpoint = !node_endpoints.is_empty();
             (
-                answer.error_code,
-                answer.leader_epoch,
-                answer.leader_id,
-                names_endpoint,
+                partition.error_code,
+                partition.leader_epoch,
+                partition.leader_id,
+                has_endpoint,
             )
         }
         _ => return None,
@@ -147,7 +152,7 @@ fn common(response: &AnyResponse) -> Option<Common> {
         error,
         epoch,
         leader,
-        names_endpoint,
+        has_endpoint,
     })
 }
 
@@ -156,67 +161,73 @@ fn check_common(raft: &Raft, common: &Common) -> Result<(), String> {
         error,
         epoch,
         leader,
-        names_endpoint,
+        has_endpoint,
     } = *common;
     if epoch < raft.epoch() || error == ErrorCode::UnknownLeaderEpoch {
         return Ok(());
     }
     if error == ErrorCode::InvalidRequest {
-        return Err("a request is called invalid".to_owned());
+        return Err("a request is rejected with INVALID_REQUEST".to_owned());
     }
     let Some(leader) = leader else {
         return Ok(());
     };
-    let own = raft.replica().id;
+    let node_id = raft.replica().id;
     let is_own_epoch = epoch == raft.epoch() && matches!(raft.role(), RoleName::Leader | RoleName::Resigned);
-    if leader == own && !is_own_epoch {
+    if leader == node_id && !is_own_epoch {
         return Err(format!(
-            "is named leader of epoch {epoch}, and is {:?} of {}",
+            "is reported as the leader of epoch {epoch}, but is {:?} in epoch {}",
             raft.role(),
             raft.epoch()
         ));
     }
-    let is_news = epoch > raft.epoch() || raft.leader().is_none();
-    if is_news && leader != own && !names_endpoint && raft.voters().current().get(leader).is_none() {
+    let is_new_leader = epoch > raft.epoch() || raft.leader().is_none();
+    if is_new_leader && leader != node_id && !has_endpoint && raft.voters().current().get(leader).is_none() {
         return Err(format!(
-            "{leader} is named leader of epoch {epoch}, and not where it is reached"
+            "{leader} is reported as the leader of epoch {epoch} without an endpoint"
         ));
     }
     Ok(())
 }
 
-fn check_fetch(raft: &Raft, answer: &FetchPartitionResponse) -> Result<(), String> {
+fn check_fetch(raft: &Raft, partition: &FetchPartitionResponse) -> Result<(), String> {
     let known = raft.high_watermark();
-    let told = answer.high_watermark;
+    let reported = partition.high_watermark;
     if raft.role() != RoleName::Follower {
         return Ok(());
     }
-    if told >= Offset(0) && told < known && told < raft.log().end {
-        return Err(format!("the high watermark goes back from {known} to {told}"));
+    if reported >= Offset(0) && reported < known && reported < raft.log().end {
+        return Err(format!("the high watermark decreases from {known} to {reported}"));
     }
-    let parting = &answer.diverging_epoch;
-    if parting.epoch >= Epoch(0) && parting.end_offset < known {
+    let diverging = &partition.diverging_epoch;
+    if diverging.epoch >= Epoch(0) && diverging.end_offset < known {
         return Err(format!(
-            "the logs part at {}, below the high watermark {known}",
-            parting.end_offset
+            "the logs diverge at {}, below the high watermark {known}",
+            diverging.end_offset
         ));
     }
-    match answer.snapshot_id.id() {
+    match partition.snapshot_id.id() {
         Some(id) if id <= raft.log().end() => Err(format!(
-            "checkpoint {id:?} is offered to a log that ends at {:?}",
+            "snapshot {id:?} is offered to a log that ends at {:?}",
             raft.log().end()
         )),
         _ => Ok(()),
     }
 }
 
-fn check_piece(asked: &SnapshotPartition, answer: &SnapshotPartitionResponse) -> Result<(), String> {
-    let named = answer.snapshot_id.id();
-    let is_asked = named == asked.snapshot_id.id() && answer.position == asked.position;
-    match answer.error_code {
-        ErrorCode::None if !is_asked => Err(format!("{asked:?} is answered with another piece of {named:?}")),
+fn check_snapshot_chunk(
+    requested: &SnapshotPartition,
+    partition: &SnapshotPartitionResponse,
+) -> Result<(), String> {
+    let snapshot_id = partition.snapshot_id.id();
+    let matches_request =
+        snapshot_id == requested.snapshot_id.id() && partition.position == requested.position;
+    match partition.error_code {
+        ErrorCode::None if !matches_request => Err(format!(
+            "the response to {requested:?} contains a different chunk of {snapshot_id:?}"
+        )),
         ErrorCode::None => Ok(()),
-        _ if named.is_some() => Err(format!("an error names checkpoint {named:?}")),
+        _ if snapshot_id.is_some() => Err(format!("an error response includes snapshot {snapshot_id:?}")),
         _ => Ok(()),
     }
 }

@@ -1,49 +1,50 @@
-//! Log matching: two logs that have a batch of one epoch at one offset are the same up to there.
+//! Log matching: two logs that have a batch with the same offset and epoch are identical up to that batch.
 //!
-//! Epochs never go back within a log, offsets have no gaps, and each epoch begins with its leader's LeaderChange.
+//! Within a log, epochs never decrease, offsets have no gaps, and each epoch starts with its leader's
+//! LeaderChange.
 //!
-//! Source: KIP-595; KAFKA-12331 (where the LeaderChange stands).
+//! Source: KIP-595; KAFKA-12331 (position of the LeaderChange).
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
-use super::{Invariant, Seen, View};
-use crate::batches::{self, Stored, StoredBatch};
+use super::{CheckContext, Invariant, Observation};
+use crate::batches::{self, StoredBatch, StoredRecord};
 
-/// Every batch that any log ever had.
+/// Every batch that was ever in any log.
 #[derive(Debug, Default)]
 pub(super) struct LogMatching {
-    /// By where it ends and its epoch: its bytes, and the batch before.
+    /// The digest and predecessor of each batch, keyed by end offset and epoch.
     batches: BTreeMap<(Offset, Epoch), (u64, Option<OffsetAndEpoch>)>,
-    /// How far each host's log was looked at.
-    seen: BTreeMap<usize, OffsetAndEpoch>,
+    /// The position up to which each host's log was checked.
+    checked: BTreeMap<usize, OffsetAndEpoch>,
 }
 
 impl Invariant for LogMatching {
-    fn sentence(&self) -> &'static str {
-        "logs with the same epoch at the same offset are the same up to there"
+    fn description(&self) -> &'static str {
+        "logs with the same epoch at the same offset are identical up to that offset"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        match seen {
-            Seen::Started => {
-                self.seen.remove(&view.at);
-                self.look(view)
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        match event {
+            Observation::Started => {
+                self.checked.remove(&context.index);
+                self.check_new_batches(context)
             }
-            Seen::Stepped => self.look(view),
+            Observation::Stepped => self.check_new_batches(context),
             _ => Ok(()),
         }
     }
 }
 
 impl LogMatching {
-    /// Looks at what is new in a log.
-    fn look(&mut self, view: &View<'_>) -> Result<(), String> {
-        let outline = view.raft().log();
+    /// Checks the batches that were added to a log since the last check.
+    fn check_new_batches(&mut self, context: &CheckContext<'_>) -> Result<(), String> {
+        let outline = context.raft().log();
         let end = outline.end();
-        let known = self.seen.get(&view.at).copied().filter(|known| {
+        let known = self.checked.get(&context.index).copied().filter(|known| {
             let last = Offset(known.offset.0 - 1);
             known.offset > outline.start
                 && known.offset <= outline.end
@@ -52,10 +53,10 @@ impl LogMatching {
         if known == Some(end) {
             return Ok(());
         }
-        let log = view.running().node.log();
+        let log = context.process().node.log();
         if log.end() != end {
             return Err(format!(
-                "the node takes its log to end at {end:?}, and it does at {:?}",
+                "the state machine's log end is {end:?}, but the log ends at {:?}",
                 log.end()
             ));
         }
@@ -68,7 +69,7 @@ impl LogMatching {
                 offset: batch.end,
             });
         }
-        self.seen.insert(view.at, end);
+        self.checked.insert(context.index, end);
         Ok(())
     }
 
@@ -78,11 +79,11 @@ impl LogMatching {
             return Err(format!("epoch {epoch} at {base} follows {before:?}"));
         }
         let is_first = before.map_or(base == Offset(0), |before| before.epoch < epoch);
-        let begins = matches!(
+        let is_leader_change = matches!(
             batch.records.first(),
-            Some(Stored::Control(ControlRecord::LeaderChange(_)))
+            Some(StoredRecord::Control(ControlRecord::LeaderChange(_)))
         );
-        if is_first != begins && (before.is_some() || base == Offset(0)) {
+        if is_first != is_leader_change && (before.is_some() || base == Offset(0)) {
             return Err(format!(
                 "the batch at {base} of epoch {epoch}, after {before:?}, is {:?}",
                 batch.records
@@ -90,7 +91,7 @@ impl LogMatching {
         }
         let (digest, known) = self.batches.entry((end, epoch)).or_insert((batch.digest, before));
         if *digest != batch.digest {
-            return Err(format!("two batches of epoch {epoch} end at {end}"));
+            return Err(format!("two different batches of epoch {epoch} end at {end}"));
         }
         match (*known, before) {
             (Some(known), Some(before)) if known != before => Err(format!(

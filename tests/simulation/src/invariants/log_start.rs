@@ -1,50 +1,51 @@
-//! What lies before a log is in a checkpoint, a checkpoint stands for committed records alone, and no leader gives up its
-//! log for one.
+//! A snapshot covers everything before the log start offset, snapshots cover only committed records, and a
+//! leader never replaces its log with a snapshot.
 //!
-//! A log starts where a checkpoint ends; after a restart with the segment that holds this, as a JVM's does.
+//! A log starts at a snapshot's end offset or, after a restart, at the segment that contains it, as in Apache
+//! Kafka.
 //!
 //! Source: KIP-630; KAFKA-14238, KAFKA-12958.
 
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_raft::quorum::RoleName;
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
 #[derive(Debug)]
-pub(super) struct AtCheckpoint;
+pub(super) struct CoveredBySnapshot;
 
-impl Invariant for AtCheckpoint {
-    fn sentence(&self) -> &'static str {
-        "what lies before a log is in a checkpoint of committed records"
+impl Invariant for CoveredBySnapshot {
+    fn description(&self) -> &'static str {
+        "a snapshot of committed records covers everything before the log start offset"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        match seen {
-            Seen::Stepped | Seen::Started => check_start(view),
-            Seen::Reset if view.raft().role() == RoleName::Leader => {
-                Err("a leader replaces its log by a checkpoint".to_owned())
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        match event {
+            Observation::Stepped | Observation::Started => check_start(context),
+            Observation::Reset if context.raft().role() == RoleName::Leader => {
+                Err("a leader replaces its log with a snapshot".to_owned())
             }
-            Seen::TookCheckpoint { id } if id.offset > view.ledger.end().offset => {
-                Err(format!("checkpoint {id:?} stands for more than was committed"))
+            Observation::SnapshotTaken { id } if id.offset > context.ledger.end().offset => {
+                Err(format!("snapshot {id:?} covers uncommitted records"))
             }
             _ => Ok(()),
         }
     }
 }
 
-fn check_start(view: &View<'_>) -> Result<(), String> {
-    let log = view.running().node.log();
-    let (start, outline) = (log.start_offset(), view.raft().log());
-    let has_checkpoint = || log.checkpoints().any(|checkpoint| checkpoint.id.offset >= start);
-    if start > Offset(0) && !has_checkpoint() {
+fn check_start(context: &CheckContext<'_>) -> Result<(), String> {
+    let log = context.process().node.log();
+    let (start, outline) = (log.start_offset(), context.raft().log());
+    let has_snapshot = || log.snapshots().any(|snapshot| snapshot.id.offset >= start);
+    if start > Offset(0) && !has_snapshot() {
         return Err(format!(
-            "the log starts at {start}, and no checkpoint reaches there"
+            "the log starts at {start}, but no snapshot reaches that offset"
         ));
     }
-    let oldest = log.checkpoints().next().map(|oldest| oldest.id);
-    if outline.start != start || outline.oldest_checkpoint != oldest {
+    let oldest = log.snapshots().next().map(|oldest| oldest.id);
+    if outline.start != start || outline.oldest_snapshot != oldest {
         return Err(format!(
-            "the node takes the log to start at {outline:?}, and it does at {start}, {oldest:?}"
+            "the state machine has {outline:?}, but the log starts at {start} with snapshot {oldest:?}"
         ));
     }
     Ok(())

@@ -1,14 +1,14 @@
-//! What must always be so, one invariant a file, checked after every event.
+//! Raft invariants, one per file, checked after every event.
 //!
-//! Two are kept elsewhere, because they are the purpose of the whole: [`crate::ledger`] holds every node to what was
-//! committed and acknowledged, and [`crate::run`] demands that a healed quorum comes right.
+//! The two main properties are checked elsewhere: [`crate::ledger`] checks that committed and acknowledged
+//! records never change, and [`crate::run`] checks that a healed quorum converges.
 
 mod check_quorum;
 mod durability;
 mod election;
-mod heirs;
 mod high_watermark;
 mod jvm_peer;
+mod jvm_takeover;
 mod log_matching;
 mod log_start;
 mod new_epochs;
@@ -23,147 +23,148 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::quorum::{Raft, Timeouts};
 
-use crate::host::{Host, Running};
+use crate::host::{Host, Process};
 use crate::ledger::Ledger;
 
-/// Something that must not be.
+/// An invariant violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// What should have been so.
+    /// Description of the invariant.
     pub invariant: &'static str,
-    /// What is.
+    /// Details of the violation.
     pub problem: String,
 }
 
 impl Violation {
-    /// A violation of an invariant.
+    /// Creates a violation.
     pub fn new(invariant: &'static str, problem: String) -> Violation {
         Violation { invariant, problem }
     }
 }
 
-/// What just happened to a node.
+/// An event observed at a node.
 #[derive(Debug)]
-pub enum Seen<'a> {
-    /// It started.
+pub enum Observation<'a> {
+    /// The node started.
     Started,
-    /// It took an input.
+    /// The node processed an input.
     Stepped,
-    /// It is about to take a request.
-    Asked {
-        /// Which.
+    /// The node is about to process a request.
+    RequestReceived {
+        /// The request.
         request: &'a AnyRequest,
     },
-    /// It sends a request.
-    Sends {
-        /// Which.
+    /// The node sends a request.
+    RequestSent {
+        /// The request.
         request: &'a AnyRequest,
     },
-    /// It answers a request.
-    Answers {
-        /// Which.
+    /// The node sends a response.
+    ResponseSent {
+        /// The request.
         request: &'a AnyRequest,
-        /// With what.
+        /// The response.
         response: &'a AnyResponse,
     },
-    /// It is about to take an answer that it waits for.
-    Receives {
-        /// Whose.
+    /// The node is about to process a response that it awaits.
+    ResponseReceived {
+        /// Index of the responding host.
         from: usize,
-        /// To what.
+        /// The request.
         request: &'a AnyRequest,
-        /// The answer.
+        /// The response.
         response: &'a AnyResponse,
     },
-    /// It said that all below is committed, and the ledger agrees.
+    /// The node advanced its high watermark, and the records match the ledger.
     Published {
-        /// Where that ends.
+        /// The new high watermark.
         end: Offset,
     },
-    /// It replaced its log by a checkpoint.
+    /// The node replaced its log with a snapshot.
     Reset,
-    /// It took a checkpoint of its own into service.
-    TookCheckpoint {
-        /// Which.
+    /// The node completed a local snapshot.
+    SnapshotTaken {
+        /// The snapshot id.
         id: OffsetAndEpoch,
     },
 }
 
-/// The world, seen from the node that something happened to.
+/// The state that invariants can inspect, focused on the observed node.
 #[derive(Clone, Copy, Debug)]
-pub struct View<'a> {
+pub struct CheckContext<'a> {
     /// All hosts.
     pub hosts: &'a [Host],
-    /// The node's.
-    pub at: usize,
-    /// What was committed.
+    /// Index of the observed host.
+    pub index: usize,
+    /// The committed records.
     pub ledger: &'a Ledger,
-    /// How patient all are.
+    /// The Raft timeouts of all nodes.
     pub timeouts: Timeouts,
-    /// What time it is.
+    /// The current simulation time.
     pub time: Duration,
 }
 
-impl<'a> View<'a> {
+impl<'a> CheckContext<'a> {
     fn host(&self) -> &'a Host {
-        &self.hosts[self.at]
+        &self.hosts[self.index]
     }
 
-    fn running(&self) -> &'a Running {
-        let running = self.host().running.as_ref();
-        running.expect("it was a process that something happened to")
+    fn process(&self) -> &'a Process {
+        let process = self.host().process.as_ref();
+        process.expect("events are only observed at running hosts")
     }
 
     fn raft(&self) -> &'a Raft {
-        self.running().node.raft()
+        self.process().node.raft()
     }
 }
 
 /// An invariant.
 trait Invariant: std::fmt::Debug {
-    /// What must be so, in a sentence.
-    fn sentence(&self) -> &'static str;
+    /// Returns a one-sentence description of the invariant.
+    fn description(&self) -> &'static str;
 
-    /// Looks at what happened; says what is wrong, if anything is.
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String>;
+    /// Processes an observation and returns a message if the invariant is violated.
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String>;
 }
 
-/// All of them.
+/// All invariants.
 #[derive(Debug)]
 pub struct Invariants(Vec<Box<dyn Invariant>>);
 
 impl Default for Invariants {
     fn default() -> Invariants {
         Invariants(vec![
-            Box::new(election::OneLeader::default()),
-            Box::new(new_epochs::BegunByCandidates::default()),
-            Box::new(check_quorum::StepsDown::default()),
+            Box::new(election::ElectionSafety::default()),
+            Box::new(new_epochs::StartedByCandidates::default()),
+            Box::new(check_quorum::CheckQuorum::default()),
             Box::new(votes::Votes::default()),
             Box::new(high_watermark::Monotonic::default()),
-            Box::new(durability::OnMajority),
+            Box::new(durability::Durability),
             Box::new(log_matching::LogMatching::default()),
             Box::new(voter_sets::OneAtATime::default()),
             Box::new(truncation::KeepsCommitted),
-            Box::new(log_start::AtCheckpoint),
+            Box::new(log_start::CoveredBySnapshot),
             Box::new(one_fetch::OneFetch),
-            Box::new(jvm_peer::KillsNoPeer::default()),
-            Box::new(heirs::StandsForNewEpochs),
+            Box::new(jvm_peer::SafeForJvmPeers::default()),
+            Box::new(jvm_takeover::SafeForJvmTakeover),
         ])
     }
 }
 
 impl Invariants {
-    /// Holds what happened to all of them.
+    /// Checks an observation against all invariants.
     ///
     /// # Errors
     ///
-    /// [`Violation`]: the first one.
-    pub fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), Violation> {
+    /// Returns the first [`Violation`].
+    pub fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), Violation> {
         for invariant in &mut self.0 {
-            let checked = invariant.see(view, seen);
-            let at = view.at;
-            checked
-                .map_err(|problem| Violation::new(invariant.sentence(), format!("host{at}: {problem}")))?;
+            let checked = invariant.observe(context, event);
+            let index = context.index;
+            checked.map_err(|problem| {
+                Violation::new(invariant.description(), format!("host{index}: {problem}"))
+            })?;
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! Nobody begins an epoch but a candidate, whom a majority would elect, and a leader that resigned: a node that was merely
-//! away deposes nobody.
+//! Only a candidate that a majority would elect, or a resigned leader, starts a new epoch. A node that was
+//! merely disconnected does not depose the leader.
 //!
 //! Source: KIP-996.
 
@@ -8,34 +8,34 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_protocol::Epoch;
 use kraft_bridge_raft::quorum::RoleName;
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
-/// Epochs that were begun, and what each process was before its last step.
+/// The epochs started so far, and each process's role before its last step.
 #[derive(Debug, Default)]
-pub(super) struct BegunByCandidates {
-    begun: BTreeSet<Epoch>,
+pub(super) struct StartedByCandidates {
+    started: BTreeSet<Epoch>,
     roles: BTreeMap<(usize, u32), RoleName>,
 }
 
-impl Invariant for BegunByCandidates {
-    fn sentence(&self) -> &'static str {
-        "an epoch is begun by a candidate, or by a leader that resigned"
+impl Invariant for StartedByCandidates {
+    fn description(&self) -> &'static str {
+        "only a candidate or a resigned leader starts an epoch"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        if !matches!(seen, Seen::Stepped) {
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        if !matches!(event, Observation::Stepped) {
             return Ok(());
         }
-        let (role, epoch) = (view.raft().role(), view.raft().epoch());
-        let before = self.roles.insert((view.at, view.host().incarnation), role);
-        // A process finds what an earlier one wrote just before it ended.
-        let is_new = self.begun.insert(epoch) && epoch > Epoch(0);
-        let may_begin = matches!(role, RoleName::Candidate | RoleName::Leader | RoleName::Resigned)
+        let (role, epoch) = (context.raft().role(), context.raft().epoch());
+        let before = self
+            .roles
+            .insert((context.index, context.host().incarnation), role);
+        // A new process may recover an epoch that its predecessor persisted just before crashing.
+        let is_new = self.started.insert(epoch) && epoch > Epoch(0);
+        let is_allowed = matches!(role, RoleName::Candidate | RoleName::Leader | RoleName::Resigned)
             || before.is_none_or(|before| before == RoleName::Resigned);
-        match is_new && !may_begin {
-            true => Err(format!(
-                "begins epoch {epoch} as {role:?}, after having been {before:?}"
-            )),
+        match is_new && !is_allowed {
+            true => Err(format!("starts epoch {epoch} as {role:?}, previously {before:?}")),
             false => Ok(()),
         }
     }

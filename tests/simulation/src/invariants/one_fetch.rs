@@ -1,10 +1,10 @@
-//! A node has one Fetch or FetchSnapshot under way at most: an answer is always to the log as it was asked for.
+//! A node has at most one Fetch or FetchSnapshot in flight, so a response always matches the current log.
 //!
 //! Source: KIP-595.
 
 use kraft_bridge_protocol::rpc::AnyRequest;
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
 #[derive(Debug)]
 pub(super) struct OneFetch;
@@ -14,18 +14,18 @@ fn is_fetch(request: &AnyRequest) -> bool {
 }
 
 impl Invariant for OneFetch {
-    fn sentence(&self) -> &'static str {
-        "one fetch is under way at most"
+    fn description(&self) -> &'static str {
+        "at most one fetch is in flight"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        let Seen::Sends { request } = seen else {
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        let Observation::RequestSent { request } = event else {
             return Ok(());
         };
-        let mut others = view.running().outstanding.values();
-        match others.find(|asked| is_fetch(request) && is_fetch(&asked.request)) {
+        let mut others = context.process().outstanding.values();
+        match others.find(|pending| is_fetch(request) && is_fetch(&pending.request)) {
             Some(other) => Err(format!(
-                "sends {request:?} while {:?} is under way",
+                "sends {request:?} while {:?} is in flight",
                 other.request
             )),
             None => Ok(()),

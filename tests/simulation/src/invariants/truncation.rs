@@ -1,23 +1,23 @@
-//! No log is ever cut below what its node calls committed.
+//! A log is never truncated below its node's high watermark.
 //!
 //! Source: KIP-595; KAFKA-12460.
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
 #[derive(Debug)]
 pub(super) struct KeepsCommitted;
 
 impl Invariant for KeepsCommitted {
-    fn sentence(&self) -> &'static str {
-        "no log is cut below the high watermark"
+    fn description(&self) -> &'static str {
+        "no log is truncated below the high watermark"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        if !matches!(seen, Seen::Stepped | Seen::Started) {
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        if !matches!(event, Observation::Stepped | Observation::Started) {
             return Ok(());
         }
-        let raft = view.raft();
-        let (end, committed) = (view.running().node.log().end().offset, raft.high_watermark());
+        let raft = context.raft();
+        let (end, committed) = (context.process().node.log().end().offset, raft.high_watermark());
         if end < committed {
             return Err(format!(
                 "the log ends at {end}, below the high watermark {committed}"
@@ -25,7 +25,7 @@ impl Invariant for KeepsCommitted {
         }
         if raft.durable_end() > end {
             return Err(format!(
-                "{} is called durable, where the log ends at {end}",
+                "the durable end offset {} exceeds the log end offset {end}",
                 raft.durable_end()
             ));
         }

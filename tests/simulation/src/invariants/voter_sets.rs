@@ -1,7 +1,7 @@
-//! Voter sets that follow each other share a majority: they differ by one voter at most.
+//! Consecutive voter sets differ by at most one voter, so their majorities overlap.
 //!
-//! A leader writes the next set only when the one before is committed and its epoch has committed something of its own;
-//! but for the set that an epoch's first batch repeats.
+//! A leader writes a new set only after the previous set and a record of its own epoch are committed. The set
+//! repeated in an epoch's first batch is exempt.
 //!
 //! Source: KIP-853.
 
@@ -10,43 +10,43 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_protocol::{Offset, Uuid};
 use kraft_bridge_raft::quorum::{ReplicaKey, RoleName, VoterSet};
 
-use super::{Invariant, Seen, View};
+use super::{CheckContext, Invariant, Observation};
 
-/// Where each process's newest set stands.
+/// The offset of each process's latest voter set.
 #[derive(Debug, Default)]
 pub(super) struct OneAtATime {
     newest: BTreeMap<(usize, u32), Option<Offset>>,
 }
 
 impl Invariant for OneAtATime {
-    fn sentence(&self) -> &'static str {
-        "voter sets change by one voter, and one after the other"
+    fn description(&self) -> &'static str {
+        "voter sets change by one voter at a time"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        if !matches!(seen, Seen::Stepped) {
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        if !matches!(event, Observation::Stepped) {
             return Ok(());
         }
-        let process = (view.at, view.host().incarnation);
-        let voters = view.raft().voters();
-        let now = voters.newest_offset();
-        let Some(before) = self.newest.insert(process, now) else {
+        let process = (context.index, context.host().incarnation);
+        let voters = context.raft().voters();
+        let current = voters.latest_offset();
+        let Some(before) = self.newest.insert(process, current) else {
             return Ok(());
         };
-        // What a checkpoint tells may be many changes later.
-        let start = view.raft().log().start;
-        let Some(at) = now.filter(|now| before < Some(*now) && *now >= start) else {
+        // A voter set from a snapshot may be many changes ahead.
+        let start = context.raft().log().start;
+        let Some(offset) = current.filter(|current| before < Some(*current) && *current >= start) else {
             return Ok(());
         };
-        check_step(voters.before(at).1, voters.current())?;
-        match view.raft().role() {
-            RoleName::Leader => check_order(view, before, at),
+        check_step(voters.before(offset).1, voters.current())?;
+        match context.raft().role() {
+            RoleName::Leader => check_order(context, before, offset),
             _ => Ok(()),
         }
     }
 }
 
-/// One voter was added, removed, or has another entry; or static voters became dynamic ones.
+/// Checks that one voter was added, removed or updated, or that a static quorum became dynamic.
 fn check_step(old: &VoterSet, new: &VoterSet) -> Result<(), String> {
     if old.keys().all(|voter| voter.directory == Uuid::ZERO) {
         return match old.is_empty() || old.ids().eq(new.ids()) {
@@ -61,20 +61,23 @@ fn check_step(old: &VoterSet, new: &VoterSet) -> Result<(), String> {
     }
 }
 
-fn check_order(view: &View<'_>, before: Option<Offset>, at: Offset) -> Result<(), String> {
-    let raft = view.raft();
+fn check_order(context: &CheckContext<'_>, before: Option<Offset>, offset: Offset) -> Result<(), String> {
+    let raft = context.raft();
     let epoch = raft.epoch();
-    let told = view.running().told.filter(|told| told.epoch == epoch);
-    // LeaderChange, KRaftVersion, Voters. A leader that has just been elected has not been told yet.
-    let start = told.and_then(|told| told.epoch_start);
-    let Some(start) = start.filter(|start| at.0 > start.0 + 2) else {
+    let leader = context
+        .process()
+        .known_leader
+        .filter(|leader| leader.epoch == epoch);
+    // Skip the first three records: LeaderChange, KRaftVersion, Voters. A new leader has no epoch start yet.
+    let start = leader.and_then(|leader| leader.epoch_start);
+    let Some(start) = start.filter(|start| offset.0 > start.0 + 2) else {
         return Ok(());
     };
     let committed = raft.high_watermark();
     match before.is_none_or(|before| before < committed) && committed > start {
         true => Ok(()),
         false => Err(format!(
-            "writes voters at {at} after those at {before:?}, while {committed} is committed"
+            "writes a voter set at {offset} after the one at {before:?}, with high watermark {committed}"
         )),
     }
 }

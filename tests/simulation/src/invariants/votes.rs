@@ -1,6 +1,6 @@
-//! Epochs and votes: neither is ever taken back, and both are on disk before anybody hears of them.
+//! Epochs and votes never regress, and both are durable before they are sent.
 //!
-//! Source: KIP-595; KAFKA-15312 (`quorum-state` must be synced before an answer).
+//! Source: KIP-595; KAFKA-15312 (`quorum-state` must be synced before a response).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,19 +11,19 @@ use kraft_bridge_raft::quorum::ReplicaKey;
 use kraft_bridge_raft::storage::file_names::QUORUM_STATE;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
 
-use super::{Invariant, Seen, View};
-use crate::words::{of_request, of_response};
+use super::{CheckContext, Invariant, Observation};
+use crate::describe::{describe_request, describe_response};
 
-/// What each directory has seen.
+/// The epochs and votes of each directory.
 #[derive(Debug, Default)]
 pub(super) struct Votes {
     epochs: BTreeMap<ReplicaKey, Epoch>,
     votes: BTreeMap<(ReplicaKey, Epoch), ReplicaKey>,
-    /// What each host's `quorum-state` said when it was read last: it is asked for far more often than it changes.
+    /// A cache of each host's parsed `quorum-state`, which is read far more often than it changes.
     files: BTreeMap<usize, (Option<Vec<u8>>, OnDisk)>,
 }
 
-/// What is on disk.
+/// The durable election state.
 #[derive(Clone, Copy, Debug, Default)]
 struct OnDisk {
     epoch: Epoch,
@@ -32,54 +32,56 @@ struct OnDisk {
 }
 
 impl Invariant for Votes {
-    fn sentence(&self) -> &'static str {
-        "epochs and votes are never taken back, and durable before they are told"
+    fn description(&self) -> &'static str {
+        "epochs and votes never regress, and are durable before they are sent"
     }
 
-    fn see(&mut self, view: &View<'_>, seen: &Seen<'_>) -> Result<(), String> {
-        match seen {
-            Seen::Started | Seen::Stepped => self.check_memory(view),
-            Seen::Sends { request } => check_request(view, self.durable(view), request),
-            Seen::Answers { request, response } => check_answer(view, self.durable(view), request, response),
+    fn observe(&mut self, context: &CheckContext<'_>, event: &Observation<'_>) -> Result<(), String> {
+        match event {
+            Observation::Started | Observation::Stepped => self.check_memory(context),
+            Observation::RequestSent { request } => check_request(context, self.durable(context), request),
+            Observation::ResponseSent { request, response } => {
+                check_response(context, self.durable(context), request, response)
+            }
             _ => Ok(()),
         }
     }
 }
 
 impl Votes {
-    fn check_memory(&mut self, view: &View<'_>) -> Result<(), String> {
-        let raft = view.raft();
-        let (own, epoch) = (raft.replica(), raft.epoch());
-        let newest = self.epochs.entry(own).or_insert(epoch);
+    fn check_memory(&mut self, context: &CheckContext<'_>) -> Result<(), String> {
+        let raft = context.raft();
+        let (replica, epoch) = (raft.replica(), raft.epoch());
+        let newest = self.epochs.entry(replica).or_insert(epoch);
         if epoch < *newest {
-            return Err(format!("goes back from epoch {newest} to {epoch}"));
+            return Err(format!("epoch decreases from {newest} to {epoch}"));
         }
         *newest = epoch;
         if let Some(voted) = raft.voted() {
-            let known = self.votes.entry((own, epoch)).or_insert(voted);
-            // A candidate that has lost votes for the winner.
-            if known.id == own.id && raft.leader() == Some(voted.id) {
+            let known = self.votes.entry((replica, epoch)).or_insert(voted);
+            // A candidate that lost the election records its vote for the winner.
+            if known.id == replica.id && raft.leader() == Some(voted.id) {
                 *known = voted;
             }
             let known = *known;
-            // With static voters a vote is for a node, whatever its directory.
+            // In a static quorum a vote is for a node id, regardless of the directory.
             let is_directory_known = [known, voted].iter().all(|key| key.directory != Uuid::ZERO);
             if known.id != voted.id || is_directory_known && known != voted {
                 return Err(format!(
-                    "votes for {voted:?} in epoch {epoch}, where it voted for {known:?}"
+                    "votes for {voted:?} in epoch {epoch} after voting for {known:?}"
                 ));
             }
         }
         Ok(())
     }
 
-    fn durable(&mut self, view: &View<'_>) -> OnDisk {
-        let content = view.host().disk.durable(QUORUM_STATE);
-        match self.files.get(&view.at) {
+    fn durable(&mut self, context: &CheckContext<'_>) -> OnDisk {
+        let content = context.host().disk.durable(QUORUM_STATE);
+        match self.files.get(&context.index) {
             Some((known, on_disk)) if *known == content => *on_disk,
             _ => {
                 let on_disk = OnDisk::read(content.as_deref());
-                self.files.insert(view.at, (content, on_disk));
+                self.files.insert(context.index, (content, on_disk));
                 on_disk
             }
         }
@@ -103,69 +105,79 @@ impl fmt::Display for OnDisk {
         let OnDisk { epoch, leader, voted } = self;
         write!(
             f,
-            "on disk are epoch {epoch}, leader {leader:?} and vote {voted:?}"
+            "the disk has epoch {epoch}, leader {leader:?} and vote {voted:?}"
         )
     }
 }
 
-fn check_request(view: &View<'_>, on_disk: OnDisk, request: &AnyRequest) -> Result<(), String> {
-    let own = view.host().key().id;
+fn check_request(context: &CheckContext<'_>, on_disk: OnDisk, request: &AnyRequest) -> Result<(), String> {
+    let node_id = context.host().key().id;
     let (epoch, is_durable) = match request {
         AnyRequest::Vote(request) => {
-            let asked = &request.topics[0].partitions[0];
-            (asked.replica_epoch, asked.pre_vote || on_disk.voted == Some(own))
+            let requested = &request.topics[0].partitions[0];
+            (
+                requested.replica_epoch,
+                requested.pre_vote || on_disk.voted == Some(node_id),
+            )
         }
         AnyRequest::BeginQuorumEpoch(request) => (
             request.topics[0].partitions[0].leader_epoch,
-            on_disk.leader == Some(own),
+            on_disk.leader == Some(node_id),
         ),
         AnyRequest::EndQuorumEpoch(request) => (
             request.topics[0].partitions[0].leader_epoch,
-            on_disk.leader == Some(own),
+            on_disk.leader == Some(node_id),
         ),
         AnyRequest::Fetch(request) => {
-            let asked = &request.topics[0].partitions[0];
-            let durable_end = view.host().kept.durable_end;
-            (asked.current_leader_epoch, asked.fetch_offset <= durable_end)
+            let requested = &request.topics[0].partitions[0];
+            let durable_end = context.host().durable.durable_end;
+            (
+                requested.current_leader_epoch,
+                requested.fetch_offset <= durable_end,
+            )
         }
         _ => return Ok(()),
     };
     match is_durable && epoch == on_disk.epoch {
         true => Ok(()),
         false => Err(format!(
-            "sends {}, while {on_disk}, and records below {}",
-            of_request(request),
-            view.host().kept.durable_end
+            "sends {}, while {on_disk}, and durable end offset {}",
+            describe_request(request),
+            context.host().durable.durable_end
         )),
     }
 }
 
-fn check_answer(
-    view: &View<'_>,
+fn check_response(
+    context: &CheckContext<'_>,
     on_disk: OnDisk,
     request: &AnyRequest,
     response: &AnyResponse,
 ) -> Result<(), String> {
-    let own = view.host().key().id;
+    let node_id = context.host().key().id;
     let is_durable = match (request, response) {
         (AnyRequest::Vote(request), AnyResponse::Vote(response)) => {
-            let (Some(topic), asked) = (response.topics.first(), &request.topics[0].partitions[0]) else {
+            let (Some(topic), requested) = (response.topics.first(), &request.topics[0].partitions[0]) else {
                 return Ok(());
             };
-            let answer = &topic.partitions[0];
-            let is_vote = answer.vote_granted && !asked.pre_vote;
-            answer.leader_epoch <= on_disk.epoch
-                && (!is_vote || [on_disk.voted, on_disk.leader].contains(&Some(asked.replica_id)))
+            let partition = &topic.partitions[0];
+            let is_vote = partition.vote_granted && !requested.pre_vote;
+            partition.leader_epoch <= on_disk.epoch
+                && (!is_vote || [on_disk.voted, on_disk.leader].contains(&Some(requested.replica_id)))
         }
         (_, AnyResponse::Fetch(response)) => response.responses.iter().all(|topic| {
-            let answer = &topic.partitions[0].current_leader;
-            let is_of_now = answer.leader_epoch == on_disk.epoch && answer.leader_id == Some(own);
-            answer.leader_epoch <= on_disk.epoch && (!is_of_now || on_disk.leader == Some(own))
+            let partition = &topic.partitions[0].current_leader;
+            let claims_leadership =
+                partition.leader_epoch == on_disk.epoch && partition.leader_id == Some(node_id);
+            partition.leader_epoch <= on_disk.epoch && (!claims_leadership || on_disk.leader == Some(node_id))
         }),
         _ => true,
     };
     match is_durable {
         true => Ok(()),
-        false => Err(format!("answers {}, while {on_disk}", of_response(response))),
+        false => Err(format!(
+            "responds with {}, while {on_disk}",
+            describe_response(response)
+        )),
     }
 }

@@ -1,4 +1,4 @@
-//! What people ask the controllers for while the cluster is migrated.
+//! Random admin requests sent to the controllers during a migration.
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::rpc::{
@@ -13,12 +13,12 @@ use kraft_bridge_protocol::{NodeId, PartitionId};
 use super::cluster::broker;
 use crate::random::Random;
 
-/// Names that topics are given, again and again.
+/// Topic names, which are reused.
 const TOPICS: [&str; 5] = ["new-1", "new-2", "new-3", "new-4", "new-5"];
 /// Names of clients and users.
 const CLIENTS: [&str; 4] = ["old", "app 1", "CN=a*b", "new"];
 const PRINCIPALS: [&str; 3] = ["User:old", "User:new", "User:*"];
-/// Kinds of resources, what to do with a config, patterns, operations and permissions, as requests name them.
+/// Wire codes of resource types, config operations, pattern types, ACL operations and permissions.
 const TOPIC: i8 = 2;
 const SET: i8 = 0;
 const DELETE: i8 = 1;
@@ -27,8 +27,8 @@ const OPERATIONS: [i8; 3] = [3, 4, 8];
 const ALLOW: i8 = 3;
 const ANY: i8 = 1;
 
-/// Something that may be asked for now.
-pub(super) fn wish(random: &mut Random, image: &MetadataImage, brokers: usize) -> AnyRequest {
+/// Generates a random admin request for the current image.
+pub(super) fn random_request(random: &mut Random, image: &MetadataImage, brokers: usize) -> AnyRequest {
     let names: Vec<&str> = image.topics.iter().map(|(name, _)| name).collect();
     let name = random.pick(&TOPICS);
     let existing = match names.is_empty() {
@@ -47,13 +47,13 @@ pub(super) fn wish(random: &mut Random, image: &MetadataImage, brokers: usize) -
         6..=7 => configure(existing, random),
         8 => grow(existing, image),
         9 => reassign(existing, random, brokers),
-        10..=12 => limit(random),
-        13..=14 => allow(random),
-        _ => forbid(random),
+        10..=12 => alter_quota(random),
+        13..=14 => create_acls(random),
+        _ => delete_acls(random),
     }
 }
 
-fn some_brokers(random: &mut Random, brokers: usize) -> Vec<NodeId> {
+fn random_replicas(random: &mut Random, brokers: usize) -> Vec<NodeId> {
     let (first, count) = (random.index(brokers), 1 + random.index(brokers));
     (0..count).map(|next| broker((first + next) % brokers)).collect()
 }
@@ -109,7 +109,7 @@ fn grow(topic: &str, image: &MetadataImage) -> AnyRequest {
 }
 
 fn reassign(topic: &str, random: &mut Random, brokers: usize) -> AnyRequest {
-    let replicas = random.chance(800).then(|| some_brokers(random, brokers));
+    let replicas = random.chance(800).then(|| random_replicas(random, brokers));
     AnyRequest::AlterPartitionReassignments(AlterPartitionReassignmentsRequest {
         topics: vec![ReassignableTopic {
             name: topic.to_owned(),
@@ -124,7 +124,7 @@ fn reassign(topic: &str, random: &mut Random, brokers: usize) -> AnyRequest {
     })
 }
 
-fn limit(random: &mut Random) -> AnyRequest {
+fn alter_quota(random: &mut Random) -> AnyRequest {
     let part = |kind: &str, name: &str| QuotaEntityName {
         entity_type: kind.to_owned(),
         entity_name: Some(name.to_owned()),
@@ -153,7 +153,7 @@ fn limit(random: &mut Random) -> AnyRequest {
     })
 }
 
-fn allow(random: &mut Random) -> AnyRequest {
+fn create_acls(random: &mut Random) -> AnyRequest {
     let creation = |random: &mut Random| AclCreation {
         resource_type: TOPIC,
         resource_name: random.pick(&["old-0", "new-1"]).to_owned(),
@@ -170,7 +170,7 @@ fn allow(random: &mut Random) -> AnyRequest {
     })
 }
 
-fn forbid(random: &mut Random) -> AnyRequest {
+fn delete_acls(random: &mut Random) -> AnyRequest {
     AnyRequest::DeleteAcls(DeleteAclsRequest {
         filters: vec![AclFilter {
             resource_type_filter: TOPIC,

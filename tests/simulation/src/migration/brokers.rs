@@ -1,8 +1,8 @@
-//! Brokers as controllers hear of them, and tell them: first in ZooKeeper mode, later in KRaft mode.
+//! Modeled brokers as the controllers see them, first in ZooKeeper mode and later in KRaft mode.
 
 use std::time::Duration;
 
-use kraft_bridge_metadata::image::{BACK_TO_ZOOKEEPER, MetadataImage};
+use kraft_bridge_metadata::image::{MetadataImage, ROLLBACK_FEATURE};
 use kraft_bridge_migration::testing::LegacyBroker;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BrokerHeartbeatRequest, BrokerRegistrationRequest,
@@ -11,30 +11,30 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
 use super::slot::Slot;
-use crate::host::CLUSTER;
+use crate::host::CLUSTER_ID;
 
-/// 3.9-IV0, the last level at which a cluster can migrate.
-pub(super) const LEVEL: i16 = 21;
-/// By which controllers reach brokers.
+/// 3.9-IV0, the last metadata version at which a cluster can migrate.
+pub(super) const METADATA_VERSION: i16 = 21;
+/// The listener on which controllers connect to brokers.
 pub(super) const LISTENER: &str = "PLAINTEXT";
-/// How long a broker may be silent.
-pub(super) const SESSION: Duration = Duration::from_secs(3);
-/// How often a broker is heard of.
-pub(super) const BEAT: Duration = Duration::from_millis(600);
+/// The broker session timeout.
+pub(super) const SESSION_TIMEOUT: Duration = Duration::from_secs(3);
+/// The broker heartbeat interval.
+pub(super) const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(600);
 
 /// A broker.
 #[derive(Debug)]
 pub(super) struct Broker {
     pub(super) id: NodeId,
     pub(super) in_zookeeper_mode: bool,
-    /// How often it was started.
-    run: u32,
+    /// Number of starts.
+    incarnation: u32,
     epoch: Option<BrokerEpoch>,
-    /// What it was answered last in this run.
-    answer: Slot<Option<AnyResponse>>,
-    /// What it has been told in ZooKeeper mode. In KRaft mode it reads the log.
-    told: LegacyBroker,
-    /// Until when it is down.
+    /// The last response received by this incarnation.
+    response: Slot<Option<AnyResponse>>,
+    /// The state received through control requests. In KRaft mode the broker reads the log instead.
+    legacy: LegacyBroker,
+    /// Simulation time until which the broker is down.
     pub(super) down_until: Duration,
 }
 
@@ -43,46 +43,47 @@ impl Broker {
         Broker {
             id,
             in_zookeeper_mode: true,
-            run: 1,
+            incarnation: 1,
             epoch: None,
-            answer: Slot::empty(),
-            told: LegacyBroker::new(id, BrokerEpoch::default()),
+            response: Slot::empty(),
+            legacy: LegacyBroker::new(id, BrokerEpoch::default()),
             down_until: Duration::ZERO,
         }
     }
 
-    /// Stops it, for long enough that controllers notice.
+    /// Stops the broker for long enough that its session expires.
     pub(super) fn restart(&mut self, now: Duration) {
-        self.run += 1;
-        (self.epoch, self.answer) = (None, Slot::empty());
-        self.down_until = now + 2 * SESSION;
+        self.incarnation += 1;
+        (self.epoch, self.response) = (None, Slot::empty());
+        self.down_until = now + 2 * SESSION_TIMEOUT;
     }
 
-    /// Who takes a controller's requests: it does while it runs in ZooKeeper mode, and knows that it has registered.
-    pub(super) fn listening(&mut self) -> Option<&mut LegacyBroker> {
-        (self.in_zookeeper_mode && self.epoch.is_some()).then_some(&mut self.told)
+    /// Returns the control request handler if the broker is in ZooKeeper mode and has its broker epoch.
+    pub(super) fn control_handler(&mut self) -> Option<&mut LegacyBroker> {
+        (self.in_zookeeper_mode && self.epoch.is_some()).then_some(&mut self.legacy)
     }
 
-    /// Whether it is in service in the mode that it runs in, and knows what the log says.
+    /// Checks that the broker is unfenced and, in ZooKeeper mode, in sync with the image.
     ///
     /// # Errors
     ///
-    /// What is missing.
-    pub(super) fn serves(&self, image: &MetadataImage) -> Result<(), String> {
+    /// Returns a description of the unmet condition.
+    pub(super) fn check_serving(&self, image: &MetadataImage) -> Result<(), String> {
         let known = image.brokers.get(&self.id);
         if !known.is_some_and(|known| Some(known.broker_epoch) == self.epoch && !known.fenced) {
-            return Err(format!("broker {} is not in service", self.id));
+            return Err(format!("broker {} is fenced or not registered", self.id));
         }
         match self.in_zookeeper_mode {
-            true => self.told.is_in_step(image),
+            true => self.legacy.check_in_sync(image),
             false => Ok(()),
         }
     }
 
-    /// What it asks for next, having read the log to its end, and where the answer goes.
+    /// Returns the broker's next request, assuming that it has replayed up to `end`, and the slot for the
+    /// response.
     pub(super) fn request(&mut self, end: Offset) -> (AnyRequest, Slot<Option<AnyResponse>>) {
-        if let Some(answer) = self.answer.take().flatten() {
-            self.is_answered(&answer);
+        if let Some(response) = self.response.take().flatten() {
+            self.on_response(&response);
         }
         let request = match self.epoch {
             None => AnyRequest::BrokerRegistration(self.registration()),
@@ -93,43 +94,53 @@ impl Broker {
                 ..Default::default()
             }),
         };
-        (request, self.answer.clone())
+        (request, self.response.clone())
     }
 
     fn registration(&self) -> BrokerRegistrationRequest {
         let id = u128::try_from(self.id.0).expect("ids are positive");
-        let least = if self.in_zookeeper_mode { LEVEL } else { 1 };
+        let min_version = if self.in_zookeeper_mode {
+            METADATA_VERSION
+        } else {
+            1
+        };
         BrokerRegistrationRequest {
             broker_id: self.id,
-            cluster_id: CLUSTER.to_owned(),
-            incarnation_id: Uuid::from_u128(1000 * u128::from(self.run) + id),
+            cluster_id: CLUSTER_ID.to_owned(),
+            incarnation_id: Uuid::from_u128(1000 * u128::from(self.incarnation) + id),
             listeners: vec![RegisteredListener {
                 name: LISTENER.to_owned(),
                 host: format!("broker-{}", self.id),
                 port: 9092,
                 ..Default::default()
             }],
-            features: vec![SupportedFeature::new("metadata.version", least, LEVEL)],
+            features: vec![SupportedFeature::new(
+                "metadata.version",
+                min_version,
+                METADATA_VERSION,
+            )],
             log_dirs: vec![Uuid::from_u128(1_000_000 + id)],
             is_migrating_zk_broker: self.in_zookeeper_mode,
             ..Default::default()
         }
     }
 
-    fn is_answered(&mut self, answer: &AnyResponse) {
-        match answer {
-            AnyResponse::BrokerRegistration(answer) if answer.error_code == ErrorCode::None => {
-                self.epoch = Some(answer.broker_epoch);
-                self.told.restart(answer.broker_epoch);
+    fn on_response(&mut self, response: &AnyResponse) {
+        match response {
+            AnyResponse::BrokerRegistration(response) if response.error_code == ErrorCode::None => {
+                self.epoch = Some(response.broker_epoch);
+                self.legacy.restart(response.broker_epoch);
             }
-            AnyResponse::BrokerHeartbeat(answer) if answer.error_code != ErrorCode::None => self.epoch = None,
+            AnyResponse::BrokerHeartbeat(response) if response.error_code != ErrorCode::None => {
+                self.epoch = None
+            }
             _ => {}
         }
     }
 }
 
-/// A controller that is ready to migrate.
-pub(super) fn registration_of_controller(id: NodeId) -> AnyRequest {
+/// Builds the registration of a controller that has migration enabled.
+pub(super) fn controller_registration(id: NodeId) -> AnyRequest {
     AnyRequest::ControllerRegistration(ControllerRegistrationRequest {
         controller_id: id,
         incarnation_id: Uuid::from_u128(u128::try_from(id.0).expect("ids are positive")),
@@ -141,8 +152,8 @@ pub(super) fn registration_of_controller(id: NodeId) -> AnyRequest {
             ..Default::default()
         }],
         features: vec![
-            SupportedFeature::new("metadata.version", 1, LEVEL),
-            SupportedFeature::new(BACK_TO_ZOOKEEPER, 0, 1),
+            SupportedFeature::new("metadata.version", 1, METADATA_VERSION),
+            SupportedFeature::new(ROLLBACK_FEATURE, 0, 1),
         ],
         ..Default::default()
     })

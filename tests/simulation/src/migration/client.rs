@@ -1,43 +1,46 @@
-//! An ensemble as one controller reaches it.
+//! A controller's client for the simulated ensemble.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use kraft_bridge_migration::capture::{CaptureError, Follow};
-use kraft_bridge_migration::zk::{self, Outcome, OwnWrites, Payload, Unread, Write};
+use kraft_bridge_migration::capture::{CaptureError, IncrementalCapture};
+use kraft_bridge_migration::zk::{self, MultiOp, MultiOutcome, OwnWrites, ReadFailure, VersionedData};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 
-use super::ensemble::{By, Ensemble, Read, Request};
+use super::ensemble::{Ensemble, Request, WriterId, ZnodeEntry};
 use super::slot::Slot;
 
-/// How often a client tries to reach a server before it gives up.
-const ATTEMPTS: usize = 4;
+/// Maximum number of connection attempts.
+const CONNECT_ATTEMPTS_MAX: usize = 4;
 
-/// A client with a connection, or on its way to another one.
+/// A client that is connected or reconnecting.
 pub(super) struct Client {
     ensemble: Rc<RefCell<Ensemble>>,
-    by: By,
+    writer: WriterId,
     connection: Cell<u64>,
 }
 
 impl Client {
-    pub(super) async fn open(ensemble: Rc<RefCell<Ensemble>>, by: By) -> Result<Client, CaptureError> {
-        let connection = Cell::new(ensemble.borrow_mut().open(by));
+    pub(super) async fn open(
+        ensemble: Rc<RefCell<Ensemble>>,
+        writer: WriterId,
+    ) -> Result<Client, CaptureError> {
+        let connection = Cell::new(ensemble.borrow_mut().open(writer));
         let mut client = Client {
             ensemble,
-            by,
+            writer,
             connection,
         };
         zk::Ensemble::recover(&mut client).await?;
         Ok(client)
     }
 
-    /// Sends a request at once; the answer is nothing if the connection breaks before.
-    fn ask<T>(&self, request: impl FnOnce(Slot<Option<T>>) -> Request) -> Slot<Option<T>> {
+    /// Sends a request immediately. The response is `None` if the connection breaks first.
+    fn submit<T>(&self, request: impl FnOnce(Slot<Option<T>>) -> Request) -> Slot<Option<T>> {
         let slot = Slot::empty();
         let request = request(slot.clone());
-        self.ensemble.borrow_mut().ask(self.connection.get(), request);
+        self.ensemble.borrow_mut().submit(self.connection.get(), request);
         slot
     }
 }
@@ -53,32 +56,40 @@ fn lost() -> String {
 }
 
 impl zk::Ensemble for Client {
-    async fn read<const N: usize>(&self, paths: [&'static str; N]) -> Result<[Payload; N], Unread> {
-        let asked = paths.map(|path| self.ask(|slot| Request::Get(path, slot)));
+    async fn read<const N: usize>(
+        &self,
+        paths: [&'static str; N],
+    ) -> Result<[VersionedData; N], ReadFailure> {
+        let pending = paths.map(|path| self.submit(|slot| Request::Get(path, slot)));
         let mut payloads = [const { None }; N];
-        for (payload, answer) in payloads.iter_mut().zip(asked) {
-            *payload = answer.filled().await.ok_or_else(|| Unread::Lost(lost()))?;
+        for (payload, response) in payloads.iter_mut().zip(pending) {
+            *payload = response.filled().await.ok_or_else(|| ReadFailure::Lost(lost()))?;
         }
         Ok(payloads)
     }
 
     async fn missing(&self, paths: &[&'static str]) -> Option<Vec<&'static str>> {
-        let missing = self.ask(|slot| Request::Missing(paths.to_vec(), slot));
+        let missing = self.submit(|slot| Request::Missing(paths.to_vec(), slot));
         missing.filled().await
     }
 
-    fn send(&self, writes: &[Write<'_>]) -> impl Future<Output = Outcome> + use<'_> {
-        let writes = writes.iter().cloned().map(Write::into_owned).collect();
-        let answer = self.ask(|slot| Request::Write(writes, slot));
-        async move { answer.filled().await.unwrap_or_else(|| Outcome::Lost(lost())) }
+    fn send(&self, writes: &[MultiOp<'_>]) -> impl Future<Output = MultiOutcome> + use<'_> {
+        let writes = writes.iter().cloned().map(MultiOp::into_owned).collect();
+        let response = self.submit(|slot| Request::Write(writes, slot));
+        async move {
+            response
+                .filled()
+                .await
+                .unwrap_or_else(|| MultiOutcome::Lost(lost()))
+        }
     }
 
     async fn recover(&mut self) -> Result<(), CaptureError> {
-        for _ in 0..ATTEMPTS {
-            if !self.ensemble.borrow().has(self.connection.get()) {
-                self.connection.set(self.ensemble.borrow_mut().open(self.by));
+        for _ in 0..CONNECT_ATTEMPTS_MAX {
+            if !self.ensemble.borrow().is_open(self.connection.get()) {
+                self.connection.set(self.ensemble.borrow_mut().open(self.writer));
             }
-            if self.ask(Request::Sync).filled().await.is_some() {
+            if self.submit(Request::Sync).filled().await.is_some() {
                 return Ok(());
             }
         }
@@ -91,14 +102,14 @@ impl zk::Ensemble for Client {
     async fn close(self) {}
 }
 
-/// Reads everything once, and then what a watch tells.
+/// Reads the whole tree once, then follows changes through a watch.
 pub(super) struct Follower {
     client: Client,
-    /// The connection that the watch was set on; none does not outlive its own.
+    /// The connection on which the watch was set. A watch does not outlive its connection.
     watched: Option<u64>,
     known: BTreeMap<String, Stat>,
     own: OwnWrites,
-    /// Read again, whatever the watch tells.
+    /// Paths to re-read even if the watch reports no change.
     in_doubt: BTreeSet<String>,
 }
 
@@ -113,47 +124,47 @@ impl Follower {
         }
     }
 
-    /// Delivers what is not as it was; `false` if the connection broke.
+    /// Reads the whole tree and delivers the changes. Returns false if the connection broke.
     async fn walk(&mut self, sink: &mut dyn ZnodeSink) -> Result<bool, CaptureError> {
-        let (mut behind, mut seen) = (None, BTreeSet::new());
+        let (mut after, mut seen) = (None, BTreeSet::new());
         loop {
-            let piece = self.client.ask(|slot| Request::Walk(behind.clone(), slot));
-            let Some(znodes) = piece.filled().await else {
+            let chunk = self.client.submit(|slot| Request::Walk(after.clone(), slot));
+            let Some(znodes) = chunk.filled().await else {
                 return Ok(false);
             };
             let Some((last, ..)) = znodes.last() else { break };
-            behind = Some(last.clone());
+            after = Some(last.clone());
             seen.extend(znodes.iter().map(|(path, ..)| path.clone()));
             self.deliver(znodes, sink)?;
         }
-        let gone = self.known.keys().filter(|path| !seen.contains(*path));
-        let gone: Vec<String> = gone.cloned().collect();
-        self.forget(gone, sink)?;
+        let deleted = self.known.keys().filter(|path| !seen.contains(*path));
+        let deleted: Vec<String> = deleted.cloned().collect();
+        self.deliver_deleted(deleted, sink)?;
         Ok(true)
     }
 
-    /// Delivers what others have changed, as the watch tells, and what is in doubt; `false` if the connection broke.
+    /// Delivers other writers' changes and re-reads doubtful paths. Returns false if the connection broke.
     async fn read_changes(&mut self, sink: &mut dyn ZnodeSink) -> Result<bool, CaptureError> {
-        let Some(changed) = self.client.ask(Request::Changes).filled().await else {
+        let Some(changed) = self.client.submit(Request::Changes).filled().await else {
             return Ok(false);
         };
-        let changed = &self.own.others(changed.iter().map(String::as_str)) | &self.in_doubt;
+        let changed = &self.own.external_changes(changed.iter().map(String::as_str)) | &self.in_doubt;
         if changed.is_empty() {
             return Ok(true);
         }
         let paths: Vec<String> = changed.iter().cloned().collect();
-        let looked = self.client.ask(|slot| Request::Look(paths, slot));
-        let Some(znodes) = looked.filled().await else {
+        let response = self.client.submit(|slot| Request::GetMany(paths, slot));
+        let Some(znodes) = response.filled().await else {
             return Ok(false);
         };
         self.in_doubt.clear();
-        let there: BTreeSet<String> = znodes.iter().map(|(path, ..)| path.clone()).collect();
+        let existing: BTreeSet<String> = znodes.iter().map(|(path, ..)| path.clone()).collect();
         self.deliver(znodes, sink)?;
-        self.forget(changed.difference(&there).cloned().collect(), sink)?;
+        self.deliver_deleted(changed.difference(&existing).cloned().collect(), sink)?;
         Ok(true)
     }
 
-    fn deliver(&mut self, znodes: Vec<Read>, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
+    fn deliver(&mut self, znodes: Vec<ZnodeEntry>, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         for (path, data, stat) in znodes {
             if self.known.insert(path.clone(), stat) != Some(stat) {
                 let path = if path.is_empty() { "/" } else { &path };
@@ -164,16 +175,20 @@ impl Follower {
         Ok(())
     }
 
-    fn forget(&mut self, gone: Vec<String>, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        for path in gone {
+    fn deliver_deleted(
+        &mut self,
+        deleted: Vec<String>,
+        sink: &mut dyn ZnodeSink,
+    ) -> Result<(), CaptureError> {
+        for path in deleted {
             self.known.remove(&path);
-            sink.gone(&path)?;
+            sink.deleted(&path)?;
         }
         Ok(())
     }
 }
 
-impl Follow for Follower {
+impl IncrementalCapture for Follower {
     async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         self.catch_up(sink).await
     }
@@ -181,27 +196,27 @@ impl Follow for Follower {
     async fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         loop {
             let connection = self.client.connection.get();
-            let mut is_whole = true;
+            let mut is_complete = true;
             if self.watched != Some(connection) {
-                self.own.miss();
-                is_whole = self.walk(sink).await?;
-                self.watched = Some(connection).filter(|_| is_whole);
+                self.own.reset();
+                is_complete = self.walk(sink).await?;
+                self.watched = Some(connection).filter(|_| is_complete);
             }
-            // What the walk saw in the middle of a change is read again.
-            if is_whole && self.read_changes(sink).await? {
+            // Re-read anything that changed during the walk.
+            if is_complete && self.read_changes(sink).await? {
                 return Ok(());
             }
             zk::Ensemble::recover(&mut self.client).await?;
         }
     }
 
-    fn wrote(&mut self, path: &str) {
-        // No znode is ever read with such a stat.
+    fn record_write(&mut self, path: &str) {
+        // No real znode has the default stat, so the next read delivers this path.
         self.known.insert(path.to_owned(), Stat::default());
-        self.own.wrote(path);
+        self.own.record(path);
     }
 
-    fn doubt(&mut self, path: &str) {
+    fn invalidate(&mut self, path: &str) {
         self.in_doubt.insert(path.to_owned());
     }
 

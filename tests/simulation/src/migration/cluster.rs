@@ -1,40 +1,44 @@
-//! A cluster in ZooKeeper mode, as its own controller left it.
+//! Generates the znodes of a ZooKeeper-mode cluster.
 
 use kraft_bridge_migration::testing::{Znodes, ZooKeeper};
 use kraft_bridge_protocol::{NodeId, Uuid};
 
-use crate::host::CLUSTER;
+use crate::host::CLUSTER_ID;
 use crate::random::Random;
 
-/// How often its brokers have elected a controller.
+/// The initial ZooKeeper controller epoch.
 pub(super) const CONTROLLER_EPOCH: i32 = 31;
 
-/// How large a cluster is.
+/// The size of a cluster.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Size {
+pub(super) struct ClusterSize {
     pub(super) brokers: usize,
     pub(super) topics: usize,
-    /// Of each topic.
+    /// Partitions per topic.
     pub(super) partitions: usize,
-    /// Of each partition.
+    /// Replicas per partition.
     pub(super) replicas: usize,
 }
 
-/// The id of a broker, which no controller has.
+/// Returns a broker's id. Broker ids do not overlap with controller ids.
 pub(super) fn broker(index: usize) -> NodeId {
-    NodeId(i32::try_from(index).expect("few brokers") + 11)
+    NodeId(i32::try_from(index).expect("there are few brokers") + 11)
 }
 
-/// Ids as JSON has them.
+/// Formats ids as a JSON array.
 pub(super) fn list(ids: &[NodeId]) -> String {
     let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
     format!("[{}]", ids.join(","))
 }
 
-/// Every znode of it.
-pub(super) fn znodes(size: Size, random: &mut Random) -> ZooKeeper {
+/// Builds the data tree of a cluster.
+pub(super) fn znodes(size: ClusterSize, random: &mut Random) -> ZooKeeper {
     let mut znodes = Znodes::default();
-    znodes.set("/cluster/id", format!(r#"{{"version":"1","id":"{CLUSTER}"}}"#), 0);
+    znodes.set(
+        "/cluster/id",
+        format!(r#"{{"version":"1","id":"{CLUSTER_ID}"}}"#),
+        0,
+    );
     znodes.set("/controller_epoch", CONTROLLER_EPOCH.to_string(), 30);
     znodes.set("/controller", r#"{"version":1,"brokerid":11,"timestamp":"1"}"#, 0);
     for index in 0..size.brokers {
@@ -83,7 +87,7 @@ pub(super) fn znodes(size: Size, random: &mut Random) -> ZooKeeper {
     ZooKeeper::from(&znodes)
 }
 
-fn topic(znodes: &mut Znodes, name: &str, size: Size, random: &mut Random) {
+fn topic(znodes: &mut Znodes, name: &str, size: ClusterSize, random: &mut Random) {
     let mut lists = Vec::new();
     for partition in 0..size.partitions {
         let first = random.index(size.brokers);

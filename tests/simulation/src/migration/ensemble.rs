@@ -1,83 +1,83 @@
-//! A ZooKeeper ensemble: one data tree, and connections that may break at any request.
+//! A simulated ZooKeeper ensemble: one data tree, and connections that can break at any request.
 //!
 //! ```text
-//!  client ─ requests, in order ─▶ Connection ─ serve ─▶ tree ─▶ answer, or none
-//!                                     │ cut                ▲
-//!                                     └─▶ Late ─ arrive ───┘ after whatever came in between, or never
+//!  client ─ requests, in order ─▶ Connection ─ serve ─▶ tree ─▶ response, or none
+//!                                     │ disconnect         ▲
+//!                                     └─▶ DelayedWrites ───┘ after other requests, or never
 //! ```
 //!
-//! Source: ZooKeeper Programmer's Guide: requests of a session are carried out in order; of one that was not answered before
-//! the connection broke nobody knows whether it is in.
+//! Source: ZooKeeper Programmer's Guide. A session's requests execute in order. If the connection breaks
+//! before the response, the outcome of a request is unknown.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use kraft_bridge_migration::testing::ZooKeeper;
-use kraft_bridge_migration::zk::{Outcome, Payload, Write};
+use kraft_bridge_migration::zk::{MultiOp, MultiOutcome, VersionedData};
 use kraft_bridge_migration::znode::Stat;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::slot::Slot;
 
-/// Znodes that one answer holds.
-const PIECE: usize = 500;
+/// Maximum number of znodes in one response.
+const CHUNK_SIZE: usize = 500;
 
-/// A znode as it was read: path, payload, stat.
-pub(super) type Read = (String, Vec<u8>, Stat);
+/// A znode's path, data and stat.
+pub(super) type ZnodeEntry = (String, Vec<u8>, Stat);
 
-/// Who writes.
+/// The controller that sent a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct By {
+pub(super) struct WriterId {
     pub(super) node: NodeId,
-    /// The epoch that it believes to lead.
+    /// The epoch in which it considers itself the leader.
     pub(super) epoch: Epoch,
 }
 
-/// What an ensemble is asked. Nothing comes back if the connection breaks before.
+/// A request to the ensemble. Its slot gets `None` if the connection breaks first.
 pub(super) enum Request {
-    /// Whether the server knows all that was committed until now.
+    /// Waits until the server has applied all committed writes.
     Sync(Slot<Option<()>>),
-    /// One znode, as the controller reads it.
-    Get(&'static str, Slot<Option<Payload>>),
-    /// Which of these are not there.
+    /// Reads one znode's data and version.
+    Get(&'static str, Slot<Option<VersionedData>>),
+    /// Returns those of the paths that do not exist.
     Missing(Vec<&'static str>, Slot<Option<Vec<&'static str>>>),
-    /// Some znodes behind one, in order.
-    Walk(Option<String>, Slot<Option<Vec<Read>>>),
-    /// What changed since the watch was set, or since this was asked last: one path for each change.
+    /// Reads the next chunk of znodes after a path, in order.
+    Walk(Option<String>, Slot<Option<Vec<ZnodeEntry>>>),
+    /// Returns one path per change since the watch was set or last polled.
     Changes(Slot<Option<Vec<String>>>),
-    /// These znodes, as far as they are there.
-    Look(Vec<String>, Slot<Option<Vec<Read>>>),
-    /// Writes that come in together.
-    Write(Vec<Write<'static>>, Slot<Option<Outcome>>),
+    /// Reads those of the znodes that exist.
+    GetMany(Vec<String>, Slot<Option<Vec<ZnodeEntry>>>),
+    /// Applies writes atomically.
+    Write(Vec<MultiOp<'static>>, Slot<Option<MultiOutcome>>),
 }
 
-/// What becomes of a request.
+/// The network outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    /// It is carried out and answered.
-    Answered,
-    /// It is carried out, and the connection breaks before the answer.
-    AnswerLost,
-    /// The connection breaks before it is carried out.
+pub(super) enum RequestOutcome {
+    /// The request is executed and the response is delivered.
+    Delivered,
+    /// The request is executed, but the connection breaks before the response.
+    ResponseLost,
+    /// The connection breaks before the request is executed.
     Lost,
 }
 
-/// Writes whose connection broke before they were carried out: they may still come in, in order.
-pub(super) struct Late {
-    pub(super) by: By,
-    pub(super) requests: VecDeque<Vec<Write<'static>>>,
+/// Writes whose connection broke before they were executed. They may still arrive, in order.
+pub(super) struct DelayedWrites {
+    pub(super) writer: WriterId,
+    pub(super) requests: VecDeque<Vec<MultiOp<'static>>>,
 }
 
-/// A request to write that a server has decided upon.
-pub(super) struct Decided {
-    pub(super) by: By,
-    pub(super) writes: Vec<Write<'static>>,
-    pub(super) outcome: Outcome,
+/// A write request that the server has processed.
+pub(super) struct ProcessedWrite {
+    pub(super) writer: WriterId,
+    pub(super) writes: Vec<MultiOp<'static>>,
+    pub(super) outcome: MultiOutcome,
 }
 
 struct Connection {
-    by: By,
+    writer: WriterId,
     requests: VecDeque<Request>,
-    /// What the watch has seen change.
+    /// The changed paths that the watch has recorded.
     changed: Vec<String>,
 }
 
@@ -86,10 +86,10 @@ pub(super) struct Ensemble {
     pub(super) tree: ZooKeeper,
     connections: BTreeMap<u64, Connection>,
     opened: u64,
-    /// Connections with one more request that nobody has looked after yet.
-    pub(super) fresh: Vec<(u64, By)>,
-    /// Requests that were lost on the way.
-    pub(super) late: Vec<Late>,
+    /// One entry per new request that the simulation has not scheduled yet.
+    pub(super) unscheduled: Vec<(u64, WriterId)>,
+    /// Writes from broken connections.
+    pub(super) delayed: Vec<DelayedWrites>,
 }
 
 impl Ensemble {
@@ -98,15 +98,15 @@ impl Ensemble {
             tree,
             connections: BTreeMap::new(),
             opened: 0,
-            fresh: Vec::new(),
-            late: Vec::new(),
+            unscheduled: Vec::new(),
+            delayed: Vec::new(),
         }
     }
 
-    pub(super) fn open(&mut self, by: By) -> u64 {
+    pub(super) fn open(&mut self, writer: WriterId) -> u64 {
         self.opened += 1;
         let connection = Connection {
-            by,
+            writer,
             requests: VecDeque::new(),
             changed: Vec::new(),
         };
@@ -114,54 +114,54 @@ impl Ensemble {
         self.opened
     }
 
-    /// Ends a connection from the client's side.
+    /// Closes a connection from the client side.
     pub(super) fn close(&mut self, connection: u64) {
-        self.cut(connection);
+        self.disconnect(connection);
     }
 
-    /// Takes a request; one on a connection that is no more is lost at once.
-    pub(super) fn ask(&mut self, connection: u64, request: Request) {
+    /// Queues a request. It fails immediately if the connection is closed.
+    pub(super) fn submit(&mut self, connection: u64, request: Request) {
         match self.connections.get_mut(&connection) {
             Some(open) => {
                 open.requests.push_back(request);
-                self.fresh.push((connection, open.by));
+                self.unscheduled.push((connection, open.writer));
             }
-            None => request.lose(),
+            None => request.fail(),
         }
     }
 
-    /// Whether nobody has a connection.
-    pub(super) fn is_left_alone(&self) -> bool {
+    /// Returns true if there are no open connections.
+    pub(super) fn has_no_connections(&self) -> bool {
         self.connections.is_empty()
     }
 
-    /// Whether a connection is open.
-    pub(super) fn has(&self, connection: u64) -> bool {
+    /// Returns true if a connection is open.
+    pub(super) fn is_open(&self, connection: u64) -> bool {
         self.connections.contains_key(&connection)
     }
 
-    /// Whether the next request of a connection writes, if there is one.
+    /// Returns whether a connection's next request is a write, or `None` if there is no request.
     pub(super) fn is_next_a_write(&self, connection: u64) -> Option<bool> {
         let next = self.connections.get(&connection)?.requests.front()?;
         Some(matches!(next, Request::Write(..)))
     }
 
-    /// Lets the next request of a connection meet its fate; gives back what was to be written.
-    pub(super) fn serve(&mut self, connection: u64, fate: Fate) -> Option<Decided> {
+    /// Processes a connection's next request with the given outcome. Returns the write if one was executed.
+    pub(super) fn serve(&mut self, connection: u64, outcome: RequestOutcome) -> Option<ProcessedWrite> {
         let open = self.connections.get_mut(&connection)?;
-        let mut decided = None;
-        if fate != Fate::Lost {
+        let mut processed = None;
+        if outcome != RequestOutcome::Lost {
             let request = open.requests.pop_front()?;
-            decided = self.carry_out(connection, request, fate == Fate::Answered);
+            processed = self.execute(connection, request, outcome == RequestOutcome::Delivered);
         }
-        if fate != Fate::Answered {
-            self.cut(connection);
+        if outcome != RequestOutcome::Delivered {
+            self.disconnect(connection);
         }
-        decided
+        processed
     }
 
-    /// Breaks a connection: whoever waits for answers learns that none will come.
-    pub(super) fn cut(&mut self, connection: u64) {
+    /// Breaks a connection and fails its pending requests.
+    pub(super) fn disconnect(&mut self, connection: u64) {
         let Some(broken) = self.connections.remove(&connection) else {
             return;
         };
@@ -170,69 +170,78 @@ impl Ensemble {
             if let Request::Write(writes, _) = &request {
                 requests.push_back(writes.clone());
             }
-            request.lose();
+            request.fail();
         }
         if !requests.is_empty() {
-            let by = broken.by;
-            self.late.push(Late { by, requests });
+            let writer = broken.writer;
+            self.delayed.push(DelayedWrites { writer, requests });
         }
     }
 
     /// Breaks all connections of a node.
-    pub(super) fn cut_off(&mut self, node: NodeId) {
-        let of_node = self.connections.iter().filter(|(_, open)| open.by.node == node);
-        let of_node: Vec<u64> = of_node.map(|(connection, _)| *connection).collect();
-        of_node.into_iter().for_each(|connection| self.cut(connection));
+    pub(super) fn disconnect_node(&mut self, node: NodeId) {
+        let connections = self
+            .connections
+            .iter()
+            .filter(|(_, open)| open.writer.node == node);
+        let connections: Vec<u64> = connections.map(|(connection, _)| *connection).collect();
+        connections
+            .into_iter()
+            .for_each(|connection| self.disconnect(connection));
     }
 
-    /// Carries out writes, whoever they come from.
-    pub(super) fn write(&mut self, writes: &[Write<'_>]) -> Outcome {
+    /// Applies writes from any source.
+    pub(super) fn write(&mut self, writes: &[MultiOp<'_>]) -> MultiOutcome {
         match self.tree.write(writes) {
             Ok(()) => {
-                let changed: Vec<&str> = writes.iter().filter_map(changed).collect();
+                let changed: Vec<&str> = writes.iter().filter_map(changed_path).collect();
                 for open in self.connections.values_mut() {
                     open.changed.extend(changed.iter().map(|path| (*path).to_owned()));
                 }
-                Outcome::Applied
+                MultiOutcome::Applied
             }
-            Err(refusal) => Outcome::Refused(refusal),
+            Err(error) => MultiOutcome::Failed(error),
         }
     }
 
-    fn carry_out(&mut self, connection: u64, request: Request, is_answered: bool) -> Option<Decided> {
-        fn give<T>(slot: &Slot<Option<T>>, answer: T, is_answered: bool) {
-            slot.fill(Some(answer).filter(|_| is_answered));
+    fn execute(&mut self, connection: u64, request: Request, is_delivered: bool) -> Option<ProcessedWrite> {
+        fn respond<T>(slot: &Slot<Option<T>>, response: T, is_delivered: bool) {
+            slot.fill(Some(response).filter(|_| is_delivered));
         }
         let open = self.connections.get_mut(&connection)?;
         match request {
-            Request::Sync(slot) => give(&slot, (), is_answered),
+            Request::Sync(slot) => respond(&slot, (), is_delivered),
             Request::Get(path, slot) => {
                 let found = self.tree.get(path);
                 let payload = found.map(|(data, stat)| (data.to_vec(), stat.version));
-                give(&slot, payload, is_answered);
+                respond(&slot, payload, is_delivered);
             }
             Request::Missing(mut paths, slot) => {
                 paths.retain(|path| self.tree.get(path).is_none());
-                give(&slot, paths, is_answered);
+                respond(&slot, paths, is_delivered);
             }
-            Request::Walk(behind, slot) => {
-                let znodes = self.tree.behind(behind.as_deref()).take(PIECE);
+            Request::Walk(after, slot) => {
+                let znodes = self.tree.iter_after(after.as_deref()).take(CHUNK_SIZE);
                 let znodes = znodes.map(|(path, data, stat)| (path.to_owned(), data.to_vec(), *stat));
-                give(&slot, znodes.collect(), is_answered);
+                respond(&slot, znodes.collect(), is_delivered);
             }
-            Request::Changes(slot) => give(&slot, std::mem::take(&mut open.changed), is_answered),
-            Request::Look(paths, slot) => {
+            Request::Changes(slot) => respond(&slot, std::mem::take(&mut open.changed), is_delivered),
+            Request::GetMany(paths, slot) => {
                 let znodes = paths.into_iter().filter_map(|path| {
                     let (data, stat) = self.tree.get(&path)?;
                     Some((path, data.to_vec(), *stat))
                 });
-                give(&slot, znodes.collect(), is_answered);
+                respond(&slot, znodes.collect(), is_delivered);
             }
             Request::Write(writes, slot) => {
-                let by = open.by;
+                let writer = open.writer;
                 let outcome = self.write(&writes);
-                give(&slot, outcome.clone(), is_answered);
-                return Some(Decided { by, writes, outcome });
+                respond(&slot, outcome.clone(), is_delivered);
+                return Some(ProcessedWrite {
+                    writer,
+                    writes,
+                    outcome,
+                });
             }
         }
         None
@@ -240,24 +249,24 @@ impl Ensemble {
 }
 
 impl Request {
-    /// Says that no answer will come.
-    fn lose(self) {
+    /// Completes the request without a response.
+    fn fail(self) {
         match self {
             Request::Sync(slot) => slot.fill(None),
             Request::Get(_, slot) => slot.fill(None),
             Request::Missing(_, slot) => slot.fill(None),
-            Request::Walk(_, slot) | Request::Look(_, slot) => slot.fill(None),
+            Request::Walk(_, slot) | Request::GetMany(_, slot) => slot.fill(None),
             Request::Changes(slot) => slot.fill(None),
             Request::Write(_, slot) => slot.fill(None),
         }
     }
 }
 
-/// The znode that a write changes, as a watch tells of it.
-fn changed<'a>(write: &'a Write<'_>) -> Option<&'a str> {
+/// Returns the path that a watch reports for a write.
+fn changed_path<'a>(write: &'a MultiOp<'_>) -> Option<&'a str> {
     match write {
-        Write::Check(..) => None,
-        Write::Replace(path, ..) => Some(path),
-        Write::Planned(operation) => Some(operation.path()),
+        MultiOp::Check(..) => None,
+        MultiOp::Replace(path, ..) => Some(path),
+        MultiOp::Planned(operation) => Some(operation.path()),
     }
 }

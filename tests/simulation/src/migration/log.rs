@@ -1,4 +1,4 @@
-//! The metadata log as the quorum has committed it, and what each controller knows of it.
+//! The committed metadata log, and each controller's replayed prefix of it.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -9,50 +9,52 @@ use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 
-use crate::batches::{Stored, StoredBatch};
+use crate::batches::{StoredBatch, StoredRecord};
 use crate::replica::metadata_of;
 
 /// Records that were committed together.
 pub(super) struct Batch {
     pub(super) records: Vec<MetadataRecord>,
-    /// Behind the last of them.
+    /// The end offset and epoch of the batch.
     pub(super) end: OffsetAndEpoch,
-    /// What the log says up to there.
+    /// The image after the batch.
     pub(super) image: MetadataImage,
     touched: BTreeSet<Scope>,
 }
 
-/// The log.
+/// The committed log.
 #[derive(Default)]
 pub(super) struct Log {
     pub(super) batches: Vec<Rc<Batch>>,
-    /// All of it.
+    /// The state after all batches.
     pub(super) replay: Replay,
 }
 
 impl Log {
-    /// Nothing before anything is committed.
+    /// Returns the end of the log, or `None` if nothing is committed.
     pub(super) fn end(&self) -> Option<OffsetAndEpoch> {
         self.batches.last().map(|batch| batch.end)
     }
 
-    /// What the log says up to there, if a commit ends there.
+    /// Returns the image at `end`, if a batch ends there.
     pub(super) fn image_at(&self, end: OffsetAndEpoch) -> Option<&MetadataImage> {
         image_at(&self.batches, end)
     }
 
-    /// Takes the next that the quorum has committed.
+    /// Appends the next committed batch.
     pub(super) fn commit(&mut self, batch: &StoredBatch) {
         let (mut records, mut touched) = (Vec::new(), BTreeSet::new());
         for (stored, offset) in batch.records.iter().zip(batch.base.0..) {
-            let Stored::Data(payload) = stored else { continue };
+            let StoredRecord::Data(payload) = stored else {
+                continue;
+            };
             let bytes = metadata_of(payload).expect("only controllers append");
-            let (record, _) = MetadataRecord::decode(bytes).expect("a controller wrote it");
+            let (record, _) = MetadataRecord::decode(bytes).expect("a controller encoded this record");
             if !is_delta_boundary(&record, Offset(offset), &self.replay) {
                 Scope::add_change(&record, self.replay.image(), &mut touched);
             }
             let pushed = self.replay.push(Offset(offset), record.clone());
-            pushed.expect("a controller decides what goes with its log");
+            pushed.expect("committed records replay cleanly");
             records.push(record);
         }
         self.batches.push(Rc::new(Batch {
@@ -67,7 +69,7 @@ impl Log {
     }
 }
 
-/// As much of the log as one controller has replayed.
+/// The prefix of the log that one controller has replayed.
 #[derive(Default)]
 pub(super) struct Replica {
     batches: Vec<Rc<Batch>>,
@@ -83,13 +85,13 @@ impl Replica {
         self.last().map(|batch| batch.end)
     }
 
-    /// As [`Log::image_at`].
+    /// See [`Log::image_at`].
     pub(super) fn image_at(&self, end: OffsetAndEpoch) -> Option<&MetadataImage> {
         image_at(&self.batches, end)
     }
 
-    /// Reads on up to there.
-    pub(super) fn read_on(&mut self, log: &Log, end: Offset) {
+    /// Replays the log up to `end`.
+    pub(super) fn replay_to(&mut self, log: &Log, end: Offset) {
         let unread = log.batches[self.batches.len()..].iter();
         for batch in unread.take_while(|batch| batch.end.offset <= end) {
             if let Some(touched) = &mut self.touched {
@@ -101,6 +103,6 @@ impl Replica {
 }
 
 fn image_at(batches: &[Rc<Batch>], end: OffsetAndEpoch) -> Option<&MetadataImage> {
-    let at = batches.binary_search_by_key(&end, |batch| batch.end).ok()?;
-    Some(&batches[at].image)
+    let index = batches.binary_search_by_key(&end, |batch| batch.end).ok()?;
+    Some(&batches[index].image)
 }

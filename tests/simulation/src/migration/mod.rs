@@ -1,26 +1,27 @@
-//! A cluster in ZooKeeper mode that is migrated while it runs, by whole nodes: the very driver, controller, raft and log that serve.
+//! Simulates the online migration of a ZooKeeper-mode cluster, using the production driver, controller, Raft
+//! and log.
 //!
-//! Beneath lies a quorum as in the other worlds, with all its faults and invariants. The ensemble is a model: a data tree,
-//! connections that break at any request, and requests that come in long after. In between is everything that the program has
-//! for a migration, but sockets and threads.
+//! The quorum is the same as in the other simulations, with all its faults and invariants. The ensemble is a
+//! model: a data tree, connections that can break at any request, and requests that arrive late. All
+//! migration code runs except sockets and threads.
 
 mod admins;
 mod brokers;
 mod client;
 mod cluster;
+mod control_requests;
+mod convergence;
+pub mod crash_points;
+mod driver_host;
 mod ensemble;
-mod errands;
-mod going_back;
-mod healed;
+mod external_writers;
+mod fault_schedule;
 mod invariants;
-mod life;
 mod log;
-pub mod points;
 mod quorum;
-mod site;
+mod rollback;
 mod slot;
-mod strangers;
-mod weather;
+mod workload;
 mod world;
 
-pub(crate) use life::run;
+pub(crate) use workload::run;

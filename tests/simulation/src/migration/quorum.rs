@@ -1,200 +1,206 @@
-//! The quorum beneath a migration: what it commits, what its processes hear of that, and who asks the controller that leads.
+//! Connects the migration to the quorum: follows commits, notifies drivers, and routes requests to the active
+//! controller.
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Controller, Settings};
-use kraft_bridge_metadata::records::{FeatureLevelRecord, MigrationState};
-use kraft_bridge_migration::online::driver::{NotMigrated, Order};
+use kraft_bridge_controller::{Controller, ControllerSettings};
+use kraft_bridge_metadata::records::{FeatureLevelRecord, ZkMigrationState};
+use kraft_bridge_migration::online::driver::{ControllerCommand, MigrationStepError};
 use kraft_bridge_protocol::Epoch;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::AnyRequest;
 
-use super::brokers::{BEAT, LEVEL, SESSION, registration_of_controller};
-use super::site::{Node, Standing, Taken};
+use super::brokers::{HEARTBEAT_INTERVAL, METADATA_VERSION, SESSION_TIMEOUT, controller_registration};
+use super::driver_host::{CommandResult, DriverTask, NodeStatus};
 use super::world::{Event, World};
+use crate::controller::{self, ControllerConfig};
 use crate::faults::Repair;
-use crate::host::{self, CLUSTER, Host};
+use crate::host::{self, CLUSTER_ID, Host};
 use crate::invariants::Violation;
-use crate::life::End;
+use crate::lifecycle::Termination;
 use crate::random::Random;
-use crate::seat::{self, Office};
-use crate::world::Event::Repair as Mended;
+use crate::world::Event::Repair as RepairEvent;
 
-/// After a crash in fair weather.
+/// Time until a crashed node restarts when random faults are off.
 const DOWNTIME: Duration = Duration::from_secs(5);
 
-/// What controllers begin with that migrate a cluster.
-pub(super) fn office() -> Office {
+/// Returns the controller configuration for a migration.
+pub(super) fn controller_config() -> ControllerConfig {
     let level = FeatureLevelRecord {
         name: "metadata.version".to_owned(),
-        feature_level: LEVEL,
+        feature_level: METADATA_VERSION,
         ..Default::default()
     };
-    Office {
-        settings: Settings {
+    ControllerConfig {
+        settings: ControllerSettings {
             migration_enabled: true,
-            session_timeout: SESSION,
+            session_timeout: SESSION_TIMEOUT,
             balance_interval: None,
             idle_interval: None,
-            ..Settings::new(host::id(0), CLUSTER)
+            ..ControllerSettings::new(host::id(0), CLUSTER_ID)
         },
         bootstrap: vec![level.into()],
     }
 }
 
 impl World {
-    /// Takes in what has happened to the quorum.
+    /// Processes the quorum's new commits and process changes.
     pub(super) fn follow_quorum(&mut self) -> Result<(), Violation> {
         while let Some(batch) = self.quorum.ledger.batches().get(self.log.batches.len()) {
             self.log.commit(batch);
             self.invariants
-                .see_commit(&self.ensemble.borrow().tree, &self.log)?;
-            if self.weather.crashes_at_commit()
-                && let Some(at) = self.active()
+                .check_commit(&self.ensemble.borrow().tree, &self.log)?;
+            if self.faults.crashes_at_commit()
+                && let Some(index) = self.active()
             {
-                self.quorum.end(at, End::PowerCut);
+                self.quorum.terminate(index, Termination::PowerCut);
             }
         }
-        (0..self.nodes.len()).for_each(|at| self.follow_host(at));
+        (0..self.nodes.len()).for_each(|index| self.follow_host(index));
         Ok(())
     }
 
-    /// A driver lives as long as its process does, and hears a little later what that knows.
-    fn follow_host(&mut self, at: usize) {
-        let host = &self.quorum.hosts[at];
-        let (incarnation, standing) = (host.incarnation, standing(host));
-        let is_over = |node: &mut Node| standing.is_none() || node.incarnation != incarnation;
-        if self.nodes[at].take_if(is_over).is_some() {
-            self.let_stragglers_go();
+    /// Starts and stops a host's driver with its process, and notifies it of changes after a delay.
+    fn follow_host(&mut self, index: usize) {
+        let host = &self.quorum.hosts[index];
+        let (incarnation, status) = (host.incarnation, node_status(host));
+        let is_stale = |node: &mut DriverTask| status.is_none() || node.incarnation != incarnation;
+        if self.nodes[index].take_if(is_stale).is_some() {
+            self.schedule_delayed_writes();
             if self.quorum.is_healed {
-                self.quorum.after(DOWNTIME, Mended(Repair::Start(at)));
+                self.quorum.schedule(DOWNTIME, RepairEvent(Repair::Start(index)));
             }
         }
-        let Some(standing) = standing else { return };
+        let Some(status) = status else { return };
         let voters = self.nodes.len();
-        let node = self.nodes[at].get_or_insert_with(|| {
+        let node = self.nodes[index].get_or_insert_with(|| {
             let random = Random::new(self.random.number());
-            Node::start(&self.quorum.hosts[at], voters, &self.ensemble, random)
+            DriverTask::start(&self.quorum.hosts[index], voters, &self.ensemble, random)
         });
-        if node.on_its_way.replace(standing) != Some(standing) {
-            self.soon(Event::Hear(at));
+        if node.last_status.replace(status) != Some(status) {
+            self.schedule_soon(Event::Notify(index));
         }
     }
 
-    pub(super) fn hear(&mut self, at: usize) -> Result<(), Violation> {
-        if let (Some(node), Some(standing)) = (&self.nodes[at], standing(&self.quorum.hosts[at])) {
-            node.knowledge.borrow_mut().hear(standing, &self.log);
+    pub(super) fn notify_driver(&mut self, index: usize) -> Result<(), Violation> {
+        if let (Some(node), Some(status)) = (&self.nodes[index], node_status(&self.quorum.hosts[index])) {
+            node.shared.borrow_mut().update(status, &self.log);
         }
-        self.poll(at)
+        self.poll(index)
     }
 
-    /// The host whose controller has begun last.
+    /// Returns the host whose controller has the highest epoch.
     pub(super) fn active(&self) -> Option<usize> {
         let hosts = self.quorum.hosts.iter();
-        let seats = hosts.filter_map(|host| Some((host.seat()?.epoch(), host.index)));
-        seats.max().map(|(_, at)| at)
+        let controllers = hosts.filter_map(|host| Some((host.controller()?.epoch(), host.index)));
+        controllers.max().map(|(_, index)| index)
     }
 
-    /// A host that takes itself for the active controller, rightly or not, and does not stand still.
-    fn reached(&mut self) -> Option<usize> {
-        let answers = |host: &&Host| host.seat().is_some() && host.paused_until <= self.quorum.time;
-        let hosts = self.quorum.hosts.iter().filter(answers);
+    /// Picks a host that is not paused and considers itself the active controller, possibly wrongly.
+    fn pick_controller(&mut self) -> Option<usize> {
+        let is_available =
+            |host: &&Host| host.controller().is_some() && host.paused_until <= self.quorum.time;
+        let hosts = self.quorum.hosts.iter().filter(is_available);
         let hosts: Vec<usize> = hosts.map(|host| host.index).collect();
         (!hosts.is_empty()).then(|| self.random.pick(&hosts))
     }
 
-    /// Asks a controller, if one is reached.
-    pub(super) fn ask(&mut self, request: &AnyRequest) -> Result<(), Violation> {
-        self.note("asked", || format!("{request:?}"));
-        match self.reached() {
-            Some(at) => self.quorum.decide(at, request, |_, _| ()),
+    /// Sends a request to a controller, if one is reachable.
+    pub(super) fn send_request(&mut self, request: &AnyRequest) -> Result<(), Violation> {
+        self.record("asked", || format!("{request:?}"));
+        match self.pick_controller() {
+            Some(index) => self.quorum.handle_controller_request(index, request, |_, _| ()),
             None => Ok(()),
         }
     }
 
-    /// Gives the active controller an operator's order; returns why it is refused, if it is.
-    pub(super) fn order<E>(
+    /// Runs an operator's command on the active controller. Returns the error if it is rejected.
+    pub(super) fn run_operator_command<E>(
         &mut self,
         step: impl FnOnce(&mut Controller) -> Result<Vec<BatchBuilder>, E>,
     ) -> Result<Option<E>, Violation> {
-        let is_awake = |at: &usize| self.quorum.hosts[*at].paused_until <= self.quorum.time;
+        let is_awake = |index: &usize| self.quorum.hosts[*index].paused_until <= self.quorum.time;
         match self.active().filter(is_awake) {
-            Some(at) => self.quorum.take_step(at, step, |_, _| ()),
+            Some(index) => self.quorum.run_controller_step(index, step, |_, _| ()),
             None => Ok(None),
         }
     }
 
-    /// Has the controller of a host take the step that its driver asks for.
-    pub(super) fn carry_out(
+    /// Executes a driver's command on its host's controller.
+    pub(super) fn execute_command(
         &mut self,
-        at: usize,
+        index: usize,
         epoch: Epoch,
-        order: Order,
-        taken: Taken,
+        command: ControllerCommand,
+        result: CommandResult,
     ) -> Result<(), Violation> {
-        let is_its_own = self.quorum.hosts[at]
-            .seat()
-            .is_some_and(|seat| seat.epoch() == epoch);
-        let step = |controller: &mut Controller| match is_its_own {
-            true => order.give(controller),
-            false => Err(NotMigrated::NotController),
+        let is_current = self.quorum.hosts[index]
+            .controller()
+            .is_some_and(|active| active.epoch() == epoch);
+        let step = |controller: &mut Controller| match is_current {
+            true => command.apply(controller),
+            false => Err(MigrationStepError::NotController),
         };
-        let slot = taken.clone();
-        let refusal = self.quorum.take_step(at, step, move |_, end| {
-            slot.fill(end.ok_or(NotMigrated::NotController));
+        let slot = result.clone();
+        let error = self.quorum.run_controller_step(index, step, move |_, end| {
+            slot.fill(end.ok_or(MigrationStepError::NotController));
         })?;
-        if let Some(refusal) = refusal {
-            taken.fill(Err(refusal));
+        if let Some(error) = error {
+            result.fill(Err(error));
         }
         Ok(())
     }
 
-    pub(super) fn beat(&mut self, index: usize) -> Result<(), Violation> {
-        self.after(BEAT, Event::Beat(index));
-        let Some(at) = self.reached() else { return Ok(()) };
+    pub(super) fn send_heartbeat(&mut self, index: usize) -> Result<(), Violation> {
+        self.schedule(HEARTBEAT_INTERVAL, Event::Heartbeat(index));
+        let Some(host) = self.pick_controller() else {
+            return Ok(());
+        };
         let broker = &mut self.brokers[index];
         if broker.down_until > self.quorum.time {
             return Ok(());
         }
         let (request, slot) = broker.request(self.quorum.ledger.end().offset);
         self.quorum
-            .decide(at, &request, move |_, answer| slot.fill(answer))?;
+            .handle_controller_request(host, &request, move |_, response| slot.fill(response))?;
         self.register_controllers()
     }
 
-    /// Controllers that run tell the active one that they are ready.
+    /// Registers the running controllers with the active controller.
     fn register_controllers(&mut self) -> Result<(), Violation> {
-        for at in 0..self.nodes.len() {
-            let id = host::id(at);
-            if self.nodes[at].is_some() && !self.log.replay.image().controllers.contains_key(&id) {
-                self.ask(&registration_of_controller(id))?;
+        for index in 0..self.nodes.len() {
+            let id = host::id(index);
+            if self.nodes[index].is_some() && !self.log.replay.image().controllers.contains_key(&id) {
+                self.send_request(&controller_registration(id))?;
             }
         }
         Ok(())
     }
 
-    /// How far the migration is, as the log says.
-    pub(super) fn state(&self) -> Option<MigrationState> {
+    /// Returns the migration state in the log.
+    pub(super) fn state(&self) -> Option<ZkMigrationState> {
         self.log.replay.image().features.migration_state
     }
 
-    /// Whether the controller that leads says that both sides hold the same, and nothing is on its way.
-    pub(super) fn is_in_step(&self) -> bool {
-        let Some(at) = self.active() else { return false };
-        let is_settled = self.quorum.hosts[at].seat().is_some_and(|seat| seat.is_settled());
-        self.nodes[at].as_ref().is_some_and(|node| {
-            let progress = &node.knowledge.borrow().progress;
-            is_settled && progress.is_in_step && progress.written == self.log.end()
+    /// Returns true if the active controller reports ZooKeeper as in sync and nothing is in flight.
+    pub(super) fn is_in_sync(&self) -> bool {
+        let Some(index) = self.active() else { return false };
+        let is_idle = self.quorum.hosts[index]
+            .controller()
+            .is_some_and(|active| active.is_idle());
+        self.nodes[index].as_ref().is_some_and(|node| {
+            let progress = &node.shared.borrow().progress;
+            is_idle && progress.is_in_sync && progress.written == self.log.end()
         })
     }
 }
 
-/// What the process of a host knows, if there is one.
-fn standing(host: &Host) -> Option<Standing> {
-    let replayed = host.running.as_ref()?.replica.end.offset;
-    let leads = seat::leads(host).filter(|(_, start)| replayed > *start);
-    Some(Standing {
-        leads: leads.map(|(epoch, _)| epoch),
+/// Returns the Raft status of a host's process, if it is running.
+fn node_status(host: &Host) -> Option<NodeStatus> {
+    let replayed = host.process.as_ref()?.replica.end.offset;
+    let leadership = controller::leadership(host).filter(|(_, start)| replayed > *start);
+    Some(NodeStatus {
+        leader_epoch: leadership.map(|(epoch, _)| epoch),
         replayed,
     })
 }

@@ -1,11 +1,11 @@
-//! What somebody waits for who is only polled: filled by the world, emptied by whoever waits.
+//! A one-shot channel for futures that the simulation polls without wakers.
 
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
 
-/// Room for one answer.
+/// A shared cell for one value.
 #[derive(Debug)]
 pub(super) struct Slot<T>(Rc<RefCell<Option<T>>>);
 
@@ -20,19 +20,19 @@ impl<T> Slot<T> {
         Slot(Rc::default())
     }
 
-    pub(super) fn fill(&self, answer: T) {
-        *self.0.borrow_mut() = Some(answer);
+    pub(super) fn fill(&self, value: T) {
+        *self.0.borrow_mut() = Some(value);
     }
 
-    /// Empties it, if it is filled.
+    /// Takes the value, if there is one.
     pub(super) fn take(&self) -> Option<T> {
         self.0.borrow_mut().take()
     }
 
-    /// Waits until it is filled.
+    /// Waits until the slot is filled.
     pub(super) async fn filled(self) -> T {
         poll_fn(|_| match self.take() {
-            Some(answer) => Poll::Ready(answer),
+            Some(value) => Poll::Ready(value),
             None => Poll::Pending,
         })
         .await

@@ -1,12 +1,12 @@
-//! All that takes part in a migration, on one virtual clock.
+//! All participants of a migration, on one virtual clock.
 //!
 //! ```text
-//!      ┌─ errands ─▶ brokers in ZooKeeper mode
-//!  Node (driver) ─ requests ─▶ Ensemble ◀─ people, the old controller
-//!    ▲   │ copy                                        │ each write that comes in
+//!      ┌─ control requests ─▶ brokers in ZooKeeper mode
+//!  DriverTask ──── requests ─▶ Ensemble ◀─ operators, the ZooKeeper-mode controller
+//!    ▲   │ copy                                        │ each applied write
 //!    │   ▼                                             ▼
 //!    │  quorum: controller, raft, disks ─ commits ─▶ Log ─▶ invariants
-//!    └───────── what its own process has replayed ─────┘
+//!    └──────── the prefix that its process replayed ───┘
 //! ```
 
 use std::cell::RefCell;
@@ -14,75 +14,80 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use kraft_bridge_migration::zk::{Outcome, Write};
+use kraft_bridge_migration::zk::{MultiOp, MultiOutcome};
 use kraft_bridge_protocol::NodeId;
 
 use super::brokers::Broker;
-use super::cluster::{self, Size, broker};
-use super::ensemble::{By, Decided, Ensemble, Fate, Late};
-use super::errands::UnderWay;
+use super::cluster::{self, ClusterSize, broker};
+use super::control_requests::InFlightBatch;
+use super::driver_host::DriverTask;
+use super::ensemble::{DelayedWrites, Ensemble, ProcessedWrite, RequestOutcome, WriterId};
+use super::fault_schedule::FaultSchedule;
 use super::invariants::Invariants;
-use super::life::{Deed, Plan};
 use super::log::Log;
-use super::quorum::office;
-use super::site::Node;
-use super::weather::Weather;
+use super::quorum::controller_config;
+use super::workload::{WorkloadAction, WorkloadPlan};
 use crate::invariants::Violation;
-use crate::life::End;
+use crate::lifecycle::Termination;
 use crate::random::Random;
 use crate::scenario::Scenario;
 use crate::world::World as Quorum;
 
-/// More than any migration takes.
+/// An upper bound on the number of events in a migration.
 const STEPS_MAX: u64 = 200_000;
 
-/// Something that happens.
+/// A scheduled event.
 pub(super) enum Event {
     /// The next request of a connection arrives.
-    Request(u64, By),
-    /// Writes arrive whose connection is no more.
-    Late(Late),
-    /// A driver goes on.
+    Request(u64, WriterId),
+    /// Writes from a broken connection arrive.
+    DelayedWrites(DelayedWrites),
+    /// A driver is polled.
     Wake(usize),
-    /// A driver hears how the log goes on, and whether its node leads.
-    Hear(usize),
-    /// A broker says that it is there.
-    Beat(usize),
-    /// What a broker in ZooKeeper mode is told gets one step further.
-    Errand(Box<UnderWay>),
-    /// Whatever a seed has in store.
-    Life(Deed),
+    /// A driver is notified of new commits and leadership changes.
+    Notify(usize),
+    /// A broker sends a heartbeat or registration.
+    Heartbeat(usize),
+    /// A batch of control requests advances by one request.
+    ControlRequest(Box<InFlightBatch>),
+    /// A workload action.
+    Workload(WorkloadAction),
 }
 
-/// All of it.
+/// The complete state of a migration simulation.
 pub(super) struct World {
-    /// Has the time, and the history.
+    /// The quorum, which also owns the clock and the history.
     pub(super) quorum: Quorum,
     pub(super) queue: BTreeMap<(Duration, u64), Event>,
     scheduled: u64,
     steps: u64,
     pub(super) random: Random,
-    pub(super) weather: Weather,
+    pub(super) faults: FaultSchedule,
     pub(super) ensemble: Rc<RefCell<Ensemble>>,
     pub(super) log: Log,
-    /// One for each host.
-    pub(super) nodes: Vec<Option<Node>>,
+    /// The driver of each host; `None` while the host is down.
+    pub(super) nodes: Vec<Option<DriverTask>>,
     pub(super) brokers: Vec<Broker>,
     pub(super) invariants: Invariants,
-    pub(super) plan: Option<Plan>,
+    pub(super) plan: Option<WorkloadPlan>,
 }
 
 impl World {
-    /// A cluster in ZooKeeper mode, and a quorum that has yet to begin.
+    /// Creates a ZooKeeper-mode cluster and a quorum that has not been started.
     pub(super) fn new(
-        size: Size,
+        size: ClusterSize,
         scenario: Scenario,
         mut random: Random,
-        weather: Weather,
-        readable: bool,
+        faults: FaultSchedule,
+        trace: bool,
     ) -> World {
         let tree = cluster::znodes(size, &mut random);
-        let quorum = Quorum::new(scenario, Some(office()), Random::new(random.number()), readable);
+        let quorum = Quorum::new(
+            scenario,
+            Some(controller_config()),
+            Random::new(random.number()),
+            trace,
+        );
         let mut world = World {
             nodes: quorum.hosts.iter().map(|_| None).collect(),
             quorum,
@@ -90,7 +95,7 @@ impl World {
             scheduled: 0,
             steps: 0,
             random,
-            weather,
+            faults,
             ensemble: Rc::new(RefCell::new(Ensemble::new(tree))),
             log: Log::default(),
             brokers: (0..size.brokers)
@@ -100,7 +105,7 @@ impl World {
             plan: None,
         };
         for index in 0..world.brokers.len() {
-            world.after(Duration::ZERO, Event::Beat(index));
+            world.schedule(Duration::ZERO, Event::Heartbeat(index));
         }
         world
     }
@@ -109,162 +114,173 @@ impl World {
         self.quorum.time
     }
 
-    /// Has something happen later.
-    pub(super) fn after(&mut self, delay: Duration, event: Event) {
+    /// Schedules an event after a delay.
+    pub(super) fn schedule(&mut self, delay: Duration, event: Event) {
         self.scheduled += 1;
         self.queue.insert((self.time() + delay, self.scheduled), event);
     }
 
-    pub(super) fn soon(&mut self, event: Event) {
-        let delay = self.weather.delay(&mut self.random);
-        self.after(delay, event);
+    pub(super) fn schedule_soon(&mut self, event: Event) {
+        let delay = self.faults.delay(&mut self.random);
+        self.schedule(delay, event);
     }
 
-    pub(super) fn note(&mut self, what: &'static str, text: impl FnOnce() -> String) {
+    pub(super) fn record(&mut self, label: &'static str, text: impl FnOnce() -> String) {
         let time = self.time();
         self.quorum
             .history
-            .note(time, what, || format!("{what}: {}", text()));
+            .record(time, label, || format!("{label}: {}", text()));
     }
 
-    /// Lets things happen for so long; of two at one moment the quorum's comes first.
+    /// Runs the simulation for a duration. Quorum events run before simultaneous migration events.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub(super) fn run_for(&mut self, length: Duration) -> Result<(), Violation> {
-        let end = self.time() + length;
+    /// Returns the first [`Violation`].
+    pub(super) fn run_for(&mut self, duration: Duration) -> Result<(), Violation> {
+        let end = self.time() + duration;
         loop {
             self.follow_quorum()?;
             let next = self.queue.first_key_value().map(|((time, _), _)| *time);
             let next = next.filter(|next| *next <= end);
-            if self.quorum.go_on_until(next.unwrap_or(end))? {
+            if self.quorum.run_next(next.unwrap_or(end))? {
                 continue;
             }
             match next.and_then(|_| self.queue.pop_first()) {
-                Some((_, event)) => self.happen(event)?,
+                Some((_, event)) => self.handle_event(event)?,
                 None => return Ok(()),
             }
         }
     }
 
-    fn happen(&mut self, event: Event) -> Result<(), Violation> {
+    fn handle_event(&mut self, event: Event) -> Result<(), Violation> {
         self.steps += 1;
         if self.steps > STEPS_MAX {
-            let problem = format!("{STEPS_MAX} steps, and no end");
-            return Err(Violation::new("nobody does the same again and again", problem));
+            let problem = format!("the migration did not finish within {STEPS_MAX} steps");
+            return Err(Violation::new("no livelock", problem));
         }
         match event {
-            Event::Request(connection, by) => self.serve(connection, by),
-            Event::Late(late) => self.arrive(late),
-            Event::Wake(at) => self.poll(at),
-            Event::Hear(at) => self.hear(at),
-            Event::Beat(index) => self.beat(index),
-            Event::Errand(under_way) => self.run_errand(under_way),
-            Event::Life(deed) => self.live(deed),
+            Event::Request(connection, writer) => self.serve(connection, writer),
+            Event::DelayedWrites(delayed) => self.apply_delayed_write(delayed),
+            Event::Wake(index) => self.poll(index),
+            Event::Notify(index) => self.notify_driver(index),
+            Event::Heartbeat(index) => self.send_heartbeat(index),
+            Event::ControlRequest(in_flight) => self.deliver_control_request(in_flight),
+            Event::Workload(action) => self.perform(action),
         }
     }
 
-    fn serve(&mut self, connection: u64, by: By) -> Result<(), Violation> {
+    fn serve(&mut self, connection: u64, writer: WriterId) -> Result<(), Violation> {
         let Some(is_write) = self.ensemble.borrow().is_next_a_write(connection) else {
             return Ok(());
         };
-        let (fate, crashes) = self.weather.of_request(is_write, self.time(), &mut self.random);
-        if fate != Fate::Answered {
-            self.note("connection breaks", || format!("{by:?}, {fate:?}"));
+        let (outcome, crashes) = self
+            .faults
+            .zk_request_outcome(is_write, self.time(), &mut self.random);
+        if outcome != RequestOutcome::Delivered {
+            self.record("connection breaks", || format!("{writer:?}, {outcome:?}"));
         }
-        let decided = self.ensemble.borrow_mut().serve(connection, fate);
-        if let Some(decided) = decided {
-            self.check(&decided)?;
+        let processed = self.ensemble.borrow_mut().serve(connection, outcome);
+        if let Some(processed) = processed {
+            self.check(&processed)?;
         }
-        let at = self.index(by.node);
+        let index = self.index(writer.node);
         if crashes {
-            self.quorum.end(at, End::PowerCut);
+            self.quorum.terminate(index, Termination::PowerCut);
         }
-        self.let_stragglers_go();
-        self.poll(at)
+        self.schedule_delayed_writes();
+        self.poll(index)
     }
 
-    /// Writes whose connection broke come in later, or never.
-    pub(super) fn let_stragglers_go(&mut self) {
-        let late = std::mem::take(&mut self.ensemble.borrow_mut().late);
-        for late in late {
-            if let Some(delay) = self.weather.lateness(&mut self.random) {
-                self.after(delay, Event::Late(late));
+    /// Schedules or drops the writes from broken connections.
+    pub(super) fn schedule_delayed_writes(&mut self) {
+        let delayed = std::mem::take(&mut self.ensemble.borrow_mut().delayed);
+        for delayed in delayed {
+            if let Some(delay) = self.faults.late_delay(&mut self.random) {
+                self.schedule(delay, Event::DelayedWrites(delayed));
             }
         }
     }
 
-    fn arrive(&mut self, mut late: Late) -> Result<(), Violation> {
-        let Some(writes) = late.requests.pop_front() else {
+    fn apply_delayed_write(&mut self, mut delayed: DelayedWrites) -> Result<(), Violation> {
+        let Some(writes) = delayed.requests.pop_front() else {
             return Ok(());
         };
         let outcome = self.ensemble.borrow_mut().write(&writes);
-        self.note("a late request arrives", String::new);
-        let by = late.by;
-        self.check(&Decided { by, writes, outcome })?;
-        self.after(Duration::from_micros(1), Event::Late(late));
+        self.record("a late request arrives", String::new);
+        let writer = delayed.writer;
+        self.check(&ProcessedWrite {
+            writer,
+            writes,
+            outcome,
+        })?;
+        self.schedule(Duration::from_micros(1), Event::DelayedWrites(delayed));
         Ok(())
     }
 
-    fn check(&mut self, decided: &Decided) -> Result<(), Violation> {
-        let Decided { by, writes, outcome } = decided;
-        self.note("a controller writes", || {
-            let shown: Vec<String> = writes.iter().map(shown).collect();
-            format!("{by:?}: {outcome:?}: {}", shown.join("; "))
+    fn check(&mut self, processed: &ProcessedWrite) -> Result<(), Violation> {
+        let ProcessedWrite {
+            writer,
+            writes,
+            outcome,
+        } = processed;
+        self.record("a controller writes", || {
+            let descriptions: Vec<String> = writes.iter().map(describe_write).collect();
+            format!("{writer:?}: {outcome:?}: {}", descriptions.join("; "))
         });
-        if *outcome != Outcome::Applied {
+        if *outcome != MultiOutcome::Applied {
             return Ok(());
         }
-        self.quorum.statistics.written += 1;
+        self.quorum.statistics.zk_writes += 1;
         let ensemble = self.ensemble.borrow();
-        self.invariants.see_write(*by, writes, &ensemble.tree, &self.log)
+        self.invariants
+            .check_write(*writer, writes, &ensemble.tree, &self.log)
     }
 
-    /// Writes as somebody who heeds nothing; what does not go with what is there does not come in.
-    pub(super) fn write_behind_their_back(&mut self, writes: &[Write<'_>]) {
+    /// Applies an unfenced external write. It has no effect if it conflicts with the tree.
+    pub(super) fn write_externally(&mut self, writes: &[MultiOp<'_>]) {
         let outcome = self.ensemble.borrow_mut().write(writes);
-        self.note("a stranger writes", || format!("{writes:?}: {outcome:?}"));
+        self.record("external write", || format!("{writes:?}: {outcome:?}"));
     }
 
     fn index(&self, node: NodeId) -> usize {
         let found = self.quorum.hosts.iter().position(|host| host.key().id == node);
-        found.expect("it is one of them")
+        found.expect("the node is a simulated host")
     }
 
-    /// Lets a driver go on, unless its process stands still, and sees to what it asks for.
-    pub(super) fn poll(&mut self, at: usize) -> Result<(), Violation> {
-        let (host, time) = (&self.quorum.hosts[at], self.time());
-        let Some(node) = self.nodes[at].as_mut().filter(|_| host.running.is_some()) else {
+    /// Polls a driver unless its process is paused, and handles its commands and requests.
+    pub(super) fn poll(&mut self, index: usize) -> Result<(), Violation> {
+        let (host, time) = (&self.quorum.hosts[index], self.time());
+        let Some(node) = self.nodes[index].as_mut().filter(|_| host.process.is_some()) else {
             return Ok(());
         };
         if host.paused_until > time {
-            self.after(host.paused_until - time, Event::Wake(at));
+            self.schedule(host.paused_until - time, Event::Wake(index));
             return Ok(());
         }
         let alarm = node.poll(&host.clock, time);
-        let order = node.knowledge.borrow_mut().order.take();
+        let command = node.shared.borrow_mut().command.take();
         if let Some(alarm) = alarm {
-            self.after(alarm.saturating_sub(time), Event::Wake(at));
+            self.schedule(alarm.saturating_sub(time), Event::Wake(index));
         }
-        if let Some((epoch, order, taken)) = order {
-            self.carry_out(at, epoch, order, taken)?;
-            self.after(Duration::from_micros(1), Event::Wake(at));
+        if let Some((epoch, command, result)) = command {
+            self.execute_command(index, epoch, command, result)?;
+            self.schedule(Duration::from_micros(1), Event::Wake(index));
         }
-        self.send_errands(at);
-        let fresh = std::mem::take(&mut self.ensemble.borrow_mut().fresh);
-        for (connection, by) in fresh {
-            self.soon(Event::Request(connection, by));
+        self.send_control_requests(index);
+        let unscheduled = std::mem::take(&mut self.ensemble.borrow_mut().unscheduled);
+        for (connection, writer) in unscheduled {
+            self.schedule_soon(Event::Request(connection, writer));
         }
         Ok(())
     }
 }
 
-/// A write for who reads a history.
-fn shown(write: &Write<'_>) -> String {
+/// Describes a write for the trace.
+fn describe_write(write: &MultiOp<'_>) -> String {
     match write {
-        Write::Check(path, version) => format!("{path} is at {version}"),
-        Write::Replace(path, _, data) => format!("{path}={}", String::from_utf8_lossy(data)),
-        Write::Planned(operation) => operation.to_string(),
+        MultiOp::Check(path, version) => format!("{path} is at version {version}"),
+        MultiOp::Replace(path, _, data) => format!("{path}={}", String::from_utf8_lossy(data)),
+        MultiOp::Planned(operation) => operation.to_string(),
     }
 }

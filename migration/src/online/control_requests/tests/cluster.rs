@@ -1,12 +1,12 @@
-//! A cluster that changes by records, as a controller writes them.
+//! A test cluster that is modified by replaying metadata records.
 
 use std::sync::Arc;
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, ConfigResource, FencingChange, ListenerRecord,
-    MetadataRecord, MigrationState, NewLeader, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
-    RemoveTopicRecord, TopicRecord, ZkMigrationStateRecord,
+    MetadataRecord, NewLeader, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
+    RemoveTopicRecord, TopicRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_protocol::{
     BrokerEpoch, Epoch, LeaderEpoch, NodeId, NodeIds, Offset, OffsetAndEpoch, PartitionEpoch, PartitionId,
@@ -15,7 +15,7 @@ use kraft_bridge_protocol::{
 
 use crate::online::control_requests::{Claim, ClaimedImage};
 
-/// The epoch of the quorum.
+/// The quorum epoch.
 const EPOCH: Epoch = Epoch(9);
 
 pub(super) struct Cluster {
@@ -30,8 +30,8 @@ fn ids(ids: &[i32]) -> NodeIds {
 }
 
 impl Cluster {
-    /// These brokers, in ZooKeeper mode and not fenced.
-    pub(super) fn of<const N: usize>(brokers: [i32; N]) -> Cluster {
+    /// Creates a cluster with these unfenced ZooKeeper-mode brokers.
+    pub(super) fn new<const N: usize>(brokers: [i32; N]) -> Cluster {
         let mut cluster = Cluster {
             image: MetadataImage::default(),
             offset: 0,
@@ -64,26 +64,26 @@ impl Cluster {
         }
     }
 
-    /// The log says that its migration is as far as this.
-    pub(super) fn migration(&mut self, zk_migration_state: MigrationState) {
+    /// Sets the migration state in the log.
+    pub(super) fn set_migration_state(&mut self, zk_migration_state: ZkMigrationState) {
         self.write(ZkMigrationStateRecord {
             zk_migration_state,
             ..Default::default()
         });
     }
 
-    /// Another controller begins to lead.
+    /// Simulates a controller failover.
     pub(super) fn change_leader(&mut self) {
         self.inherited = Arc::new(self.image.clone());
         self.claim();
     }
 
-    /// The controller claims its role in ZooKeeper anew.
+    /// Claims ZooKeeper controller leadership again, with a higher epoch.
     pub(super) fn claim(&mut self) {
         self.controller_epoch += 1;
     }
 
-    /// A broker starts, and is not fenced for long.
+    /// Registers a broker with a new epoch and unfences it.
     pub(super) fn register(&mut self, broker: i32, is_in_zookeeper_mode: bool) {
         self.fence(broker);
         let listener = |name: &str, port| ListenerRecord {
@@ -113,7 +113,7 @@ impl Cluster {
             .is_some_and(|broker| !broker.fenced)
     }
 
-    /// A broker is fenced, if it is there, and leads no more.
+    /// Fences a live broker and moves its leaderships to other replicas.
     pub(super) fn fence(&mut self, broker: i32) {
         if !self.is_live(NodeId(broker)) {
             return;
@@ -149,7 +149,7 @@ impl Cluster {
         replicas.iter().copied().find(|id| self.is_live(*id))
     }
 
-    /// A topic with a partition for each list of replicas.
+    /// Creates a topic with one partition per replica list.
     pub(super) fn create(&mut self, name: &str, partitions: &[&[i32]]) {
         let topic_id = Uuid::version_4(u128::from(self.offset.cast_unsigned()).to_be_bytes());
         self.write(TopicRecord {
@@ -192,7 +192,7 @@ impl Cluster {
         });
     }
 
-    /// Moves a partition at once.
+    /// Reassigns a partition in a single step.
     pub(super) fn reassign(&mut self, name: &str, partition: i32, replicas: &[i32]) {
         self.write(PartitionChangeRecord {
             partition_id: PartitionId(partition),
@@ -204,7 +204,7 @@ impl Cluster {
         });
     }
 
-    /// Changes what no broker is told of by request.
+    /// Makes a change that needs no control request.
     pub(super) fn configure(&mut self) {
         self.write(ConfigRecord {
             resource_type: ConfigResource::Topic,

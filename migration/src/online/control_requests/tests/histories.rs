@@ -1,4 +1,4 @@
-//! Whatever happens to a cluster and to the requests, its brokers end up in step.
+//! Property test: brokers converge after any sequence of changes, restarts and lost requests.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,19 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::cluster::Cluster;
-use crate::online::control_requests::{Errand, LegacyBrokers, Outcome};
+use crate::online::control_requests::{BatchOutcome, ControlRequestBatch, LegacyBrokers};
 use crate::testing::LegacyBroker;
 
-/// In ZooKeeper mode; one more is in KRaft mode.
+/// The ZooKeeper-mode brokers. One more broker is in KRaft mode.
 const BROKERS: [i32; 3] = [1, 2, 3];
 const IN_KRAFT_MODE: i32 = 4;
 const TOPICS: [&str; 3] = ["audit", "orders", "payments"];
-/// So often a broker is told something before nothing is left to tell: everything at most, and once more what has changed.
+/// Maximum number of batches until a broker is in sync: a full update and an incremental one.
 const ROUNDS_MAX: usize = 3;
-/// Some faults take a history that is one of some hundred.
+/// Some bugs show up in only one of several hundred histories.
 const CASES: u32 = 2000;
 
-/// What happens to the cluster, or to requests.
+/// A change to the cluster or a delivery of requests.
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Create {
@@ -50,12 +50,12 @@ pub(super) enum Step {
         broker: usize,
     },
     Claim,
-    Tell,
-    /// So many requests of an errand arrive; the answer to the last is lost, or not.
+    Publish,
+    /// Delivers the first `requests` requests of a batch. The last response may be lost.
     Deliver {
         broker: usize,
         requests: usize,
-        is_answered: bool,
+        has_response: bool,
     },
 }
 
@@ -74,45 +74,45 @@ fn any_step() -> impl Strategy<Value = Step> {
         2 => broker.clone().prop_map(|broker| Step::Unfence { broker }),
         1 => broker.clone().prop_map(|broker| Step::Restart { broker }),
         1 => Just(Step::Claim),
-        5 => Just(Step::Tell),
+        5 => Just(Step::Publish),
         8 => (broker, 0..6usize, any::<bool>())
-            .prop_map(|(broker, requests, is_answered)| Step::Deliver { broker, requests, is_answered }),
+            .prop_map(|(broker, requests, has_response)| Step::Deliver { broker, requests, has_response }),
     ]
 }
 
-/// A cluster with all that happened to it.
+/// A cluster and its brokers after a sequence of steps.
 pub(super) struct History {
     pub(super) cluster: Cluster,
-    told: LegacyBrokers,
+    tracker: LegacyBrokers,
     pub(super) brokers: BTreeMap<NodeId, LegacyBroker>,
-    under_way: BTreeMap<NodeId, Errand>,
+    in_flight: BTreeMap<NodeId, ControlRequestBatch>,
 }
 
-/// Two brokers in a row.
+/// Returns two consecutive broker ids.
 fn replicas(first: usize) -> [i32; 2] {
     let all = [1, 2, 3, IN_KRAFT_MODE];
     [all[first % 4], all[(first + 1) % 4]]
 }
 
 impl History {
-    /// Takes the steps, and then lets every broker hear what it has not yet.
-    pub(super) fn of(steps: &[Step]) -> History {
+    /// Applies the steps, then delivers requests until every broker is in sync.
+    pub(super) fn run(steps: &[Step]) -> History {
         let mut history = History::new();
         for step in steps {
-            history.take(step);
+            history.apply(step);
         }
         history.settle();
         history
     }
 
     fn new() -> History {
-        let mut cluster = Cluster::of(BROKERS);
+        let mut cluster = Cluster::new(BROKERS);
         cluster.register(IN_KRAFT_MODE, false);
         let broker = |id| (NodeId(id), LegacyBroker::new(NodeId(id), cluster.epoch(id)));
         History {
-            told: LegacyBrokers::new("INSIDE".to_owned()),
+            tracker: LegacyBrokers::new("INSIDE".to_owned()),
             brokers: BROKERS.map(broker).into(),
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             cluster,
         }
     }
@@ -122,7 +122,7 @@ impl History {
         topic.is_some_and(|topic| topic.partitions.keys().any(|id| id.0 == partition))
     }
 
-    fn take(&mut self, step: &Step) {
+    fn apply(&mut self, step: &Step) {
         match *step {
             Step::Create {
                 topic,
@@ -141,8 +141,8 @@ impl History {
             } if self.has(topic, partition) => {
                 let topic = TOPICS[topic];
                 let partitions = &self.cluster.image.topics.get(topic).unwrap().partitions;
-                let (_, of) = partitions.iter().find(|(id, _)| id.0 == partition).unwrap();
-                let mut replicas = of.replicas.to_vec();
+                let (_, state) = partitions.iter().find(|(id, _)| id.0 == partition).unwrap();
+                let mut replicas = state.replicas.to_vec();
                 replicas.rotate_left(first % 2);
                 let leader = self.cluster.first_live(&replicas);
                 self.cluster.elect(topic, partition, leader.map(|id| id.0));
@@ -163,68 +163,68 @@ impl History {
                 self.brokers.get_mut(&NodeId(id)).unwrap().restart(epoch);
             }
             Step::Claim => self.cluster.claim(),
-            Step::Tell => self.tell(),
+            Step::Publish => self.publish(),
             Step::Deliver {
                 broker,
                 requests,
-                is_answered,
+                has_response,
             } => {
-                self.deliver(NodeId(BROKERS[broker]), requests, is_answered);
+                self.deliver(NodeId(BROKERS[broker]), requests, has_response);
             }
-            // There is no such topic or partition, or there is one already.
+            // The topic or partition does not exist, or exists already.
             _ => {}
         }
     }
 
-    fn tell(&mut self) {
-        self.told.tell(self.cluster.claimed());
+    fn publish(&mut self) {
+        self.tracker.publish(self.cluster.claimed());
         self.send();
     }
 
     fn send(&mut self) {
-        let errands = self.told.due().into_iter().map(|errand| (errand.broker, errand));
-        self.under_way.extend(errands);
+        let batches = self.tracker.poll().into_iter().map(|batch| (batch.broker, batch));
+        self.in_flight.extend(batches);
     }
 
-    fn deliver(&mut self, id: NodeId, requests: usize, is_answered: bool) {
-        let Some(errand) = self.under_way.remove(&id) else {
+    fn deliver(&mut self, id: NodeId, requests: usize, has_response: bool) {
+        let Some(batch) = self.in_flight.remove(&id) else {
             return;
         };
         let broker = self.brokers.get_mut(&id).unwrap();
-        let arrived = errand.requests.iter().take(requests);
-        let errors = arrived.filter_map(|request| broker.take(request)).count();
-        let is_done = is_answered && errors == 0 && requests >= errand.requests.len();
+        let arrived = batch.requests.iter().take(requests);
+        let errors = arrived.filter_map(|request| broker.handle(request)).count();
+        let is_done = has_response && errors == 0 && requests >= batch.requests.len();
         let outcome = if is_done {
-            Outcome::Done
+            BatchOutcome::Done
         } else {
-            Outcome::Uncertain
+            BatchOutcome::Uncertain
         };
-        self.told.answered(id, errand.id, outcome);
+        self.tracker.handle_outcome(id, batch.id, outcome);
         self.send();
     }
 
-    /// Every broker is there, and nothing is lost any more.
+    /// Unfences all brokers and delivers all remaining requests.
     fn settle(&mut self) {
         for broker in BROKERS {
             self.cluster.unfence(broker);
         }
-        self.tell();
+        self.publish();
         for _ in 0..ROUNDS_MAX {
             for broker in BROKERS {
                 self.deliver(NodeId(broker), usize::MAX, true);
             }
         }
-        assert!(self.under_way.is_empty(), "not told yet: {:?}", self.under_way);
+        assert!(self.in_flight.is_empty(), "still in flight: {:?}", self.in_flight);
     }
 }
 
-/// What can happen.
+/// Generates a sequence of steps.
 pub(super) fn any_steps() -> impl Strategy<Value = Vec<Step>> {
     vec(any_step(), 0..60)
 }
 
 #[test]
-fn a_broker_forgets_all_of_a_topic_whose_name_was_given_away_twice() {
+fn broker_drops_topic_that_was_recreated_twice() {
     let create = |partitions| Step::Create {
         topic: 0,
         partitions,
@@ -233,34 +233,34 @@ fn a_broker_forgets_all_of_a_topic_whose_name_was_given_away_twice() {
     let deliver = Step::Deliver {
         broker: 0,
         requests: 3,
-        is_answered: true,
+        has_response: true,
     };
     let delete = || Step::Delete { topic: 0 };
     let steps = [
         create(3),
-        Step::Tell,
+        Step::Publish,
         delete(),
         create(1),
-        Step::Tell,
+        Step::Publish,
         deliver,
         delete(),
         create(1),
         Step::Fence { broker: 0 },
-        Step::Tell,
+        Step::Publish,
     ];
-    let history = History::of(&steps);
+    let history = History::run(&steps);
     for broker in history.brokers.values() {
-        assert_eq!(broker.is_in_step(&history.cluster.image), Ok(()));
+        assert_eq!(broker.check_in_sync(&history.cluster.image), Ok(()));
     }
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(CASES))]
     #[test]
-    fn brokers_end_up_in_step_whatever_is_changed_restarted_and_lost(steps in any_steps()) {
-        let history = History::of(&steps);
+    fn brokers_converge_after_any_history(steps in any_steps()) {
+        let history = History::run(&steps);
         for broker in history.brokers.values() {
-            assert_eq!(broker.is_in_step(&history.cluster.image), Ok(()));
+            assert_eq!(broker.check_in_sync(&history.cluster.image), Ok(()));
         }
     }
 }

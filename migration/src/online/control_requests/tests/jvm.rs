@@ -1,4 +1,4 @@
-//! Kafka's own metadata cache, told what our brokers were told.
+//! Feeds the generated UpdateMetadata requests to Apache Kafka's metadata cache.
 
 use std::fmt::Write;
 
@@ -13,12 +13,12 @@ use super::cluster::Cluster;
 use super::histories::{History, any_steps};
 
 const HISTORIES: usize = 200;
-/// The last release that has ZooKeeper mode.
+/// The last release with ZooKeeper mode.
 const KAFKA: &str = "3.9.2";
 const UPDATE_METADATA_VERSION: i16 = 8;
 
-/// The cluster in the words of `CachedMetadata.java`.
-fn shown(cluster: &Cluster) -> String {
+/// Formats the cluster like `CachedMetadata.java`.
+fn format_cluster(cluster: &Cluster) -> String {
     let list = |ids: &mut dyn Iterator<Item = NodeId>| format!("[{}]", ids.join(", "));
     let all = &cluster.image;
     let mut live = all.brokers.keys().copied().filter(|id| cluster.is_live(*id));
@@ -44,29 +44,29 @@ fn shown(cluster: &Cluster) -> String {
 }
 
 #[test]
-fn kafkas_own_brokers_tell_clients_what_the_cluster_is_like() {
+fn kafka_metadata_cache_matches_cluster() {
     let steps = vec(any_steps(), HISTORIES).new_tree(&mut TestRunner::deterministic());
     let (mut script, mut expected) = (String::new(), String::new());
     for steps in steps.unwrap().current() {
-        let history = History::of(&steps);
+        let history = History::run(&steps);
         for broker in history.brokers.values() {
             writeln!(script, "start").unwrap();
-            for request in &broker.heard {
+            for request in &broker.received {
                 let frame = request.frame(UPDATE_METADATA_VERSION, 1, None).unwrap();
                 let digits = frame[4..].iter().map(|byte| format!("{byte:02x}")).join("");
                 writeln!(script, "request {digits}").unwrap();
             }
             writeln!(script, "show").unwrap();
-            expected += &shown(&history.cluster);
+            expected += &format_cluster(&history.cluster);
         }
     }
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("told");
     std::fs::write(&file, script).unwrap();
     let call = Call::new(Tool::CachedMetadata, "").and(file.display().to_string());
-    let printed = Tools::of(KAFKA).unwrap().run(&[call]).unwrap().concat();
-    for (at, (theirs, ours)) in printed.lines().zip(expected.lines()).enumerate() {
-        assert_eq!(theirs, ours, "line {at}");
+    let printed = Tools::new(KAFKA).unwrap().run(&[call]).unwrap().concat();
+    for (at, (actual, wanted)) in printed.lines().zip(expected.lines()).enumerate() {
+        assert_eq!(actual, wanted, "line {at}");
     }
     assert_eq!(printed.lines().count(), expected.lines().count());
 }

@@ -1,9 +1,9 @@
-//! Requests as a reader takes them in at a glance.
+//! Compact text form of control requests, for assertions.
 
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{AnyRequest, LeaderOrDeleted, UpdateMetadataPartition};
 
-/// A request in a line: its kind and type, then `topic-partition` with what is said of it.
+/// Formats a request as one line: its API and type, then each `topic-partition` with its state.
 pub(super) fn line(request: &AnyRequest) -> String {
     let (kind, partitions): (String, Vec<String>) = match request {
         AnyRequest::UpdateMetadata(request) => {
@@ -63,7 +63,7 @@ pub(super) fn line(request: &AnyRequest) -> String {
             });
             ("StopReplica".to_owned(), topics.collect())
         }
-        other => panic!("no control request: {other:?}"),
+        other => panic!("not a control request: {other:?}"),
     };
     format!("{kind}: {}", partitions.join(", ")).trim_end().to_owned()
 }

@@ -1,4 +1,4 @@
-//! What brokers in ZooKeeper mode are told, in which order, and when.
+//! Tests of the contents, order and timing of control requests.
 
 mod cluster;
 mod histories;
@@ -8,7 +8,7 @@ mod line;
 use std::collections::BTreeSet;
 
 use cluster::Cluster;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, LeaderAndIsrPartitionError, LeaderAndIsrResponse,
     LeaderAndIsrTopicError, StopReplicaPartitionError, StopReplicaResponse, UpdateMetadataResponse,
@@ -16,41 +16,41 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{NodeId, Offset};
 use line::line;
 
-use super::{Errand, LegacyBrokers, Outcome, refusal};
+use super::{BatchOutcome, ControlRequestBatch, LegacyBrokers, first_error};
 
-/// What a broker is told next.
-fn told(errands: &[Errand], broker: i32) -> Vec<String> {
-    let errand = errands.iter().find(|errand| errand.broker == NodeId(broker));
-    errand.map_or_else(Vec::new, |errand| errand.requests.iter().map(line).collect())
+/// Returns the broker's requests, one line each.
+fn sent_to(batches: &[ControlRequestBatch], broker: i32) -> Vec<String> {
+    let batch = batches.iter().find(|batch| batch.broker == NodeId(broker));
+    batch.map_or_else(Vec::new, |batch| batch.requests.iter().map(line).collect())
 }
 
-/// Brokers that know all there is in the cluster.
-fn in_step(cluster: &Cluster) -> LegacyBrokers {
+/// Returns a tracker in which all brokers have acknowledged the cluster's image.
+fn in_sync(cluster: &Cluster) -> LegacyBrokers {
     let mut brokers = LegacyBrokers::new("INSIDE".to_owned());
-    brokers.tell(cluster.claimed());
+    brokers.publish(cluster.claimed());
     acknowledge(&mut brokers);
     brokers
 }
 
 fn acknowledge(brokers: &mut LegacyBrokers) {
-    for errand in brokers.due() {
-        brokers.answered(errand.broker, errand.id, Outcome::Done);
+    for batch in brokers.poll() {
+        brokers.handle_outcome(batch.broker, batch.id, BatchOutcome::Done);
     }
 }
 
-/// What is due once the cluster is like this.
-fn due(brokers: &mut LegacyBrokers, cluster: &Cluster) -> Vec<Errand> {
-    brokers.tell(cluster.claimed());
-    brokers.due()
+/// Publishes the cluster's image and returns the resulting batches.
+fn poll(brokers: &mut LegacyBrokers, cluster: &Cluster) -> Vec<ControlRequestBatch> {
+    brokers.publish(cluster.claimed());
+    brokers.poll()
 }
 
 #[test]
-fn a_broker_hears_of_everything_there_is_before_it_hears_what_it_hosts() {
-    let mut cluster = Cluster::of([1, 2]);
+fn full_update_sends_metadata_before_leader_and_isr() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("orders", &[&[1], &[2, 1]]);
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
     assert_eq!(
-        told(&errands, 2),
+        sent_to(&batches, 2),
         [
             "UpdateMetadata Full: orders-0 of 1, orders-1 of 2",
             "UpdateMetadata Incremental: orders",
@@ -60,35 +60,35 @@ fn a_broker_hears_of_everything_there_is_before_it_hears_what_it_hosts() {
 }
 
 #[test]
-fn until_the_log_has_the_copy_a_broker_hears_only_who_the_controller_is() {
-    let mut cluster = Cluster::of([1]);
-    cluster.migration(MigrationState::PreMigration);
+fn only_controller_is_announced_before_copy() {
+    let mut cluster = Cluster::new([1]);
+    cluster.set_migration_state(ZkMigrationState::PreMigration);
     let mut brokers = LegacyBrokers::new("INSIDE".to_owned());
-    let errands = due(&mut brokers, &cluster);
-    assert_eq!(told(&errands, 1), ["UpdateMetadata Incremental:"]);
-    brokers.answered(NodeId(1), errands[0].id, Outcome::Done);
+    let batches = poll(&mut brokers, &cluster);
+    assert_eq!(sent_to(&batches, 1), ["UpdateMetadata Incremental:"]);
+    brokers.handle_outcome(NodeId(1), batches[0].id, BatchOutcome::Done);
     assert!(brokers.acknowledged().eq([(NodeId(1), None)]));
 
     cluster.create("orders", &[&[1]]);
-    cluster.migration(MigrationState::Migration);
-    let errands = due(&mut brokers, &cluster);
-    assert_eq!(told(&errands, 1)[0], "UpdateMetadata Full: orders-0 of 1");
+    cluster.set_migration_state(ZkMigrationState::Migration);
+    let batches = poll(&mut brokers, &cluster);
+    assert_eq!(sent_to(&batches, 1)[0], "UpdateMetadata Full: orders-0 of 1");
 }
 
 #[test]
-fn a_broker_that_hosts_nothing_is_told_so_that_it_finds_its_strays() {
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &Cluster::of([1]));
-    assert_eq!(told(&errands, 1).last().unwrap(), "LeaderAndIsr Full:");
+fn broker_without_replicas_gets_full_leader_and_isr() {
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &Cluster::new([1]));
+    assert_eq!(sent_to(&batches, 1).last().unwrap(), "LeaderAndIsr Full:");
 }
 
 #[test]
-fn requests_name_the_claim_and_the_brokers_registration_and_leaders_where_brokers_reach_them() {
-    let mut cluster = Cluster::of([1, 2]);
+fn requests_contain_claim_broker_epoch_and_endpoints() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("orders", &[&[2, 1]]);
     let claimed = cluster.claimed();
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
-    assert_eq!(errands[0].endpoint.host, "inside-1");
-    for request in &errands[0].requests {
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    assert_eq!(batches[0].endpoint.host, "inside-1");
+    for request in &batches[0].requests {
         let (id, is_kraft, controller_epoch, broker_epoch) = match request {
             AnyRequest::UpdateMetadata(request) => {
                 assert_eq!(request.live_brokers.len(), 2);
@@ -109,7 +109,7 @@ fn requests_name_the_claim_and_the_brokers_registration_and_leaders_where_broker
                 let partition = &request.topic_states.iter().next().unwrap().partition_states[0];
                 assert_eq!(
                     partition.controller_epoch, claimed.end.epoch.0,
-                    "that of the quorum"
+                    "partitions use the quorum epoch"
                 );
                 (
                     request.controller_id,
@@ -129,27 +129,27 @@ fn requests_name_the_claim_and_the_brokers_registration_and_leaders_where_broker
 }
 
 #[test]
-fn a_change_goes_to_the_replicas_and_every_broker_hears_of_it() {
-    let mut cluster = Cluster::of([1, 2, 3]);
+fn change_goes_to_replicas_and_metadata_to_all_brokers() {
+    let mut cluster = Cluster::new([1, 2, 3]);
     cluster.create("orders", &[&[1, 2], &[1, 3]]);
     cluster.create("audit", &[&[3]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.elect("orders", 0, Some(2));
-    let errands = due(&mut brokers, &cluster);
-    let heard = "UpdateMetadata Incremental: orders-0 of 2";
+    let batches = poll(&mut brokers, &cluster);
+    let metadata = "UpdateMetadata Incremental: orders-0 of 2";
     assert_eq!(
-        told(&errands, 1),
-        [heard, "LeaderAndIsr Incremental: orders-0 of 2"]
+        sent_to(&batches, 1),
+        [metadata, "LeaderAndIsr Incremental: orders-0 of 2"]
     );
-    assert_eq!(told(&errands, 3), [heard]);
+    assert_eq!(sent_to(&batches, 3), [metadata]);
 }
 
 #[test]
-fn a_change_that_no_request_tells_of_is_taken_for_told() {
-    let mut cluster = Cluster::of([1]);
-    let mut brokers = in_step(&cluster);
+fn change_without_requests_is_acknowledged_at_once() {
+    let mut cluster = Cluster::new([1]);
+    let mut brokers = in_sync(&cluster);
     cluster.configure();
-    assert!(due(&mut brokers, &cluster).is_empty());
+    assert!(poll(&mut brokers, &cluster).is_empty());
     let end = cluster.claimed().end.offset;
     assert_eq!(
         brokers.acknowledged().collect::<Vec<_>>(),
@@ -158,26 +158,26 @@ fn a_change_that_no_request_tells_of_is_taken_for_told() {
 }
 
 #[test]
-fn a_deleted_topic_loses_its_replicas_whatever_their_epoch() {
-    let mut cluster = Cluster::of([1, 2]);
+fn deleted_topic_stops_replicas_regardless_of_epoch() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("orders", &[&[1]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.delete("orders");
-    let errands = due(&mut brokers, &cluster);
-    let heard = "UpdateMetadata Incremental: orders-0 deleted";
-    assert_eq!(told(&errands, 1), ["StopReplica: orders-0 at -2", heard]);
-    assert_eq!(told(&errands, 2), [heard]);
+    let batches = poll(&mut brokers, &cluster);
+    let metadata = "UpdateMetadata Incremental: orders-0 deleted";
+    assert_eq!(sent_to(&batches, 1), ["StopReplica: orders-0 at -2", metadata]);
+    assert_eq!(sent_to(&batches, 2), [metadata]);
 }
 
 #[test]
-fn a_topic_that_is_created_anew_comes_after_the_old_one_has_gone() {
-    let mut cluster = Cluster::of([1]);
+fn recreated_topic_is_deleted_before_it_is_created() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1], &[1]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.delete("orders");
     cluster.create("orders", &[&[1]]);
     assert_eq!(
-        told(&due(&mut brokers, &cluster), 1),
+        sent_to(&poll(&mut brokers, &cluster), 1),
         [
             "StopReplica: orders-0 at -2, orders-1 at -2",
             "UpdateMetadata Incremental: orders-0 deleted, orders-1 deleted",
@@ -188,54 +188,54 @@ fn a_topic_that_is_created_anew_comes_after_the_old_one_has_gone() {
 }
 
 #[test]
-fn a_replica_that_moves_is_deleted_where_it_was_and_new_where_it_comes() {
-    let mut cluster = Cluster::of([1, 2, 3]);
+fn reassignment_stops_old_replica_and_flags_new_one() {
+    let mut cluster = Cluster::new([1, 2, 3]);
     cluster.create("orders", &[&[1, 2]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.reassign("orders", 0, &[1, 3]);
-    let errands = due(&mut brokers, &cluster);
-    let heard = "UpdateMetadata Incremental: orders-0 of 1";
+    let batches = poll(&mut brokers, &cluster);
+    let metadata = "UpdateMetadata Incremental: orders-0 of 1";
     assert_eq!(
-        told(&errands, 1),
-        [heard, "LeaderAndIsr Incremental: orders-0 of 1"]
+        sent_to(&batches, 1),
+        [metadata, "LeaderAndIsr Incremental: orders-0 of 1"]
     );
-    assert_eq!(told(&errands, 2), ["StopReplica: orders-0 at 1", heard]);
+    assert_eq!(sent_to(&batches, 2), ["StopReplica: orders-0 at 1", metadata]);
     assert_eq!(
-        told(&errands, 3),
-        [heard, "LeaderAndIsr Incremental: orders-0 of 1 new"]
+        sent_to(&batches, 3),
+        [metadata, "LeaderAndIsr Incremental: orders-0 of 1 new"]
     );
 }
 
 #[test]
-fn only_brokers_in_zookeeper_mode_that_are_not_fenced_are_told() {
-    let mut cluster = Cluster::of([1, 2, 3]);
+fn only_unfenced_zk_brokers_get_requests() {
+    let mut cluster = Cluster::new([1, 2, 3]);
     cluster.fence(2);
     cluster.register(3, false);
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
-    let told: BTreeSet<_> = errands.iter().map(|errand| errand.broker).collect();
-    assert_eq!(told, BTreeSet::from([NodeId(1)]));
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    let recipients: BTreeSet<_> = batches.iter().map(|batch| batch.broker).collect();
+    assert_eq!(recipients, BTreeSet::from([NodeId(1)]));
 }
 
 #[test]
-fn a_broker_without_the_listener_is_not_reached() {
-    let errands = due(&mut LegacyBrokers::new("OTHER".to_owned()), &Cluster::of([1]));
-    assert!(errands.is_empty());
+fn broker_without_listener_gets_no_requests() {
+    let batches = poll(&mut LegacyBrokers::new("OTHER".to_owned()), &Cluster::new([1]));
+    assert!(batches.is_empty());
 }
 
 #[test]
-fn clients_are_not_sent_to_fenced_brokers_and_hear_whose_replicas_are_offline() {
-    let mut cluster = Cluster::of([1, 2]);
+fn fenced_broker_is_not_live_and_its_replicas_are_offline() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("orders", &[&[1, 2]]);
     cluster.create("audit", &[&[1]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.fence(2);
-    let errands = due(&mut brokers, &cluster);
+    let batches = poll(&mut brokers, &cluster);
     assert_eq!(
-        told(&errands, 1),
+        sent_to(&batches, 1),
         ["UpdateMetadata Incremental: orders-0 of 1 without 2"]
     );
-    let AnyRequest::UpdateMetadata(request) = &errands[0].requests[0] else {
-        panic!("{errands:?}");
+    let AnyRequest::UpdateMetadata(request) = &batches[0].requests[0] else {
+        panic!("{batches:?}");
     };
     assert_eq!(
         request
@@ -248,64 +248,61 @@ fn clients_are_not_sent_to_fenced_brokers_and_hear_whose_replicas_are_offline() 
 }
 
 #[test]
-fn a_broker_that_may_not_know_what_it_was_told_is_told_everything() {
-    let mut cluster = Cluster::of([1]);
+fn broker_in_unknown_state_gets_full_update() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1]]);
-    let is_everything = |errands: &[Errand]| told(errands, 1)[0].starts_with("UpdateMetadata Full");
+    let is_full = |batches: &[ControlRequestBatch]| sent_to(batches, 1)[0].starts_with("UpdateMetadata Full");
 
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.elect("orders", 0, None);
-    let errands = due(&mut brokers, &cluster);
-    assert!(!is_everything(&errands));
-    brokers.answered(NodeId(1), errands[0].id, Outcome::Uncertain);
-    assert!(
-        is_everything(&brokers.due()),
-        "it did not answer, or with an error"
-    );
+    let batches = poll(&mut brokers, &cluster);
+    assert!(!is_full(&batches));
+    brokers.handle_outcome(NodeId(1), batches[0].id, BatchOutcome::Uncertain);
+    assert!(is_full(&brokers.poll()), "no response, or an error");
 
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.register(1, true);
-    assert!(is_everything(&due(&mut brokers, &cluster)), "it has started anew");
+    assert!(is_full(&poll(&mut brokers, &cluster)), "the broker restarted");
 
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.claim();
     assert!(
-        is_everything(&due(&mut brokers, &cluster)),
-        "another controller may have been there"
+        is_full(&poll(&mut brokers, &cluster)),
+        "another controller may have been active"
     );
 }
 
-/// As one of 3.9 is while it has an empty replica without a topic id.
+/// A 3.9 broker fails this way while it has an empty replica without a topic id.
 #[test]
-fn a_broker_that_fails_when_it_hears_of_all_its_replicas_as_a_whole_hears_of_them_as_of_a_change() {
-    let mut cluster = Cluster::of([1]);
+fn failed_full_leader_and_isr_is_retried_as_incremental() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1]]);
     let mut brokers = LegacyBrokers::new("INSIDE".to_owned());
-    let failed = ("Full", Outcome::FailedAtWhole);
-    for (request_type, outcome) in [failed, ("Incremental", Outcome::Uncertain), failed] {
-        let errand = due(&mut brokers, &cluster).remove(0);
-        let hosted = line(errand.requests.last().unwrap());
+    let failed = ("Full", BatchOutcome::FullRequestFailed);
+    for (request_type, outcome) in [failed, ("Incremental", BatchOutcome::Uncertain), failed] {
+        let batch = poll(&mut brokers, &cluster).remove(0);
+        let hosted = line(batch.requests.last().unwrap());
         assert_eq!(hosted, format!("LeaderAndIsr {request_type}: orders-0 of 1"));
-        brokers.answered(errand.broker, errand.id, outcome);
+        brokers.handle_outcome(batch.broker, batch.id, outcome);
     }
 }
 
-/// A broker that has missed how a topic was created anew knows it without an id until it hears of the ids, and finds no
-/// topic to be gone but by its id.
+/// A broker that missed a topic's recreation has no id for it until the ids are sent, and it detects
+/// deletions only by id.
 #[test]
-fn a_topic_that_a_failed_errand_told_of_and_is_no_more_is_deleted_by_name() {
-    let mut cluster = Cluster::of([1]);
+fn topic_from_failed_batch_is_deleted_by_name() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1]]);
     let mut brokers = LegacyBrokers::new("INSIDE".to_owned());
     for _ in 0..2 {
-        let errand = due(&mut brokers, &cluster).remove(0);
-        brokers.answered(errand.broker, errand.id, Outcome::Uncertain);
+        let batch = poll(&mut brokers, &cluster).remove(0);
+        brokers.handle_outcome(batch.broker, batch.id, BatchOutcome::Uncertain);
         if cluster.image.topics.get("orders").is_some() {
             cluster.delete("orders");
         }
     }
     assert_eq!(
-        told(&due(&mut brokers, &cluster), 1),
+        sent_to(&poll(&mut brokers, &cluster), 1),
         [
             "StopReplica: orders-0 at -2",
             "UpdateMetadata Incremental: orders-0 deleted",
@@ -316,53 +313,53 @@ fn a_topic_that_a_failed_errand_told_of_and_is_no_more_is_deleted_by_name() {
     );
 }
 
-/// Else it would move them aside, and their messages would fill its disks for ever.
+/// Otherwise the broker would move them aside and their logs would stay on disk forever.
 #[test]
-fn a_broker_that_may_have_missed_the_end_of_replicas_deletes_them_before_it_hears_of_all_that_it_hosts() {
-    let mut cluster = Cluster::of([1, 2]);
+fn former_replicas_are_stopped_before_full_update() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("audit", &[&[1], &[2]]);
     cluster.create("orders", &[&[1], &[1]]);
     let stopped = ["StopReplica: audit-0 at -2, orders-1 at 1"];
 
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.delete("audit");
     cluster.reassign("orders", 1, &[2]);
     for _ in 0..2 {
-        let errands = due(&mut brokers, &cluster);
-        assert_eq!(told(&errands, 1)[..1], stopped);
-        brokers.answered(NodeId(1), errands[0].id, Outcome::Uncertain);
+        let batches = poll(&mut brokers, &cluster);
+        assert_eq!(sent_to(&batches, 1)[..1], stopped);
+        brokers.handle_outcome(NodeId(1), batches[0].id, BatchOutcome::Uncertain);
     }
     acknowledge(&mut brokers);
     cluster.claim();
-    let told = told(&due(&mut brokers, &cluster), 1);
-    assert!(told[0].starts_with("UpdateMetadata Full"), "{told:?}");
+    let sent = sent_to(&poll(&mut brokers, &cluster), 1);
+    assert!(sent[0].starts_with("UpdateMetadata Full"), "{sent:?}");
 }
 
 #[test]
-fn a_broker_that_comes_back_deletes_the_replicas_that_ended_while_it_was_away() {
-    let mut cluster = Cluster::of([1, 2]);
+fn restarted_broker_deletes_replicas_removed_while_offline() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("orders", &[&[1, 2]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.fence(1);
     cluster.delete("orders");
-    due(&mut brokers, &cluster);
+    poll(&mut brokers, &cluster);
     cluster.register(1, true);
-    let told = told(&due(&mut brokers, &cluster), 1);
-    assert_eq!(told[0], "StopReplica: orders-0 at -2");
+    let sent = sent_to(&poll(&mut brokers, &cluster), 1);
+    assert_eq!(sent[0], "StopReplica: orders-0 at -2");
 }
 
-/// Consumers may have committed offsets of the new one by then, and with a partition a broker forgets these.
+/// Deleting a partition deletes its committed offsets, which may already belong to the new topic.
 #[test]
-fn of_a_topic_that_was_created_anew_only_partitions_that_are_no_more_are_deleted_by_name() {
-    let mut cluster = Cluster::of([1]);
+fn recreated_topic_deletes_only_surplus_partitions_by_name() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1], &[1], &[1]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.delete("orders");
     cluster.create("orders", &[&[1]]);
-    let errand = due(&mut brokers, &cluster).remove(0);
-    brokers.answered(errand.broker, errand.id, Outcome::Uncertain);
+    let batch = poll(&mut brokers, &cluster).remove(0);
+    brokers.handle_outcome(batch.broker, batch.id, BatchOutcome::Uncertain);
     assert_eq!(
-        told(&brokers.due(), 1),
+        sent_to(&brokers.poll(), 1),
         [
             "UpdateMetadata Full: orders",
             "UpdateMetadata Incremental: orders-1 deleted, orders-2 deleted",
@@ -373,16 +370,15 @@ fn of_a_topic_that_was_created_anew_only_partitions_that_are_no_more_are_deleted
     );
 }
 
-/// Else it keeps the offsets that consumers have committed, and they skip as many messages of the new topic.
+/// Otherwise the broker keeps the old committed offsets, and consumers skip records of the new topic.
 #[test]
-fn a_broker_that_another_leader_has_told_forgets_topics_that_were_created_anew_before_it_hears_of_the_new_ones()
- {
-    let mut cluster = Cluster::of([1]);
+fn new_leader_sends_topic_ids_before_partitions() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1]]);
     cluster.change_leader();
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
     assert_eq!(
-        told(&errands, 1)[..2],
+        sent_to(&batches, 1)[..2],
         [
             "UpdateMetadata Full: orders",
             "UpdateMetadata Full: orders-0 of 1"
@@ -390,131 +386,131 @@ fn a_broker_that_another_leader_has_told_forgets_topics_that_were_created_anew_b
     );
 }
 
-/// While a directory of its has failed, it creates no others: it may have lost their logs.
+/// A broker with a failed log directory creates only new replicas: it may have lost the others' logs.
 #[test]
-fn a_broker_that_is_told_everything_again_hears_which_replicas_are_new() {
-    let mut cluster = Cluster::of([1]);
+fn repeated_full_update_flags_new_replicas() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("audit", &[&[1]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     let mut hosted = |cluster: &Cluster| {
-        let errand = due(&mut brokers, cluster).remove(0);
-        brokers.answered(errand.broker, errand.id, Outcome::Uncertain);
-        line(errand.requests.last().unwrap())
+        let batch = poll(&mut brokers, cluster).remove(0);
+        brokers.handle_outcome(batch.broker, batch.id, BatchOutcome::Uncertain);
+        line(batch.requests.last().unwrap())
     };
     cluster.create("orders", &[&[1]]);
     assert_eq!(hosted(&cluster), "LeaderAndIsr Incremental: orders-0 of 1 new");
-    let whole = "LeaderAndIsr Full: audit-0 of 1";
-    assert_eq!(hosted(&cluster), format!("{whole}, orders-0 of 1 new"));
+    let full = "LeaderAndIsr Full: audit-0 of 1";
+    assert_eq!(hosted(&cluster), format!("{full}, orders-0 of 1 new"));
     cluster.create("payments", &[&[1]]);
     assert_eq!(
         hosted(&cluster),
-        format!("{whole}, orders-0 of 1, payments-0 of 1 new"),
-        "by now it may have records of orders-0"
+        format!("{full}, orders-0 of 1, payments-0 of 1 new"),
+        "orders-0 may contain records by now"
     );
     cluster.claim();
     assert_eq!(
         hosted(&cluster),
-        format!("{whole}, orders-0 of 1, payments-0 of 1"),
-        "another controller may have told it of any"
+        format!("{full}, orders-0 of 1, payments-0 of 1"),
+        "another controller may have sent any of them"
     );
 }
 
-/// As above; the controllers before can have told it of no replica that was made later.
+/// Previous controllers cannot have sent replicas that were created later.
 #[test]
-fn a_new_leader_tells_a_broker_that_has_run_since_before_which_replicas_are_new() {
-    let mut cluster = Cluster::of([1, 2]);
+fn new_leader_flags_new_replicas_unless_broker_restarted() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("audit", &[&[1, 2]]);
     cluster.change_leader();
     cluster.create("orders", &[&[1, 2]]);
     cluster.register(2, true);
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
     assert_eq!(
-        told(&errands, 1).last().unwrap(),
+        sent_to(&batches, 1).last().unwrap(),
         "LeaderAndIsr Full: audit-0 of 1, orders-0 of 1 new"
     );
     assert_eq!(
-        told(&errands, 2).last().unwrap(),
+        sent_to(&batches, 2).last().unwrap(),
         "LeaderAndIsr Full: audit-0 of 1, orders-0 of 1",
-        "it has started since: the log may lie in a directory that has failed by now"
+        "the broker restarted, so the log may be in a failed directory"
     );
 }
 
-/// Their logs may lie in the directory that has failed.
+/// Their logs may be in a failed directory.
 #[test]
-fn what_was_copied_from_zookeeper_is_not_new() {
-    let mut cluster = Cluster::of([1]);
-    cluster.migration(MigrationState::PreMigration);
+fn replicas_copied_from_zookeeper_are_not_new() {
+    let mut cluster = Cluster::new([1]);
+    cluster.set_migration_state(ZkMigrationState::PreMigration);
     cluster.change_leader();
     cluster.create("orders", &[&[1]]);
-    cluster.migration(MigrationState::Migration);
-    let errands = due(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
+    cluster.set_migration_state(ZkMigrationState::Migration);
+    let batches = poll(&mut LegacyBrokers::new("INSIDE".to_owned()), &cluster);
     assert_eq!(
-        told(&errands, 1).last().unwrap(),
+        sent_to(&batches, 1).last().unwrap(),
         "LeaderAndIsr Full: orders-0 of 1"
     );
 }
 
-/// A broker stops when a disk of it fails, and is started without it.
+/// A broker shuts down when a disk fails, and is restarted without that disk.
 #[test]
-fn a_broker_that_comes_back_hears_that_replicas_are_new_of_which_it_was_never_told() {
-    let mut cluster = Cluster::of([1, 2]);
+fn restarted_broker_sees_never_sent_replicas_as_new() {
+    let mut cluster = Cluster::new([1, 2]);
     cluster.create("audit", &[&[1, 2]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.create("orders", &[&[1, 2]]);
-    due(&mut brokers, &cluster);
+    poll(&mut brokers, &cluster);
     cluster.fence(1);
     cluster.create("payments", &[&[1, 2]]);
-    due(&mut brokers, &cluster);
+    poll(&mut brokers, &cluster);
     cluster.register(1, true);
     assert_eq!(
-        told(&due(&mut brokers, &cluster), 1).last().unwrap(),
+        sent_to(&poll(&mut brokers, &cluster), 1).last().unwrap(),
         "LeaderAndIsr Full: audit-0 of 2, orders-0 of 2, payments-0 of 2 new"
     );
 }
 
 #[test]
-fn a_broker_that_is_being_told_something_is_told_all_that_has_changed_meanwhile_at_once() {
-    let mut cluster = Cluster::of([1]);
+fn changes_are_coalesced_while_batch_is_in_flight() {
+    let mut cluster = Cluster::new([1]);
     cluster.create("orders", &[&[1], &[1]]);
-    let mut brokers = in_step(&cluster);
+    let mut brokers = in_sync(&cluster);
     cluster.elect("orders", 0, None);
-    let first = due(&mut brokers, &cluster);
-    let told_first = cluster.claimed().end.offset;
+    let first = poll(&mut brokers, &cluster);
+    let first_offset = cluster.claimed().end.offset;
     cluster.elect("orders", 1, None);
-    assert!(due(&mut brokers, &cluster).is_empty());
+    assert!(poll(&mut brokers, &cluster).is_empty());
     cluster.elect("orders", 0, Some(1));
-    assert!(due(&mut brokers, &cluster).is_empty());
+    assert!(poll(&mut brokers, &cluster).is_empty());
 
-    brokers.answered(NodeId(1), first[0].id, Outcome::Done);
+    brokers.handle_outcome(NodeId(1), first[0].id, BatchOutcome::Done);
     let acknowledged: Vec<(NodeId, Option<Offset>)> = brokers.acknowledged().collect();
-    assert_eq!(acknowledged, [(NodeId(1), Some(told_first))]);
+    assert_eq!(acknowledged, [(NodeId(1), Some(first_offset))]);
     assert_eq!(
-        told(&brokers.due(), 1)[0],
+        sent_to(&brokers.poll(), 1)[0],
         "UpdateMetadata Incremental: orders-0 of 1, orders-1 of nobody"
     );
 }
 
 #[test]
-fn the_outcome_of_an_errand_to_an_earlier_registration_says_nothing() {
-    let mut cluster = Cluster::of([1]);
+fn outcome_for_earlier_registration_is_ignored() {
+    let mut cluster = Cluster::new([1]);
     let mut brokers = LegacyBrokers::new("INSIDE".to_owned());
-    let first = due(&mut brokers, &cluster).remove(0);
-    assert!(brokers.waits_for(first.broker, first.id));
+    let first = poll(&mut brokers, &cluster).remove(0);
+    assert!(brokers.is_in_flight(first.broker, first.id));
     cluster.register(1, true);
-    let second = due(&mut brokers, &cluster).remove(0);
-    assert!(!brokers.waits_for(first.broker, first.id));
-    brokers.answered(first.broker, first.id, Outcome::Done);
+    let second = poll(&mut brokers, &cluster).remove(0);
+    assert!(!brokers.is_in_flight(first.broker, first.id));
+    brokers.handle_outcome(first.broker, first.id, BatchOutcome::Done);
     assert_eq!(brokers.acknowledged().collect::<Vec<_>>(), [(NodeId(1), None)]);
-    assert!(brokers.waits_for(second.broker, second.id));
+    assert!(brokers.is_in_flight(second.broker, second.id));
 }
 
-fn hosted(of_whole: ErrorCode, of_partition: ErrorCode) -> AnyResponse {
+fn leader_and_isr_response(top_level: ErrorCode, partition_error: ErrorCode) -> AnyResponse {
     let partition = LeaderAndIsrPartitionError {
-        error_code: of_partition,
+        error_code: partition_error,
         ..Default::default()
     };
     AnyResponse::LeaderAndIsr(LeaderAndIsrResponse {
-        error_code: of_whole,
+        error_code: top_level,
         topics: vec![LeaderAndIsrTopicError {
             partition_errors: vec![LeaderAndIsrPartitionError::default(), partition],
             ..Default::default()
@@ -523,11 +519,11 @@ fn hosted(of_whole: ErrorCode, of_partition: ErrorCode) -> AnyResponse {
     })
 }
 
-fn stopped(of_whole: ErrorCode, of_partition: ErrorCode) -> AnyResponse {
+fn stop_replica_response(top_level: ErrorCode, partition_error: ErrorCode) -> AnyResponse {
     AnyResponse::StopReplica(StopReplicaResponse {
-        error_code: of_whole,
+        error_code: top_level,
         partition_errors: vec![StopReplicaPartitionError {
-            error_code: of_partition,
+            error_code: partition_error,
             ..Default::default()
         }],
         ..Default::default()
@@ -535,7 +531,7 @@ fn stopped(of_whole: ErrorCode, of_partition: ErrorCode) -> AnyResponse {
 }
 
 #[test]
-fn an_error_is_found_wherever_it_stands_in_an_answer() {
+fn first_error_finds_top_level_and_partition_errors() {
     let (none, error) = (ErrorCode::None, ErrorCode::StaleBrokerEpoch);
     let metadata = |error_code| {
         AnyResponse::UpdateMetadata(UpdateMetadataResponse {
@@ -543,26 +539,26 @@ fn an_error_is_found_wherever_it_stands_in_an_answer() {
             ..Default::default()
         })
     };
-    assert_eq!(refusal(&metadata(none)), None);
-    assert_eq!(refusal(&metadata(error)), Some(error));
-    for answer in [hosted, stopped] {
-        assert_eq!(refusal(&answer(none, none)), None);
-        assert_eq!(refusal(&answer(error, none)), Some(error));
-        assert_eq!(refusal(&answer(none, error)), Some(error));
+    assert_eq!(first_error(&metadata(none)), None);
+    assert_eq!(first_error(&metadata(error)), Some(error));
+    for response in [leader_and_isr_response, stop_replica_response] {
+        assert_eq!(first_error(&response(none, none)), None);
+        assert_eq!(first_error(&response(error, none)), Some(error));
+        assert_eq!(first_error(&response(none, error)), Some(error));
     }
 }
 
-/// A replica in a directory that has failed, or a leader epoch that the broker knows.
+/// The replica is in a failed directory, or the broker already has the leader epoch.
 #[test]
-fn a_broker_is_not_told_again_what_it_would_refuse_of_a_partition_each_time() {
+fn first_error_ignores_permanent_partition_errors() {
     let none = ErrorCode::None;
     for error in [ErrorCode::KafkaStorageError, ErrorCode::StaleControllerEpoch] {
-        for answer in [hosted, stopped] {
-            assert_eq!(refusal(&answer(none, error)), None, "{error}");
+        for response in [leader_and_isr_response, stop_replica_response] {
+            assert_eq!(first_error(&response(none, error)), None, "{error}");
             assert_eq!(
-                refusal(&answer(error, error)),
+                first_error(&response(error, error)),
                 Some(error),
-                "{error} of the whole"
+                "top-level {error}"
             );
         }
     }

@@ -1,18 +1,18 @@
-//! What ZooKeeper holds, cut into pieces that the log takes one after the other.
+//! Splits the ZooKeeper metadata into chunks that are committed one at a time.
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::image::{Excerpt, MetadataImage, Part};
+use kraft_bridge_metadata::image::{ImagePart, MetadataImage, PartialImage};
 
 use crate::diff::{Kind, Scope};
 use crate::legacy::LegacyCluster;
-use crate::online::driver::error::NotMigrated;
+use crate::online::driver::error::MigrationStepError;
 use crate::translate::Translation;
 
-/// A piece that has so many records is full: the controller is not kept from brokers' heartbeats for longer than they take.
-const RECORDS: usize = 10_000;
+/// Number of records at which a chunk is full. Bounds how long broker heartbeats are delayed.
+const CHUNK_RECORDS: usize = 10_000;
 
-/// The topics, configs and quotas that a scope may touch: few of a large cluster.
+/// Returns the topics, configs and quotas within `scopes`, usually a small part of the cluster.
 pub(super) fn touched(scopes: &BTreeSet<Scope>, cluster: &LegacyCluster) -> LegacyCluster {
     let has = |kind| scopes.contains(&Scope::All) || scopes.contains(&Scope::Kind(kind));
     let mut touched = LegacyCluster::default();
@@ -44,36 +44,36 @@ pub(super) fn touched(scopes: &BTreeSet<Scope>, cluster: &LegacyCluster) -> Lega
     touched
 }
 
-/// What the log has to say of all that a scope may touch. `image` is the log's: what only it knows has to go.
+/// Returns the image parts within `scopes`, including topics that only `image` has, to delete them.
 pub(super) fn parts(
     scopes: &BTreeSet<Scope>,
     cluster: &LegacyCluster,
     image: &MetadataImage,
-) -> BTreeSet<Part> {
+) -> BTreeSet<ImagePart> {
     let mut parts = BTreeSet::new();
     let all_topics = || {
         let known = image.topics.iter().map(|(name, _)| name);
         let names = cluster.topics.keys().map(String::as_str).chain(known);
-        names.map(|name| Part::Topic(name.to_owned())).collect()
+        names.map(|name| ImagePart::Topic(name.to_owned())).collect()
     };
     for scope in scopes {
         match scope {
             Scope::All => {
                 parts.append(&mut all_topics());
-                parts.extend(Part::OF_NO_TOPIC);
+                parts.extend(ImagePart::NON_TOPIC);
             }
             Scope::Topic(name) if mutant!(KeepsWhatIsGone) && cluster.live_topic(name).is_none() => {}
             Scope::Topic(name) if mutant!(TrustsKnownTopics) && image.topics.get(name).is_some() => {}
-            Scope::Topic(name) => drop(parts.insert(Part::Topic(name.clone()))),
+            Scope::Topic(name) => drop(parts.insert(ImagePart::Topic(name.clone()))),
             Scope::Kind(kind) => match kind {
                 Kind::Topics | Kind::Partitions | Kind::TopicConfigs => parts.append(&mut all_topics()),
-                Kind::BrokerConfigs => drop(parts.insert(Part::BrokerConfigs)),
-                Kind::Quotas => drop(parts.insert(Part::Quotas)),
-                Kind::ProducerIds => drop(parts.insert(Part::ProducerIds)),
-                Kind::Acls => drop(parts.insert(Part::Acls)),
-                Kind::Scram => drop(parts.insert(Part::Scram)),
-                Kind::Tokens => drop(parts.insert(Part::Tokens)),
-                // Brokers register by themselves, and the log knows its own levels.
+                Kind::BrokerConfigs => drop(parts.insert(ImagePart::BrokerConfigs)),
+                Kind::Quotas => drop(parts.insert(ImagePart::Quotas)),
+                Kind::ProducerIds => drop(parts.insert(ImagePart::ProducerIds)),
+                Kind::Acls => drop(parts.insert(ImagePart::Acls)),
+                Kind::Scram => drop(parts.insert(ImagePart::Scram)),
+                Kind::Tokens => drop(parts.insert(ImagePart::Tokens)),
+                // Brokers register themselves, and the log has its own feature levels.
                 Kind::ClusterId
                 | Kind::Features
                 | Kind::Brokers
@@ -85,29 +85,29 @@ pub(super) fn parts(
     parts
 }
 
-/// These parts as ZooKeeper has them, in pieces.
+/// Translates `parts` into chunks.
 ///
 /// # Errors
 ///
-/// An item is [`NotMigrated::Refused`] when what ZooKeeper holds contradicts itself.
-pub(super) fn excerpts<'a>(
+/// Yields [`MigrationStepError::Rejected`] if the metadata in ZooKeeper is inconsistent.
+pub(super) fn into_chunks<'a>(
     translation: &'a Translation<'a>,
-    parts: BTreeSet<Part>,
-) -> impl Iterator<Item = Result<Excerpt, NotMigrated>> + 'a {
+    parts: BTreeSet<ImagePart>,
+) -> impl Iterator<Item = Result<PartialImage, MigrationStepError>> + 'a {
     let mut parts = parts.into_iter().peekable();
     std::iter::from_fn(move || {
         parts.peek()?;
-        let mut excerpt = Excerpt::default();
-        while excerpt.records() < RECORDS
+        let mut chunk = PartialImage::default();
+        while chunk.records() < CHUNK_RECORDS
             && let Some(part) = parts.next()
         {
-            let records = translation.of(&part);
-            if let Err(error) = excerpt.add(part, records) {
-                return Some(Err(NotMigrated::Refused(format!(
-                    "what ZooKeeper holds contradicts itself: {error}"
+            let records = translation.records_for(&part);
+            if let Err(error) = chunk.add(part, records) {
+                return Some(Err(MigrationStepError::Rejected(format!(
+                    "the metadata in ZooKeeper is inconsistent: {error}"
                 ))));
             }
         }
-        Some(Ok(excerpt))
+        Some(Ok(chunk))
     })
 }

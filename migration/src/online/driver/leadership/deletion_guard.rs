@@ -1,59 +1,61 @@
-//! The brake: how much a leader that has taken over may delete from ZooKeeper without a person's consent.
+//! The deletion guard limits how much a new leader may delete from ZooKeeper without an operator override.
 //!
-//! It has not heard what the leader before was asked for. But `/migration` tells up to where ZooKeeper has the log, and what the log
-//! said there can be replayed once more: what it held then and holds no more, it was asked to delete. A log that is not this
-//! cluster's has never held it. Before ZooKeeper is written for the first time, whoever has made the copy knows what it was.
+//! A new leader does not know which deletions its predecessor was asked for. But `/migration` records the
+//! last offset written to ZooKeeper, and the image at that offset can be rebuilt: anything in that image and
+//! not in the current one was deleted on request. The log of a different cluster never contained it. Before
+//! the first write to ZooKeeper, the leader that made the copy uses the copied image instead.
 
 use std::sync::Arc;
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::OffsetAndEpoch;
 
-use crate::online::driver::host::Host;
-use crate::online::dual_write::Brake;
+use crate::online::driver::host::MigrationHost;
+use crate::online::dual_write::DeletionGuard;
 
-/// What the first writes after a claim may delete that nobody has asked for, as far as the log tells.
-pub(super) const BRAKE: Brake = Brake {
+/// Limit for deletions in the first writes after a claim that the log does not explain.
+pub(super) const DELETION_GUARD: DeletionGuard = DeletionGuard {
     percent_max: 10,
-    always: 10,
+    always_allowed: 10,
 };
 
-/// What the log said where ZooKeeper has it up to.
+/// The image at the last offset that was written to ZooKeeper.
 #[derive(Default)]
-pub(super) struct Agreed {
-    /// What this leader has copied from ZooKeeper.
+pub(super) struct LastSyncedImage {
+    /// The image that this leader copied from ZooKeeper.
     copied: Option<Arc<MetadataImage>>,
-    /// Asked for once, since that may take as long as a node takes to start.
-    recalled: Option<Option<MetadataImage>>,
+    /// Cached, because rebuilding the image can take as long as starting a node.
+    replayed: Option<Option<MetadataImage>>,
 }
 
-impl Agreed {
-    /// ZooKeeper holds this, and the log has just taken it.
-    pub(super) fn by_copy(copied: Arc<MetadataImage>) -> Agreed {
-        Agreed {
+impl LastSyncedImage {
+    /// Uses the image that was just copied from ZooKeeper.
+    pub(super) fn from_copy(copied: Arc<MetadataImage>) -> LastSyncedImage {
+        LastSyncedImage {
             copied: Some(copied),
-            recalled: None,
+            replayed: None,
         }
     }
 
-    /// Others may have written to ZooKeeper, and `/migration` tell of more.
-    pub(super) fn doubt(&mut self) {
-        self.recalled = None;
+    /// Drops the cached image, because another leader may have advanced `/migration`.
+    pub(super) fn invalidate(&mut self) {
+        self.replayed = None;
     }
 
-    /// Nothing if too little of the log is kept, or another leader has made the copy and ZooKeeper was not written since.
-    pub(super) async fn recall<H: Host>(
+    /// Returns the image, or `None` if the log is no longer retained, or if another leader made the copy and
+    /// ZooKeeper has not been written since.
+    pub(super) async fn load<H: MigrationHost>(
         &mut self,
         host: &H,
         log_end: Option<OffsetAndEpoch>,
-        now: (&MetadataImage, OffsetAndEpoch),
+        current: (&MetadataImage, OffsetAndEpoch),
     ) -> Option<&MetadataImage> {
         let Some(log_end) = log_end else {
             return self.copied.as_deref();
         };
-        if self.recalled.is_none() {
-            self.recalled = Some(host.recall(log_end, now).await);
+        if self.replayed.is_none() {
+            self.replayed = Some(host.image_at(log_end, current).await);
         }
-        self.recalled.as_ref()?.as_ref()
+        self.replayed.as_ref()?.as_ref()
     }
 }

@@ -1,5 +1,6 @@
-//! The copy: the log takes what ZooKeeper holds. Nearly all of it ahead, while the brokers have a controller of their own; and
-//! while they have none, what has changed since. So they are without one for as long as large a cluster as a small one.
+//! The initial copy from ZooKeeper into the log. Almost everything is copied ahead, while a broker is still
+//! the controller. Only the remaining changes are copied while the cluster has no controller, so that gap
+//! does not grow with the cluster's size.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,196 +8,208 @@ use std::time::Duration;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 
-use super::chunks::{excerpts, parts, touched};
-use super::deletion_guard::Agreed;
-use super::propagation::{claimed, committed};
-use super::{Tenure, still_leads};
+use super::chunks::{into_chunks, parts, touched};
+use super::deletion_guard::LastSyncedImage;
+use super::propagation::{claimed_image, committed};
+use super::{LeadershipState, leadership_check};
 use crate::diff::{Kind, Scope};
-use crate::online::driver::RETRY;
-use crate::online::driver::command::Order;
-use crate::online::driver::error::{MigratingError, NotMigrated};
-use crate::online::driver::host::Host;
+use crate::online::driver::RETRY_BACKOFF;
+use crate::online::driver::command::ControllerCommand;
+use crate::online::driver::error::{DriverError, MigrationStepError};
+use crate::online::driver::host::MigrationHost;
 use crate::online::dual_write;
 use crate::translate::Translation;
 use crate::translate::project::Projection;
 use crate::translate::target::Target;
 
-/// So many topics may have changed since the log was brought up to date: what is left takes no time.
-const LATE_MAX: usize = 100;
-/// While brokers are waited for. Each commit has the next step be taken at once, so that a busy cluster would leave no rest.
-const BETWEEN_COPIES: Duration = Duration::from_millis(250);
-/// ZooKeeper stands still if nothing changes for so long.
-const STILL_FOR: Duration = Duration::from_millis(100);
-/// Brokers have no controller meanwhile, so that this is not waited for longer.
-const STILL_WITHIN: Duration = Duration::from_secs(5);
+/// Maximum number of changed topics left for the final copy, which keeps it fast.
+const FINAL_CHANGES_MAX: usize = 100;
+/// Pause between shadow copies. Each commit wakes the driver, so a busy cluster would keep it spinning.
+const SHADOW_COPY_INTERVAL: Duration = Duration::from_millis(250);
+/// ZooKeeper is considered quiescent after this long without changes.
+const QUIET_PERIOD: Duration = Duration::from_millis(100);
+/// Maximum wait for quiescence. The cluster has no controller during this time.
+const QUIESCENCE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What is known of ZooKeeper's changes once the role is taken.
+/// Tracks changes in ZooKeeper after leadership is claimed. Times are on the monotonic clock.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Stillness {
-    /// When brokers were told who the controller is.
-    begun: Duration,
-    /// Since when nothing has changed.
-    since: Duration,
+pub(super) struct Quiescence {
+    /// When the new controller was announced to the brokers.
+    started: Duration,
+    /// When the last change was seen.
+    last_change: Duration,
 }
 
-impl<H: Host> Tenure<H> {
-    /// Whether the log holds what ZooKeeper did a moment ago.
-    pub(crate) fn is_ahead(&self) -> bool {
-        self.pending.len() <= LATE_MAX && !self.pending.contains(&Scope::All)
+impl<H: MigrationHost> LeadershipState<H> {
+    /// Returns true if the log contains a recent copy of ZooKeeper.
+    pub(crate) fn is_copied_ahead(&self) -> bool {
+        self.pending.len() <= FINAL_CHANGES_MAX && !self.pending.contains(&Scope::All)
     }
 
-    /// Keeps the log in step with ZooKeeper. It takes what was read the last time: nothing was found to be in the way of that.
-    pub(super) async fn shadow(&mut self, host: &H) -> Result<(), MigratingError> {
-        // Brokers without a controller come first.
-        self.reclaim_unused(host).await?;
-        if self.is_touched() && host.now().elapsed >= self.next_copy {
-            match self.fill(host).await {
-                Err(MigratingError::Log(refusal)) => self.refusal = Some(refusal),
-                filled => filled?,
+    /// Keeps the log in sync with ZooKeeper. Copies the previous read, which was checked for blockers.
+    pub(super) async fn shadow(&mut self, host: &H) -> Result<(), DriverError> {
+        // First let brokers without a controller elect one.
+        self.release_unused_claim(host).await?;
+        if self.has_pending() && host.now().elapsed >= self.next_copy {
+            match self.copy_pending(host).await {
+                Err(DriverError::Log(error)) => self.copy_error = Some(error),
+                result => result?,
             }
-            let pause = if self.refusal.is_some() {
-                RETRY
+            let pause = if self.copy_error.is_some() {
+                RETRY_BACKOFF
             } else {
-                BETWEEN_COPIES
+                SHADOW_COPY_INTERVAL
             };
             self.next_copy = host.now().elapsed + pause;
         }
-        self.look(host).await?;
-        self.refusal.clone().map_or(Ok(()), |refusal| Err(refusal.into()))
+        self.refresh_from_zk(host).await?;
+        self.copy_error.clone().map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// Brings the log up to date, right before the role is taken.
-    pub(super) async fn copy_ahead(&mut self, host: &H) -> Result<(), MigratingError> {
-        // What kept the log from taking it may be gone.
-        self.look(host).await?;
-        if let Err(error) = self.fill(host).await {
-            if error.needs_a_person() {
-                self.reclaim_unused(host).await?;
+    /// Brings the log up to date just before leadership is claimed.
+    pub(super) async fn copy_ahead(&mut self, host: &H) -> Result<(), DriverError> {
+        // The cause of an earlier rejection may have been fixed.
+        self.refresh_from_zk(host).await?;
+        if let Err(error) = self.copy_pending(host).await {
+            if error.needs_operator() {
+                self.release_unused_claim(host).await?;
             }
             return Err(error);
         }
-        self.look(host).await
+        self.refresh_from_zk(host).await
     }
 
-    /// Has the log take what was touched, and finds out where ZooKeeper will have to be written once the log counts: what brokers
-    /// take for granted there, or have asked their controller to delete.
-    async fn fill(&mut self, host: &H) -> Result<(), MigratingError> {
-        let begun = host.now().elapsed;
-        self.bring_up_to_date(host, false).await?;
-        if let Some(mirror) = &self.mirror
+    /// Copies the pending scopes into the log, and records which must be written to ZooKeeper after the copy:
+    /// znodes that brokers expect to exist, and pending deletions.
+    async fn copy_pending(&mut self, host: &H) -> Result<(), DriverError> {
+        let started = host.now().elapsed;
+        self.copy_chunks(host, false).await?;
+        if let Some(cache) = &self.cache
             && let Some((image, _)) = host.committed(&mut BTreeSet::new())
         {
-            let differing = dual_write::differing(mirror.cluster(), &Projection::new(&image), &self.pending);
-            self.owed.retain(|scope| !self.pending.contains(scope));
-            self.owed.extend(differing);
+            let differing = dual_write::differing(cache.cluster(), &Projection::new(&image), &self.pending);
+            self.deferred.retain(|scope| !self.pending.contains(scope));
+            self.deferred.extend(differing);
         }
         if self.pending.contains(&Scope::All) {
-            let took = host.now().elapsed.saturating_sub(begun);
-            tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "the log holds what ZooKeeper does");
+            let took = host.now().elapsed.saturating_sub(started);
+            tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "Copied ZooKeeper metadata into the log");
         }
         self.pending.clear();
-        self.refusal = None;
+        self.copy_error = None;
         Ok(())
     }
 
-    /// Has the log take what it lacks, and the cluster with it. If it does not, the brokers choose a controller among themselves
-    /// again. Returns how long to wait before it is tried again.
-    pub(super) async fn copy(&mut self, host: &H) -> Result<Duration, MigratingError> {
+    /// Copies the remaining changes and makes KRaft the source of truth. If that needs an operator, releases
+    /// the claim so that the brokers elect a controller. Returns the delay before the next step.
+    pub(super) async fn copy(&mut self, host: &H) -> Result<Duration, DriverError> {
         let copied = self.try_copy(host).await;
         if let Err(error) = &copied
-            && error.needs_a_person()
+            && error.needs_operator()
         {
-            // All is tried out ahead before the role is taken again.
+            // Copy everything ahead again before the next claim.
             self.pending.insert(Scope::All);
             let leader = self.leader(host);
-            if let Some((mut session, _)) = self.role.take() {
-                host.rest();
+            if let Some((mut session, _)) = self.session.take() {
+                host.stop_propagating();
                 session
-                    .release(leader, false, still_leads(host, self.epoch))
+                    .release(leader, false, leadership_check(host, self.epoch))
                     .await?;
             }
         }
         copied
     }
 
-    async fn try_copy(&mut self, host: &H) -> Result<Duration, MigratingError> {
-        let patience = self.stand_still(host).await?;
-        if !patience.is_zero() {
-            return Ok(patience);
+    async fn try_copy(&mut self, host: &H) -> Result<Duration, DriverError> {
+        let delay = self.await_quiescence(host).await?;
+        if !delay.is_zero() {
+            return Ok(delay);
         }
-        // Until it was deposed, the brokers' own controller has taken whatever clients asked of it.
-        if let Some(mirror) = &self.mirror
-            && let touched = touched(&self.pending, mirror.cluster())
-            && let Some(target) = host.look(|image, _| target(image))
-            && let Some(blocked) = self.blocked(&touched, target, host.terms()).into_iter().next()
+        // The ZooKeeper-mode controller accepted client requests until it was deposed.
+        if let Some(cache) = &self.cache
+            && let touched = touched(&self.pending, cache.cluster())
+            && let Some(target) = host.with_image(|image, _| target(image))
+            && let Some(blocked) = self.blockers(&touched, target, host.config()).into_iter().next()
         {
             return Err(blocked);
         }
-        // A request to reassign has to go, and belongs to no scope that its coming would have touched.
-        if let Some(mirror) = &self.mirror
-            && !mirror.cluster().pending_reassignments.is_empty()
+        // A pending reassignment request must be deleted, but its creation marks no scope as changed.
+        if let Some(cache) = &self.cache
+            && !cache.cluster().pending_reassignments.is_empty()
         {
-            self.owed.insert(Scope::Kind(Kind::Partitions));
+            self.deferred.insert(Scope::Kind(Kind::Partitions));
         }
-        let copied = self.bring_up_to_date(host, true).await;
-        // The copy may count though this node is told that it has not made it.
-        self.agreed = Agreed::by_copy(committed(host));
+        let copied = self.copy_chunks(host, true).await;
+        // The copy may have been committed even if this node gets an error for it.
+        self.last_synced = LastSyncedImage::from_copy(committed(host));
         copied.map(|()| Duration::ZERO)
     }
 
-    /// Has the log say what ZooKeeper holds, in all that was touched; `is_last` if it counts from then on.
-    async fn bring_up_to_date(&self, host: &H, is_last: bool) -> Result<(), MigratingError> {
-        let Some(mirror) = &self.mirror else { return Ok(()) };
-        let cluster = mirror.cluster();
-        let known = host.look(|image, _| (target(image), parts(&self.pending, cluster, image)));
-        let (target, parts) = known.ok_or(NotMigrated::NotController)?;
+    /// Copies the pending scopes from the cache into the log. `is_last` makes KRaft the source of truth.
+    async fn copy_chunks(&self, host: &H, is_last: bool) -> Result<(), DriverError> {
+        let Some(cache) = &self.cache else { return Ok(()) };
+        let cluster = cache.cluster();
+        let current = host.with_image(|image, _| (target(image), parts(&self.pending, cluster, image)));
+        let (target, parts) = current.ok_or(MigrationStepError::NotController)?;
         let target = target?;
         let parts = if is_last && mutant!(ForgetsLateChanges) {
             BTreeSet::new()
         } else {
             parts
         };
-        let translation = Translation::of_running(cluster, &host.terms().cluster_id, &target);
-        let mut excerpts = excerpts(&translation, parts);
-        let mut excerpt = excerpts.next().transpose()?.unwrap_or_default();
-        while let Some(next) = excerpts.next().transpose()? {
-            let ahead = Order::CopyAhead(std::mem::replace(&mut excerpt, next));
-            host.order(self.epoch, ahead).await?;
+        let translation = Translation::for_live_cluster(cluster, &host.config().cluster_id, &target);
+        let mut chunks = into_chunks(&translation, parts);
+        let mut chunk = chunks.next().transpose()?.unwrap_or_default();
+        while let Some(next) = chunks.next().transpose()? {
+            let ahead = ControllerCommand::CopyAhead(std::mem::replace(&mut chunk, next));
+            host.execute(self.epoch, ahead).await?;
         }
-        let last = if is_last { Order::Copy } else { Order::CopyAhead };
-        Ok(host.order(self.epoch, last(excerpt)).await?)
+        let last = if is_last {
+            ControllerCommand::Copy
+        } else {
+            ControllerCommand::CopyAhead
+        };
+        Ok(host.execute(self.epoch, last(chunk)).await?)
     }
 
-    /// Has brokers know who the controller is, and waits until nothing changes in ZooKeeper any more: the controller before
-    /// goes on with what it was asked, and acknowledges it, until it hears that it is none. What it writes after the copy
-    /// would be undone. Returns how long to wait.
-    async fn stand_still(&mut self, host: &H) -> Result<Duration, MigratingError> {
+    /// Announces the new controller to the brokers and checks whether ZooKeeper is quiescent. Returns the
+    /// remaining time to wait. The previous controller keeps executing and acknowledging requests until it
+    /// learns that it is deposed, and its writes after the copy would be reverted.
+    async fn await_quiescence(&mut self, host: &H) -> Result<Duration, DriverError> {
         let now = host.now().elapsed;
-        let Some(stillness) = self.stillness else {
-            let known = host.look(|image, end| (without_content(image), end));
-            if let (Some(known), Some((_, claim))) = (known, &self.role) {
-                host.tell(claimed(host.terms(), claim, &self.inherited, known));
+        let Some(quiescence) = self.quiescence else {
+            let current = host.with_image(|image, end| (without_content(image), end));
+            if let (Some(current), Some((_, claim))) = (current, &self.session) {
+                host.propagate(claimed_image(host.config(), claim, &self.inherited, current));
             }
-            self.stillness = Some(Stillness {
-                begun: now,
-                since: now,
+            self.quiescence = Some(Quiescence {
+                started: now,
+                last_change: now,
             });
-            return Ok(STILL_FOR);
+            return Ok(QUIET_PERIOD);
         };
         let mut touched = BTreeSet::new();
-        if let Some(mirror) = &mut self.mirror {
-            mirror.catch_up(&mut touched).await?;
+        if let Some(cache) = &mut self.cache {
+            cache.catch_up(&mut touched).await?;
         }
-        let since = if touched.is_empty() { stillness.since } else { now };
+        let last_change = if touched.is_empty() {
+            quiescence.last_change
+        } else {
+            now
+        };
         self.pending.append(&mut touched);
-        let until = (since + STILL_FOR).min(stillness.begun + STILL_WITHIN);
-        let patience = until.saturating_sub(now);
-        self.stillness = Some(Stillness { since, ..stillness }).filter(|_| !patience.is_zero());
-        Ok(patience)
+        let deadline = (last_change + QUIET_PERIOD).min(quiescence.started + QUIESCENCE_TIMEOUT);
+        let delay = deadline.saturating_sub(now);
+        self.quiescence = Some(Quiescence {
+            last_change,
+            ..quiescence
+        })
+        .filter(|_| !delay.is_zero());
+        Ok(delay)
     }
 }
 
-/// What the log knows better than ZooKeeper. The rest does not count yet.
+/// Returns only the features and registrations, for which the log is already the source of truth.
 fn without_content(image: &MetadataImage) -> MetadataImage {
     MetadataImage {
         features: image.features.clone(),
@@ -206,12 +219,12 @@ fn without_content(image: &MetadataImage) -> MetadataImage {
     }
 }
 
-/// The release whose records the log takes.
-pub(super) fn target(image: &MetadataImage) -> Result<Target, MigratingError> {
-    let level = image.features.metadata_version();
-    let level = level.unwrap_or(MetadataVersion::UNTOLD);
-    let release = Release::of_level(level).filter(|release| !release.is_at_least_4());
-    let release = release.ok_or(MigratingError::Level(level.0))?;
+/// Returns the migration target for the log's metadata version.
+pub(super) fn target(image: &MetadataImage) -> Result<Target, DriverError> {
+    let version = image.features.metadata_version();
+    let version = version.unwrap_or(MetadataVersion::INITIAL);
+    let release = Release::for_metadata_version(version).filter(|release| !release.is_at_least_4());
+    let release = release.ok_or(DriverError::MetadataVersion(version.0))?;
     Ok(Target {
         release,
         min_insync_replicas: None,

@@ -1,4 +1,4 @@
-//! All that a node knows and holds while it migrates a cluster as the active controller of one epoch.
+//! The migration state of the active controller during one leader epoch.
 
 mod blockers;
 mod chunks;
@@ -11,254 +11,265 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use deletion_guard::{Agreed, BRAKE};
-use initial_copy::Stillness;
+use deletion_guard::{DELETION_GUARD, LastSyncedImage};
+use initial_copy::Quiescence;
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_metadata::records::MigrationState;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
-use partial_write::write_beside;
-use propagation::{claimed, committed, heard};
+use partial_write::write_partial;
+use propagation::{claimed_image, committed, propagated_image};
 
-use super::command::Order;
-use super::error::{MigratingError, NotMigrated};
-use super::host::Host;
-use super::state::Step;
-use super::zk_cache::{InDoubt, Mirror};
-use super::{LOOKING, RETRY, event};
+use super::command::ControllerCommand;
+use super::error::{DriverError, MigrationStepError};
+use super::host::MigrationHost;
+use super::state::DriverStep;
+use super::zk_cache::{ConflictingPaths, ZkCache};
+use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
 use crate::legacy::MigrationZnode;
 use crate::online::dual_write::{Deletions, PlanOptions, plan};
 use crate::translate::project::Projection;
-use crate::zk::{Claim, ControllerSession, Leader, WriteError};
+use crate::zk::{ControllerSession, LeadershipClaim, QuorumLeader, WriteError};
 
-/// How often is looked whether a leader before has taken the role once more, after it was given back.
-const GUARDING: Duration = Duration::from_secs(10);
-/// How often the state of a partition is written again for its znode's version to catch up, each time that it changes.
+/// After a rollback, how often to check whether a deposed leader has claimed leadership again.
+const GUARD_INTERVAL: Duration = Duration::from_secs(10);
+/// Maximum rewrites of a partition's state per change, to raise its znode version to its epoch.
 const EPOCH_WRITES_MAX: u32 = 4;
 
-/// One epoch in which this node is the active controller.
-pub(super) struct Tenure<H: Host> {
+/// The driver's state for one epoch in which this node is the active controller.
+pub(super) struct LeadershipState<H: MigrationHost> {
     pub(super) epoch: Epoch,
-    /// Up to where ZooKeeper holds the log, as far as this tenure has brought it.
+    /// End of the log prefix that this leader has written to ZooKeeper.
     pub(super) written: Option<OffsetAndEpoch>,
-    /// What brokers may have been told when it began, or wanted to give the role back.
+    /// Metadata that brokers may have received when this epoch, or the last release attempt, began.
     inherited: Arc<MetadataImage>,
-    mirror: Option<Mirror<H::Follower>>,
-    role: Option<(ControllerSession<H::Ensemble>, Claim)>,
-    /// Whether it has had the role: whoever takes that away in the middle does not get it.
-    has_led: bool,
-    /// When it set out to take the role.
+    cache: Option<ZkCache<H::Follower>>,
+    session: Option<(ControllerSession<H::Ensemble>, LeadershipClaim)>,
+    /// True if leadership was claimed in this epoch. It is then reclaimed if a broker takes it.
+    has_ever_claimed: bool,
+    /// When the claim started, on the monotonic clock.
     claimed_at: Duration,
-    /// Whether ZooKeeper stands still, once brokers know of the role.
-    stillness: Option<Stillness>,
-    /// Whether the version of every partition's znode is as high as the partition's epoch, as a ZooKeeper-mode
-    /// controller needs it.
-    has_caught_up: bool,
-    /// What was touched and is not written yet: into the log before the copy counts, into ZooKeeper from then on.
+    /// Tracks whether ZooKeeper is quiescent after the claim was announced to brokers.
+    quiescence: Option<Quiescence>,
+    /// True if every partition state znode has a version of at least its partition epoch, which a
+    /// ZooKeeper-mode controller requires.
+    versions_caught_up: bool,
+    /// Changed scopes not yet written: to the log before the copy, to ZooKeeper after it.
     pending: BTreeSet<Scope>,
-    /// Where ZooKeeper has to be written once the copy counts.
-    owed: BTreeSet<Scope>,
-    /// Whether brokers may have been told of what ZooKeeper lacks, by a leader before at least.
-    has_told_ahead: bool,
-    /// What is to be found out when ZooKeeper is read again.
-    in_doubt: InDoubt,
-    /// Whether everything was in ZooKeeper once: from then on whatever is deleted there was deleted by the log as well.
+    /// Scopes to write to ZooKeeper once KRaft is the source of truth.
+    deferred: BTreeSet<Scope>,
+    /// True if this or an earlier active controller may have sent brokers metadata that is not in ZooKeeper
+    /// yet.
+    brokers_may_be_ahead: bool,
+    /// Paths to check during the next full read of ZooKeeper.
+    conflicts: ConflictingPaths,
+    /// True once ZooKeeper has been fully reconciled. Later deletions all come from the log.
     has_reconciled: bool,
-    /// Tells until then what the log has deleted since a leader before wrote to ZooKeeper.
-    agreed: Agreed,
-    /// Who must be ready before the migration begins.
+    /// Until then, used to determine what the log deleted since the last write to ZooKeeper.
+    last_synced: LastSyncedImage,
+    /// The voters, which must all be ready before the migration starts.
     voters: Vec<NodeId>,
-    /// When ZooKeeper was begun to be read last, and when it is again.
-    begun: Duration,
-    next_look: Duration,
-    /// How long the last reading took.
-    last_took: Duration,
-    /// When the log is brought up to date again, while brokers are waited for.
+    /// Start of the last ZooKeeper read, and when the next is due, on the monotonic clock.
+    refresh_started: Duration,
+    next_refresh: Duration,
+    /// Duration of the last read.
+    last_refresh_time: Duration,
+    /// When the next shadow copy is due, on the monotonic clock.
     next_copy: Duration,
-    /// Why the log was not brought up to date the last time.
-    refusal: Option<NotMigrated>,
+    /// The error of the last shadow copy, if it failed.
+    copy_error: Option<MigrationStepError>,
 }
 
-impl<H: Host> Tenure<H> {
-    pub(super) fn new(epoch: Epoch, host: &H) -> Tenure<H> {
-        Tenure {
+impl<H: MigrationHost> LeadershipState<H> {
+    pub(super) fn new(epoch: Epoch, host: &H) -> LeadershipState<H> {
+        LeadershipState {
             epoch,
             written: None,
             inherited: committed(host),
-            mirror: None,
-            role: None,
-            has_led: false,
+            cache: None,
+            session: None,
+            has_ever_claimed: false,
             claimed_at: Duration::ZERO,
-            stillness: None,
-            has_caught_up: false,
+            quiescence: None,
+            versions_caught_up: false,
             pending: BTreeSet::new(),
-            owed: BTreeSet::new(),
-            has_told_ahead: true,
-            in_doubt: InDoubt::default(),
+            deferred: BTreeSet::new(),
+            brokers_may_be_ahead: true,
+            conflicts: ConflictingPaths::default(),
             has_reconciled: false,
-            agreed: Agreed::default(),
+            last_synced: LastSyncedImage::default(),
             voters: Vec::new(),
-            begun: Duration::ZERO,
-            next_look: Duration::ZERO,
-            last_took: Duration::ZERO,
+            refresh_started: Duration::ZERO,
+            next_refresh: Duration::ZERO,
+            last_refresh_time: Duration::ZERO,
             next_copy: Duration::ZERO,
-            refusal: None,
+            copy_error: None,
         }
     }
 
-    /// What `/migration` held, once ZooKeeper has been read.
-    pub(super) fn znode(&self) -> Option<Option<MigrationZnode>> {
-        self.mirror.as_ref().map(|mirror| mirror.cluster().migration)
+    /// Returns the contents of `/migration`. The outer `None` means ZooKeeper has not been read.
+    pub(super) fn migration_znode(&self) -> Option<Option<MigrationZnode>> {
+        self.cache.as_ref().map(|cache| cache.cluster().migration)
     }
 
-    /// Whether this node is ZooKeeper's controller.
+    /// Returns true if this node holds ZooKeeper controller leadership.
     pub(super) fn has_claimed(&self) -> bool {
-        self.role.is_some()
+        self.session.is_some()
     }
 
-    /// The broker that is ZooKeeper's controller, unless this node was before.
-    pub(super) fn led_by(&self) -> Option<NodeId> {
-        let controller = self.mirror.as_ref()?.cluster().controller?;
-        (controller.kraft_epoch.is_none() && !self.has_led).then_some(controller.node)
+    /// Returns the broker that is the ZooKeeper controller, unless this node has been in this epoch.
+    pub(super) fn controller_broker(&self) -> Option<NodeId> {
+        let controller = self.cache.as_ref()?.cluster().controller?;
+        (controller.kraft_epoch.is_none() && !self.has_ever_claimed).then_some(controller.node)
     }
 
-    /// Whether something in ZooKeeper has not been compared since it changed.
-    pub(super) fn is_touched(&self) -> bool {
+    /// Returns true if there are changes that have not been compared yet.
+    pub(super) fn has_pending(&self) -> bool {
         !self.pending.is_empty()
     }
 
-    /// Takes the step; returns how long nothing need be done unless something is committed, and what went wrong.
-    pub(super) async fn take(&mut self, step: Step, host: &H) -> (Duration, Option<String>) {
-        let begun = host.now().elapsed;
-        let taken = match step {
-            Step::Follow => Ok(LOOKING),
-            Step::Done => {
-                self.rest(host).await;
-                Ok(LOOKING)
+    /// Executes a step. Returns how long to wait, unless a record is committed, and any error message.
+    pub(super) async fn execute(&mut self, step: DriverStep, host: &H) -> (Duration, Option<String>) {
+        let started = host.now().elapsed;
+        let result = match step {
+            DriverStep::Follow => Ok(POLL_INTERVAL),
+            DriverStep::Done => {
+                self.close(host).await;
+                Ok(POLL_INTERVAL)
             }
-            Step::Guard => {
-                self.rest(host).await;
-                self.reclaim(host, true).await.map(|()| GUARDING)
+            DriverStep::Guard => {
+                self.close(host).await;
+                self.release_stale_claim(host, true)
+                    .await
+                    .map(|()| GUARD_INTERVAL)
             }
-            Step::Read => self.read(host).await.map(|()| Duration::ZERO),
-            Step::Wait => self.wait(host).await.map(|()| LOOKING),
-            Step::Shadow => self.shadow(host).await.map(|()| LOOKING),
-            Step::Refuse(_) => self.look(host).await.map(|()| LOOKING),
-            Step::CopyAhead => self.copy_ahead(host).await.map(|()| Duration::ZERO),
-            Step::Claim => self.take_role(host).await.map(|()| Duration::ZERO),
-            Step::Copy => self.copy(host).await,
-            Step::Reconcile | Step::Write => self.write(host).await.map(|()| Duration::ZERO),
-            Step::InStep => self.look_if_due(host).await.map(|()| LOOKING),
-            Step::Release => self.release(host).await.map(|()| Duration::ZERO),
-            Step::Leave => self.let_go(host).await.map(|()| Duration::ZERO),
+            DriverStep::Read => self.read(host).await.map(|()| Duration::ZERO),
+            DriverStep::Wait => self.wait(host).await.map(|()| POLL_INTERVAL),
+            DriverStep::Shadow => self.shadow(host).await.map(|()| POLL_INTERVAL),
+            DriverStep::Halt(_) => self.refresh_from_zk(host).await.map(|()| POLL_INTERVAL),
+            DriverStep::CopyAhead => self.copy_ahead(host).await.map(|()| Duration::ZERO),
+            DriverStep::Claim => self.claim_leadership(host).await.map(|()| Duration::ZERO),
+            DriverStep::Copy => self.copy(host).await,
+            DriverStep::Reconcile | DriverStep::Write => self.write(host).await.map(|()| Duration::ZERO),
+            DriverStep::InSync => self.refresh_if_due(host).await.map(|()| POLL_INTERVAL),
+            DriverStep::Release => self.release(host).await.map(|()| Duration::ZERO),
+            DriverStep::Leave => self.complete_rollback(host).await.map(|()| Duration::ZERO),
         };
         Scope::bound(&mut self.pending);
-        let Err(error) = taken else {
-            return (taken.unwrap_or_default(), None);
+        let Err(error) = result else {
+            return (result.unwrap_or_default(), None);
         };
-        self.failed(&error).await;
-        let patience = patience(&error, host.now().elapsed.saturating_sub(begun));
-        if matches!(error, MigratingError::Write(WriteError::Mismatch { .. })) {
-            tracing::debug!(epoch = %self.epoch, ?step, %error, "plans anew");
-            return (patience, None);
+        self.handle_error(&error).await;
+        let backoff = retry_backoff(&error, host.now().elapsed.saturating_sub(started));
+        if matches!(error, DriverError::Write(WriteError::Mismatch { .. })) {
+            tracing::debug!(epoch = %self.epoch, ?step, %error, "ZooKeeper differs from the cache; planning again");
+            return (backoff, None);
         }
-        tracing::warn!(event = event::RETRYING, epoch = %self.epoch, ?step, %error, "the migration waits");
-        (patience, Some(error.to_string()))
+        tracing::warn!(event = event::RETRYING, epoch = %self.epoch, ?step, %error, "Migration step failed; retrying");
+        (backoff, Some(error.to_string()))
     }
 
-    /// Reads all that ZooKeeper holds.
-    async fn read(&mut self, host: &H) -> Result<(), MigratingError> {
-        self.begun = host.now().elapsed;
-        let password_encoder = host.terms().password_encoder.clone();
-        let mirror = Mirror::read(host.follow().await?, password_encoder, &self.in_doubt).await?;
-        self.mirror = Some(mirror);
-        let is_copied =
-            host.look(|image, _| image.features.migration_state) != Some(Some(MigrationState::PreMigration));
+    /// Reads the whole ZooKeeper tree.
+    async fn read(&mut self, host: &H) -> Result<(), DriverError> {
+        self.refresh_started = host.now().elapsed;
+        let password_encoder = host.config().password_encoder.clone();
+        let cache = ZkCache::read(host.follow().await?, password_encoder, &self.conflicts).await?;
+        self.cache = Some(cache);
+        let is_copied = host.with_image(|image, _| image.features.migration_state)
+            != Some(Some(ZkMigrationState::PreMigration));
         if !(mutant!(SkipsReconciliation) && is_copied) {
             self.pending.insert(Scope::All);
         }
-        self.looked(host).await;
+        self.schedule_refresh(host).await;
         Ok(())
     }
 
-    /// Follows ZooKeeper.
-    async fn wait(&mut self, host: &H) -> Result<(), MigratingError> {
-        self.look(host).await?;
-        self.reclaim_unused(host).await
+    /// Keeps the cache up to date while the migration is blocked.
+    async fn wait(&mut self, host: &H) -> Result<(), DriverError> {
+        self.refresh_from_zk(host).await?;
+        self.release_unused_claim(host).await
     }
 
-    /// If a leader before has died between taking the role and copying, the brokers have no controller: they choose one among
-    /// themselves again, for as long as the copy has to wait.
-    async fn reclaim_unused(&self, host: &H) -> Result<(), MigratingError> {
-        let mirror = self.mirror.as_ref();
-        let controller = mirror.and_then(|mirror| mirror.cluster().controller);
+    /// Releases the claim of a previous leader that failed before the copy, so that the brokers can elect
+    /// their own controller while the copy waits.
+    async fn release_unused_claim(&self, host: &H) -> Result<(), DriverError> {
+        let cache = self.cache.as_ref();
+        let controller = cache.and_then(|cache| cache.cluster().controller);
         match controller.is_some_and(|controller| controller.kraft_epoch.is_some()) {
-            true => self.reclaim(host, false).await,
+            true => self.release_stale_claim(host, false).await,
             false => Ok(()),
         }
     }
 
-    /// Gives the role back that a leader before has taken and not used; with `forget`, all that tells of the migration goes too.
-    async fn reclaim(&self, host: &H, forget: bool) -> Result<(), MigratingError> {
+    /// Releases a previous leader's unused claim. With `delete_marker`, also removes the migration's znodes.
+    async fn release_stale_claim(&self, host: &H, delete_marker: bool) -> Result<(), DriverError> {
         let voters = host.voters().await;
         let mut session = ControllerSession::new(host.connect().await.map_err(WriteError::from)?);
-        let reclaimed = session
-            .reclaim(self.leader(host), &voters, forget, still_leads(host, self.epoch))
+        let released = session
+            .release_stale(
+                self.leader(host),
+                &voters,
+                delete_marker,
+                leadership_check(host, self.epoch),
+            )
             .await;
         session.close().await;
-        Ok(reclaimed?)
+        Ok(released?)
     }
 
-    /// Reads what has changed in ZooKeeper, and sees to it that it is compared.
-    async fn look(&mut self, host: &H) -> Result<(), MigratingError> {
-        self.begun = host.now().elapsed;
-        if let Some(mirror) = &mut self.mirror {
-            mirror.catch_up(&mut self.pending).await?;
+    /// Reads the changes in ZooKeeper and marks their scopes as pending.
+    async fn refresh_from_zk(&mut self, host: &H) -> Result<(), DriverError> {
+        self.refresh_started = host.now().elapsed;
+        if let Some(cache) = &mut self.cache {
+            cache.catch_up(&mut self.pending).await?;
         }
-        self.looked(host).await;
+        self.schedule_refresh(host).await;
         Ok(())
     }
 
-    /// The same if it is time: servers before 3.6 tell no changes, and have to be read whole. What is committed meanwhile need
-    /// not wait for it: then this returns, and goes on the next time.
-    async fn look_if_due(&mut self, host: &H) -> Result<(), MigratingError> {
-        let Some(mirror) = &mut self.mirror else {
+    /// Refreshes the cache if a refresh is due; servers before 3.6 send no change events and need a full
+    /// read. Returns early when a record is committed, and resumes the read on the next call.
+    async fn refresh_if_due(&mut self, host: &H) -> Result<(), DriverError> {
+        let Some(cache) = &mut self.cache else {
             return Ok(());
         };
         let now = host.now().elapsed;
-        if !mirror.is_busy() && now < self.next_look {
+        if !cache.is_busy() && now < self.next_refresh {
             return Ok(());
         }
-        if !mirror.is_busy() {
-            self.begun = now;
-            mirror.begin();
+        if !cache.is_busy() {
+            self.refresh_started = now;
+            cache.begin();
         }
-        mirror.read_until(host.news(self.written)).await;
-        if mirror.take_in(&mut self.pending)? {
-            self.looked(host).await;
+        cache.read_until(host.wait_for_commit(self.written)).await;
+        if cache.apply_changes(&mut self.pending)? {
+            self.schedule_refresh(host).await;
         }
         Ok(())
     }
 
-    /// Reading takes a twentieth of the time at most, if it keeps taking long. After a single walk changes are told again.
-    async fn looked(&mut self, host: &H) {
+    /// Schedules the next read so that repeatedly slow reads take at most 5% of the time. A single slow read
+    /// is ignored, because change events resume after it.
+    async fn schedule_refresh(&mut self, host: &H) {
         self.voters = host.voters().await;
         let now = host.now().elapsed;
-        let took = now.saturating_sub(self.begun);
-        let before = std::mem::replace(&mut self.last_took, took);
-        self.next_look = now + LOOKING.max(20 * took.min(before));
+        let elapsed = now.saturating_sub(self.refresh_started);
+        let before = std::mem::replace(&mut self.last_refresh_time, elapsed);
+        self.next_refresh = now + POLL_INTERVAL.max(20 * elapsed.min(before));
     }
 
-    /// Becomes ZooKeeper's controller.
-    async fn take_role(&mut self, host: &H) -> Result<(), MigratingError> {
-        let state = host.look(|image, _| image.features.migration_state).flatten();
-        let is_first = state == Some(MigrationState::PreMigration);
+    /// Claims ZooKeeper controller leadership.
+    async fn claim_leadership(&mut self, host: &H) -> Result<(), DriverError> {
+        let state = host
+            .with_image(|image, _| image.features.migration_state)
+            .flatten();
+        let is_first = state == Some(ZkMigrationState::PreMigration);
         if is_first {
-            // Brokers without a controller need not wait for one that is silent.
-            self.reclaim_unused(host).await?;
-            if let Err(unheeded) = host.try_brokers().await {
-                self.look(host).await?;
-                return Err(unheeded.into());
+            // Brokers without a controller must not wait for the probe of an unresponsive broker.
+            self.release_unused_claim(host).await?;
+            if let Err(error) = host.probe_brokers().await {
+                self.refresh_from_zk(host).await?;
+                return Err(error.into());
             }
         }
         let ensemble = host.connect().await.map_err(WriteError::from)?;
@@ -268,204 +279,211 @@ impl<H: Host> Tenure<H> {
         let claim = match is_first {
             true => {
                 session
-                    .claim(leader, now.wall, still_leads(host, self.epoch))
+                    .claim(leader, now.wall, leadership_check(host, self.epoch))
                     .await?
             }
             false => {
                 session
-                    .resume(leader, now.wall, still_leads(host, self.epoch))
+                    .resume(leader, now.wall, leadership_check(host, self.epoch))
                     .await?
             }
         };
-        (self.role, self.stillness, self.has_led) = (Some((session, claim)), None, true);
-        tracing::info!(event = event::ROLE_TAKEN, epoch = %self.epoch, "has taken the ZooKeeper controller role");
-        // Others could write until now.
-        self.look(host).await
+        (self.session, self.quiescence, self.has_ever_claimed) = (Some((session, claim)), None, true);
+        tracing::info!(event = event::ZK_LEADERSHIP_CLAIMED, epoch = %self.epoch, "Claimed ZooKeeper controller leadership");
+        // Other clients could write until now.
+        self.refresh_from_zk(host).await
     }
 
-    fn leader(&self, host: &H) -> Leader {
-        Leader {
-            node: host.terms().own,
+    fn leader(&self, host: &H) -> QuorumLeader {
+        QuorumLeader {
+            node: host.config().node_id,
             epoch: self.epoch,
         }
     }
 
-    /// Writes into ZooKeeper whatever differs of what was touched on either side, and looks for what others have written.
-    async fn write(&mut self, host: &H) -> Result<(), MigratingError> {
-        let written = self.write_touched(host).await;
-        let is_refused = matches!(written, Err(MigratingError::Write(WriteError::Refused { .. })));
-        if is_refused && host.now().elapsed >= self.next_look {
-            self.look(host).await?;
+    /// Writes the differences in all changed scopes to ZooKeeper, then checks for external changes.
+    async fn write(&mut self, host: &H) -> Result<(), DriverError> {
+        let result = self.write_pending(host).await;
+        let is_rejected = matches!(result, Err(DriverError::Write(WriteError::Rejected { .. })));
+        if is_rejected && host.now().elapsed >= self.next_refresh {
+            self.refresh_from_zk(host).await?;
         }
-        written?;
-        self.look_if_due(host).await
+        result?;
+        self.refresh_if_due(host).await
     }
 
-    async fn write_touched(&mut self, host: &H) -> Result<(), MigratingError> {
-        // The copy may count though this node was told that it has not made it.
+    async fn write_pending(&mut self, host: &H) -> Result<(), DriverError> {
+        // The copy may have been committed even though this node got an error for it.
         if !mutant!(ForgetsDebts) {
-            self.pending.append(&mut self.owed);
+            self.pending.append(&mut self.deferred);
         }
         let Some((image, end)) = host.committed(&mut self.pending) else {
             return Ok(());
         };
-        let (Some(mirror), Some((session, claim))) = (&mut self.mirror, &mut self.role) else {
+        let (Some(cache), Some((session, claim))) = (&mut self.cache, &mut self.session) else {
             return Ok(());
         };
-        let is_last = image.features.goes_back();
-        if is_last && !self.has_caught_up {
+        let is_rollback = image.features.is_rolling_back();
+        if is_rollback && !self.versions_caught_up {
             self.pending.insert(Scope::All);
         }
-        if mutant!(GoesBackUndrained) && is_last {
+        if mutant!(GoesBackUndrained) && is_rollback {
             self.pending.clear();
         }
-        let terms = host.terms();
+        let config = host.config();
         let options = PlanOptions {
             controller_epoch: claim.controller_epoch,
-            password_encoder: terms.password_encoder.clone(),
+            password_encoder: config.password_encoder.clone(),
             entropy: host.entropy()?,
-            epoch_writes_max: if is_last { u32::MAX } else { EPOCH_WRITES_MAX },
-            has_told_ahead: self.has_told_ahead,
+            epoch_writes_max: if is_rollback { u32::MAX } else { EPOCH_WRITES_MAX },
+            brokers_may_be_ahead: self.brokers_may_be_ahead,
             now: host.now().wall,
-            seen: mirror.seen().clone(),
+            seen: cache.seen().clone(),
         };
-        let cluster = mirror.cluster();
+        let cluster = cache.cluster();
         let is_first = self.written.is_none();
         if is_first {
-            self.inherited = heard(&self.inherited, cluster);
+            self.inherited = propagated_image(&self.inherited, cluster);
         }
-        let plan_of = |image| plan(cluster, &Projection::new(image), &self.pending, &options);
-        let units = plan_of(&image);
+        let plan_for = |image| plan(cluster, &Projection::new(image), &self.pending, &options);
+        let txns = plan_for(&image);
         if !self.has_reconciled
-            && !terms.consent.deleting
-            && let deletions = Deletions::of(&units)
-            && let Err(too_many) = BRAKE.check(&deletions, cluster)
+            && !config.overrides.allow_mass_delete
+            && let deletions = Deletions::from_plan(&txns)
+            && let Err(too_many) = DELETION_GUARD.check(&deletions, cluster)
         {
-            let agreed = self.agreed.recall(host, claim.log_end, (&image, end)).await;
-            let unasked = deletions.and(&Deletions::of(&plan_of(agreed.ok_or(too_many)?)));
-            BRAKE.check(&unasked, cluster)?;
+            let last_synced = self.last_synced.load(host, claim.log_end, (&image, end)).await;
+            let unexplained =
+                deletions.intersection(&Deletions::from_plan(&plan_for(last_synced.ok_or(too_many)?)));
+            DELETION_GUARD.check(&unexplained, cluster)?;
         }
-        if !units.is_empty() || self.written != Some(end) {
-            let written = mirror.write(session, &units, Some(end)).await;
+        if !txns.is_empty() || self.written != Some(end) {
+            let written = cache.write(session, &txns, Some(end)).await;
             if let Err(WriteError::Mismatch { path, .. }) = &written {
-                self.in_doubt.add(&units, path);
+                self.conflicts.add(&txns, path);
             }
             match written {
-                // Brokers have to know who leads what, however long it takes until this can be written.
-                Err(WriteError::Refused { path, problem }) => {
-                    let is_news = write_beside(mirror, session, &units, &path, &mut self.in_doubt).await?;
-                    // What is deleted from now on is deleted by this leader.
-                    (self.has_told_ahead, self.has_reconciled) = (true, true);
-                    host.tell(claimed(terms, claim, &self.inherited, (image, end)));
-                    if is_news && let Some(mirror) = self.mirror.take() {
-                        mirror.close().await;
+                // Brokers need leadership updates, however long this write stays blocked.
+                Err(WriteError::Rejected { path, problem }) => {
+                    let needs_reread =
+                        write_partial(cache, session, &txns, &path, &mut self.conflicts).await?;
+                    // All further deletions come from this leader.
+                    (self.brokers_may_be_ahead, self.has_reconciled) = (true, true);
+                    host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
+                    if needs_reread && let Some(cache) = self.cache.take() {
+                        cache.close().await;
                     }
-                    return Err(WriteError::Refused { path, problem }.into());
+                    return Err(WriteError::Rejected { path, problem }.into());
                 }
                 written if !mutant!(ForgetsFailedWrites) => written?,
                 _ => {}
             }
-            self.in_doubt = InDoubt::default();
+            self.conflicts = ConflictingPaths::default();
         }
         self.pending.clear();
         self.written = Some(end);
-        (self.has_reconciled, self.agreed) = (true, Agreed::default());
-        self.has_caught_up = is_last;
-        self.has_told_ahead = false;
-        host.tell(claimed(terms, claim, &self.inherited, (image, end)));
+        (self.has_reconciled, self.last_synced) = (true, LastSyncedImage::default());
+        self.versions_caught_up = is_rollback;
+        self.brokers_may_be_ahead = false;
+        host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
         if is_first {
-            let znodes: usize = units.iter().map(Vec::len).sum();
+            let znodes: usize = txns.iter().map(Vec::len).sum();
             let took_ms = host.now().elapsed.saturating_sub(self.claimed_at).as_millis();
-            tracing::info!(event = event::DUAL_WRITE, epoch = %self.epoch, offset = %end.offset, znodes, took_ms, "ZooKeeper and the log hold the same");
+            tracing::info!(event = event::DUAL_WRITE, epoch = %self.epoch, offset = %end.offset, znodes, took_ms, "ZooKeeper is in sync with the metadata log");
         }
         Ok(())
     }
 
-    /// Gives the cluster back to ZooKeeper, and has the log say so.
-    async fn release(&mut self, host: &H) -> Result<(), MigratingError> {
+    /// Releases ZooKeeper controller leadership and commits the rollback.
+    async fn release(&mut self, host: &H) -> Result<(), DriverError> {
         if let Some(end) = self.written {
-            host.hear_out(end).await;
+            host.wait_for_acks(end).await;
         }
-        host.rest();
-        // If this fails, brokers are told anew, and know whatever they were told until now.
+        host.stop_propagating();
+        // If the release fails, propagation restarts, and brokers may know everything committed so far.
         self.inherited = committed(host);
-        let mut session = match self.role.take() {
+        let mut session = match self.session.take() {
             Some((session, _)) => session,
             None => ControllerSession::new(host.connect().await.map_err(WriteError::from)?),
         };
         let leader = self.leader(host);
         match self.inherited.features.migration_state {
-            // Before the copy ZooKeeper has had everything all the time.
-            Some(MigrationState::PreMigration) => {
+            // Before the copy, ZooKeeper has always been complete.
+            Some(ZkMigrationState::PreMigration) => {
                 session
-                    .release(leader, true, still_leads(host, self.epoch))
+                    .release(leader, true, leadership_check(host, self.epoch))
                     .await?
             }
             _ => {
                 session
-                    .give_back(leader, self.written, still_leads(host, self.epoch))
+                    .roll_back(leader, self.written, leadership_check(host, self.epoch))
                     .await?
             }
         }
         session.close().await;
-        tracing::info!(epoch = %self.epoch, "the brokers have the ZooKeeper controller role again");
-        self.let_go(host).await?;
-        self.reclaim(host, true).await
+        tracing::info!(epoch = %self.epoch, "Released ZooKeeper controller leadership to the brokers");
+        self.complete_rollback(host).await?;
+        self.release_stale_claim(host, true).await
     }
 
-    /// Has the log say that the cluster is ZooKeeper's alone.
-    async fn let_go(&self, host: &H) -> Result<(), MigratingError> {
-        host.order(self.epoch, Order::LetGo).await?;
-        tracing::info!(event = event::GONE_BACK, epoch = %self.epoch, "the cluster is ZooKeeper's again");
+    /// Commits the record that makes ZooKeeper the only source of truth.
+    async fn complete_rollback(&self, host: &H) -> Result<(), DriverError> {
+        host.execute(self.epoch, ControllerCommand::CompleteRollback)
+            .await?;
+        tracing::info!(event = event::ROLLED_BACK, epoch = %self.epoch, "Rolled back to ZooKeeper");
         Ok(())
     }
 
-    /// Gives up what an error has made void, so that it is read, or claimed, anew.
-    async fn failed(&mut self, error: &MigratingError) {
-        let (reads, claims) = match error {
-            MigratingError::Read(_) | MigratingError::Write(WriteError::Mismatch { .. }) => (true, false),
-            MigratingError::Write(WriteError::Refused { .. }) => (false, false),
-            MigratingError::Write(_) => (true, true),
+    /// Drops the cache or the claim if the error invalidated it, so that it is rebuilt.
+    async fn handle_error(&mut self, error: &DriverError) {
+        let (drop_cache, drop_claim) = match error {
+            DriverError::Read(_) | DriverError::Write(WriteError::Mismatch { .. }) => (true, false),
+            DriverError::Write(WriteError::Rejected { .. }) => (false, false),
+            DriverError::Write(_) => (true, true),
             _ => (false, false),
         };
-        if reads && let Some(mirror) = self.mirror.take() {
-            mirror.close().await;
+        if drop_cache && let Some(cache) = self.cache.take() {
+            cache.close().await;
         }
-        if claims {
-            (self.role, self.written) = (None, None);
-            self.agreed.doubt();
+        if drop_claim {
+            (self.session, self.written) = (None, None);
+            self.last_synced.invalidate();
         }
     }
 
-    /// Ends its sessions; what it has claimed stays, for the next leader to take.
-    pub(super) async fn rest(&mut self, host: &H) {
-        // Brokers may still be told something though the role was lost since.
-        host.rest();
-        if let Some((session, _)) = self.role.take() {
+    /// Closes the ZooKeeper sessions. The claim stays in ZooKeeper for the next leader to take over.
+    pub(super) async fn close(&mut self, host: &H) {
+        // Control requests may still be in flight even if the claim was lost.
+        host.stop_propagating();
+        if let Some((session, _)) = self.session.take() {
             session.close().await;
         }
-        if let Some(mirror) = self.mirror.take() {
-            mirror.close().await;
-            host.forget_touched();
+        if let Some(cache) = self.cache.take() {
+            cache.close().await;
+            host.stop_tracking();
         }
     }
 }
 
-/// Finds out whether this node still leads that epoch when it is about to take the role, or to give it back.
-fn still_leads<H: Host>(host: &H, epoch: Epoch) -> impl AsyncFn() -> bool {
-    async move || host.order(epoch, Order::Prove).await.is_ok()
+/// Returns a check that this node still leads `epoch`, to run right before a claim or release.
+fn leadership_check<H: MigrationHost>(host: &H, epoch: Epoch) -> impl AsyncFn() -> bool {
+    async move || {
+        host.execute(epoch, ControllerCommand::ConfirmLeadership)
+            .await
+            .is_ok()
+    }
 }
 
-/// How long to wait after a step that took so long and failed.
-fn patience(error: &MigratingError, taken: Duration) -> Duration {
+/// Returns the backoff after a step that failed after `elapsed`.
+fn retry_backoff(error: &DriverError, elapsed: Duration) -> Duration {
     match error {
         _ if mutant!(StopsAfterErrors) => Duration::from_hours(1000),
-        // Nothing is wrong: it is only to be planned anew.
-        MigratingError::Write(WriteError::Mismatch { .. }) => Duration::ZERO,
-        // Servers that do not answer have been waited for, and may be back by now.
-        MigratingError::Read(_) | MigratingError::Write(WriteError::Unreachable(_)) => {
-            RETRY.saturating_sub(taken)
+        // Not a failure: the write only has to be planned again.
+        DriverError::Write(WriteError::Mismatch { .. }) => Duration::ZERO,
+        // The time spent waiting for unreachable servers counts toward the backoff.
+        DriverError::Read(_) | DriverError::Write(WriteError::Unreachable(_)) => {
+            RETRY_BACKOFF.saturating_sub(elapsed)
         }
-        _ => RETRY,
+        _ => RETRY_BACKOFF,
     }
 }

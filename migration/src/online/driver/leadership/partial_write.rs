@@ -1,37 +1,37 @@
-//! What can be written beside a znode that ZooKeeper refuses to write: it need not wait until somebody has mended that one.
+//! Partial writes: when ZooKeeper rejects a write to one znode, the other changes are still written.
 
-use crate::capture::Follow;
-use crate::online::driver::error::MigratingError;
-use crate::online::driver::zk_cache::{InDoubt, Mirror};
+use crate::capture::IncrementalCapture;
+use crate::online::driver::error::DriverError;
+use crate::online::driver::zk_cache::{ConflictingPaths, ZkCache};
 use crate::zk::{ControllerSession, Ensemble, WriteError};
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
-/// If more than these are refused, everything may be, and brokers still have to hear who leads.
-const REFUSED_MAX: usize = 10;
+/// Maximum number of rejections to skip. Beyond it all writes may fail, and brokers still need updates.
+const REJECTIONS_MAX: usize = 10;
 
-/// Writes these units but those that have to do with a refused znode. Returns whether it takes another
-/// look at ZooKeeper to write the rest: it holds something else than was assumed.
-pub(super) async fn write_beside<F: Follow, E: Ensemble>(
-    mirror: &mut Mirror<F>,
+/// Writes the transactions that do not involve a rejected znode. Returns true if ZooKeeper differs from the
+/// cache and must be read again before the rest can be written.
+pub(super) async fn write_partial<F: IncrementalCapture, E: Ensemble>(
+    cache: &mut ZkCache<F>,
     session: &mut ControllerSession<E>,
-    units: &[Unit],
-    refused: &str,
-    in_doubt: &mut InDoubt,
-) -> Result<bool, MigratingError> {
-    let (mut left, mut refused) = (units.to_vec(), refused.to_owned());
-    let mut is_news = false;
-    for _ in 0..REFUSED_MAX {
-        left.retain(|unit| unit.iter().all(|operation| operation.path() != refused));
-        match mirror.write(session, &left, None).await {
+    txns: &[ZkTransaction],
+    rejected: &str,
+    conflicts: &mut ConflictingPaths,
+) -> Result<bool, DriverError> {
+    let (mut remaining, mut rejected) = (txns.to_vec(), rejected.to_owned());
+    let mut needs_reread = false;
+    for _ in 0..REJECTIONS_MAX {
+        remaining.retain(|txn| txn.iter().all(|operation| operation.path() != rejected));
+        match cache.write(session, &remaining, None).await {
             Ok(()) => break,
-            Err(WriteError::Refused { path, .. }) => refused = path,
-            // What builds on a unit that was left out has to wait as well: it is looked for once.
+            Err(WriteError::Rejected { path, .. }) => rejected = path,
+            // Transactions that depend on a skipped one must wait too. Each conflict causes only one reread.
             Err(WriteError::Mismatch { path, .. }) => {
-                is_news |= in_doubt.add(&left, &path);
-                refused = path;
+                needs_reread |= conflicts.add(&remaining, &path);
+                rejected = path;
             }
             Err(error) => return Err(error.into()),
         }
     }
-    Ok(is_news)
+    Ok(needs_reread)
 }

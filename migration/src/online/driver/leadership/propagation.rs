@@ -1,4 +1,4 @@
-//! What brokers in ZooKeeper mode are told, and what they have heard from leaders before.
+//! Builds the images to send to ZooKeeper-mode brokers, and infers what previous leaders sent.
 
 use std::sync::Arc;
 
@@ -9,17 +9,17 @@ use kraft_bridge_protocol::{NodeId, NodeIds, OffsetAndEpoch};
 use crate::legacy::{self, LegacyCluster};
 use crate::online::control_requests;
 use crate::online::control_requests::ClaimedImage;
-use crate::online::driver::host::{Host, Terms};
-use crate::zk::Claim;
+use crate::online::driver::host::{DriverConfig, MigrationHost};
+use crate::zk::LeadershipClaim;
 
-pub(super) fn committed<H: Host>(host: &H) -> Arc<MetadataImage> {
-    Arc::new(host.look(|image, _| image.clone()).unwrap_or_default())
+pub(super) fn committed<H: MigrationHost>(host: &H) -> Arc<MetadataImage> {
+    Arc::new(host.with_image(|image, _| image.clone()).unwrap_or_default())
 }
 
-/// This image, under the name of who has the role.
-pub(super) fn claimed(
-    terms: &Terms,
-    claim: &Claim,
+/// Combines an image with the leadership claim under which it is sent.
+pub(super) fn claimed_image(
+    config: &DriverConfig,
+    claim: &LeadershipClaim,
     inherited: &Arc<MetadataImage>,
     (image, end): (MetadataImage, OffsetAndEpoch),
 ) -> ClaimedImage {
@@ -27,30 +27,34 @@ pub(super) fn claimed(
         image: Arc::new(image),
         end,
         claim: control_requests::Claim {
-            controller_id: terms.own,
+            controller_id: config.node_id,
             controller_epoch: claim.controller_epoch,
         },
         inherited: Arc::clone(inherited),
     }
 }
 
-/// What brokers have heard of what was committed: of a topic, partition or replica only once ZooKeeper had it. Those that it has refused
-/// to write they may know as well, but what they have they keep, though they are told that it is new.
-pub(super) fn heard(committed: &Arc<MetadataImage>, zookeeper: &LegacyCluster) -> Arc<MetadataImage> {
-    let mut heard = Arc::clone(committed);
+/// Returns the part of `committed` that brokers have received: topics, partitions and replicas are sent only
+/// once they are in ZooKeeper. Brokers may also know those whose write was rejected, but they keep an
+/// existing replica even if it is flagged as new.
+pub(super) fn propagated_image(
+    committed: &Arc<MetadataImage>,
+    zookeeper: &LegacyCluster,
+) -> Arc<MetadataImage> {
+    let mut propagated = Arc::clone(committed);
     for (name, topic) in committed.topics.iter() {
         let written = zookeeper.topics.get(name);
         let written = written.filter(|written| written.id.is_none_or(|written| written == topic.id));
-        for record in forgotten(topic, written) {
-            let forgotten = Arc::make_mut(&mut heard).replay(record);
-            forgotten.expect("the topic is there");
+        for record in remove_unwritten(topic, written) {
+            let replayed = Arc::make_mut(&mut propagated).replay(record);
+            replayed.expect("the topic comes from the same image");
         }
     }
-    heard
+    propagated
 }
 
-/// What takes away from a topic whatever ZooKeeper lacks of it.
-fn forgotten(topic: &Topic, written: Option<&legacy::Topic>) -> Vec<MetadataRecord> {
+/// Returns records that remove from `topic` everything that is not in ZooKeeper.
+fn remove_unwritten(topic: &Topic, written: Option<&legacy::Topic>) -> Vec<MetadataRecord> {
     let Some(written) = written else {
         let removal = RemoveTopicRecord {
             topic_id: topic.id,
@@ -64,11 +68,11 @@ fn forgotten(topic: &Topic, written: Option<&legacy::Topic>) -> Vec<MetadataReco
     };
     let changes = topic.partitions.iter().filter_map(|(id, partition)| {
         let replicas = partition.replicas.iter().copied();
-        let heard: NodeIds = replicas.filter(|replica| is_written(id, replica)).collect();
-        (heard.len() < partition.replicas.len()).then(|| PartitionChangeRecord {
+        let propagated: NodeIds = replicas.filter(|replica| is_written(id, replica)).collect();
+        (propagated.len() < partition.replicas.len()).then(|| PartitionChangeRecord {
             partition_id: *id,
             topic_id: topic.id,
-            replicas: Some(heard),
+            replicas: Some(propagated),
             ..Default::default()
         })
     });

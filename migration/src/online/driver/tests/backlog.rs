@@ -1,21 +1,21 @@
-//! What a leader remembers while it cannot write.
+//! Tests of the pending scopes that accumulate while ZooKeeper is not writable.
 
 use super::*;
 
 #[test]
-fn changes_that_are_too_many_to_be_remembered_reach_zookeeper_all_the_same() {
-    let (world, mut driver) = in_step(&[]);
-    world.locked.set(Some("/config/topics/orders"));
-    world.retain("orders", "1000");
+fn changes_beyond_scope_limit_still_reach_zookeeper() {
+    let (cluster, mut driver) = in_sync(&[]);
+    cluster.locked.set(Some("/config/topics/orders"));
+    cluster.set_retention("orders", "1000");
     for round in 0..3 {
-        let come_and_gone = (0..Scope::REMEMBERED_MAX).map(|at| Scope::Topic(format!("{round}-{at}")));
-        world.touched.borrow_mut().extend(come_and_gone);
-        at_once(driver.advance(Some(Epoch(5))));
+        let short_lived = (0..Scope::TRACKED_MAX).map(|at| Scope::Topic(format!("{round}-{at}")));
+        cluster.touched.borrow_mut().extend(short_lived);
+        poll_once(driver.advance(Some(Epoch(5))));
     }
 
-    world.locked.set(None);
-    assert!((0..10).any(|_| at_once(driver.advance(Some(Epoch(5)))).is_in_step));
+    cluster.locked.set(None);
+    assert!((0..10).any(|_| poll_once(driver.advance(Some(Epoch(5)))).is_in_sync));
 
-    assert!(world.text("/config/topics/orders").unwrap().contains("1000"));
-    assert!(world.backlog.get() <= Scope::REMEMBERED_MAX);
+    assert!(cluster.text("/config/topics/orders").unwrap().contains("1000"));
+    assert!(cluster.backlog.get() <= Scope::TRACKED_MAX);
 }

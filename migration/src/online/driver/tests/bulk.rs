@@ -1,68 +1,68 @@
-//! More changes at once than are worth being told of.
+//! Tests of bulk writes, for which the ZooKeeper watch is suspended.
 
 use super::*;
 
 #[test]
-fn zookeeper_says_that_it_holds_them_only_once_it_holds_all_whichever_request_is_the_last() {
+fn marker_advances_only_after_whole_bulk_write() {
     for requests in 1.. {
-        let (world, mut driver) = in_step(&[]);
+        let (cluster, mut driver) = in_sync(&[]);
         let topics: Vec<String> = (0..900).map(|at| format!("new-{at}")).collect();
-        topics.iter().for_each(|topic| world.create(topic));
-        world.retain("orders", "1000");
-        let holds_all = || {
+        topics.iter().for_each(|topic| cluster.create(topic));
+        cluster.set_retention("orders", "1000");
+        let is_complete = || {
             let has = |topic| {
-                world
+                cluster
                     .text(&format!("/brokers/topics/{topic}/partitions/0/state"))
                     .is_some()
             };
-            topics.iter().all(has) && world.text("/config/topics/orders").unwrap().contains("1000")
+            topics.iter().all(has) && cluster.text("/config/topics/orders").unwrap().contains("1000")
         };
-        world.left.set(requests);
+        cluster.writes_left.set(requests);
 
-        at_once(driver.advance(Some(Epoch(5))));
+        poll_once(driver.advance(Some(Epoch(5))));
 
-        let last = format!(":{},", world.end.get() - 1);
-        assert_eq!(world.text("/migration").unwrap().contains(&last), holds_all());
-        if !world.is_dead() {
-            return assert!(holds_all());
+        let last = format!(":{},", cluster.end.get() - 1);
+        assert_eq!(cluster.text("/migration").unwrap().contains(&last), is_complete());
+        if !cluster.has_crashed() {
+            return assert!(is_complete());
         }
     }
 }
 
 #[test]
-fn they_do_not_wait_for_reading_that_is_under_way() {
-    let (world, mut driver) = in_step(&[]);
-    world.elapsed.set(world.elapsed.get() + 2 * LOOKING);
-    world.is_mute.set(true);
+fn bulk_write_does_not_wait_for_running_read() {
+    let (cluster, mut driver) = in_sync(&[]);
+    cluster.elapsed.set(cluster.elapsed.get() + 2 * POLL_INTERVAL);
+    cluster.reads_stall.set(true);
     let topics: Vec<String> = (0..1_700).map(|at| format!("new-{at}")).collect();
     let context = &mut Context::from_waker(Waker::noop());
     {
         let mut reading = pin!(driver.advance(Some(Epoch(5))));
         assert!(reading.as_mut().poll(context).is_pending());
-        topics.iter().for_each(|topic| world.create(topic));
-        at_once(reading);
+        topics.iter().for_each(|topic| cluster.create(topic));
+        poll_once(reading);
     }
 
     assert!(
         pin!(driver.advance(Some(Epoch(5)))).poll(context).is_pending(),
-        "it reads on"
+        "the read continues"
     );
 
     assert!(
         topics
             .iter()
-            .all(|topic| world.text(&format!("/brokers/topics/{topic}")).is_some())
+            .all(|topic| cluster.text(&format!("/brokers/topics/{topic}")).is_some())
     );
-    assert_eq!(world.told_up_to(), Some(world.end.get()));
+    assert_eq!(cluster.propagated_offset(), Some(cluster.end.get()));
 }
 
-/// As when somebody else has written meanwhile, so that the whole tree is walked.
+/// For example, a full read after another client wrote during a bulk write.
 #[test]
-fn one_reading_that_takes_long_does_not_put_the_next_off() {
-    let (world, mut driver) = in_step(&[]);
-    let pass = |time| world.elapsed.set(world.elapsed.get() + time);
-    pass(2 * LOOKING);
-    world.is_mute.set(true);
+fn single_slow_read_does_not_delay_next_read() {
+    let (cluster, mut driver) = in_sync(&[]);
+    let advance_clock = |time| cluster.elapsed.set(cluster.elapsed.get() + time);
+    advance_clock(2 * POLL_INTERVAL);
+    cluster.reads_stall.set(true);
     {
         let mut reading = pin!(driver.advance(Some(Epoch(5))));
         assert!(
@@ -71,18 +71,18 @@ fn one_reading_that_takes_long_does_not_put_the_next_off() {
                 .poll(&mut Context::from_waker(Waker::noop()))
                 .is_pending()
         );
-        pass(Duration::from_secs(10));
-        world.is_mute.set(false);
-        at_once(reading);
+        advance_clock(Duration::from_secs(10));
+        cluster.reads_stall.set(false);
+        poll_once(reading);
     }
-    let nothing = br#"{"version":1,"config":{}}"#;
-    world
+    let empty = br#"{"version":1,"config":{}}"#;
+    cluster
         .zookeeper
         .borrow_mut()
-        .put("/config/topics/orders", nothing, 0);
-    pass(2 * LOOKING);
+        .put("/config/topics/orders", empty, 0);
+    advance_clock(2 * POLL_INTERVAL);
 
-    (0..3).for_each(|_| drop(at_once(driver.advance(Some(Epoch(5))))));
+    (0..3).for_each(|_| drop(poll_once(driver.advance(Some(Epoch(5))))));
 
-    assert!(world.text("/config/topics/orders").unwrap().contains("3600000"));
+    assert!(cluster.text("/config/topics/orders").unwrap().contains("3600000"));
 }

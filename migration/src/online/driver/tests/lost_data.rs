@@ -1,27 +1,27 @@
-//! A ZooKeeper that has lost its data while the cluster goes back to it.
+//! Tests of a ZooKeeper that loses its data during a rollback.
 
 use super::*;
 
-/// Restored from a backup from before the migration, it does not know of it, and lacks what was changed since.
+/// A backup from before the migration has neither `/migration` nor the later changes.
 #[test]
-fn it_gets_the_cluster_only_as_the_log_has_it() {
-    let world = World::going_back(usize::MAX);
-    world.zookeeper.borrow_mut().gone("/migration").unwrap();
-    let mut driver = Driver::new(Node(Rc::clone(&world)));
-    let mut advance = || (0..50).map(|_| at_once(driver.advance(Some(Epoch(5))))).last();
-    let obstacles = advance().unwrap().obstacles.join("; ");
-    assert!(!world.log.borrow().features.has_gone_back());
+fn rollback_to_restored_backup_rewrites_missing_data() {
+    let cluster = TestCluster::rolling_back(usize::MAX);
+    cluster.zookeeper.borrow_mut().deleted("/migration").unwrap();
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    let mut advance = || (0..50).map(|_| poll_once(driver.advance(Some(Epoch(5))))).last();
+    let blockers = advance().unwrap().blockers.join("; ");
+    assert!(!cluster.log.borrow().features.is_rolled_back());
 
-    let (_, initial) = obstacles.split_once("create /migration '").unwrap();
+    let (_, initial) = blockers.split_once("create /migration '").unwrap();
     let (initial, _) = initial.split_once('\'').unwrap();
-    let zookeeper = || world.zookeeper.borrow_mut();
+    let zookeeper = || cluster.zookeeper.borrow_mut();
     zookeeper().put("/migration", initial.as_bytes(), 0);
     advance();
-    assert!(world.log.borrow().features.has_gone_back());
-    let configs = world.text("/config/topics/orders").unwrap();
+    assert!(cluster.log.borrow().features.is_rolled_back());
+    let configs = cluster.text("/config/topics/orders").unwrap();
     assert!(configs.contains("5000"), "{configs}");
     assert_eq!(
-        (world.text("/controller"), world.text("/migration")),
+        (cluster.text("/controller"), cluster.text("/migration")),
         (None, None)
     );
 }

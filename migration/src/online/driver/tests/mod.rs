@@ -1,12 +1,12 @@
-//! Controllers that go on where others have died, on a ZooKeeper in memory.
+//! Driver tests against an in-memory ZooKeeper, including controller crashes and failovers.
 
 mod backlog;
-mod braking;
+mod blockers;
 mod bulk;
+mod deletion_guard;
 mod lost_data;
 mod milestones;
-mod obstacles;
-mod refused;
+mod rejected_writes;
 mod shadow;
 
 use std::cell::{Cell, RefCell};
@@ -18,24 +18,27 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use kraft_bridge_metadata::image::{Excerpt, Features, MetadataImage};
+use kraft_bridge_metadata::image::{Features, MetadataImage, PartialImage};
 use kraft_bridge_metadata::records::{
-    ConfigRecord, ConfigResource, FeatureLevelRecord, MetadataRecord, MigrationState, PartitionChangeRecord,
-    PartitionRecord, RegisterBrokerRecord, RemoveTopicRecord, TopicRecord, ZkMigrationStateRecord,
+    ConfigRecord, ConfigResource, FeatureLevelRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord,
+    RegisterBrokerRecord, RemoveTopicRecord, TopicRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, PartitionId, Timestamp, Uuid};
 
-use super::{Consent, Driver, Host, LOOKING, NotMigrated, Order, Terms};
-use crate::capture::{CaptureError, Follow};
+use super::{
+    ControllerCommand, DriverConfig, MigrationDriver, MigrationHost, MigrationStepError, Overrides,
+    POLL_INTERVAL,
+};
+use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::Scope;
-use crate::online::control_requests::{ClaimedImage, Unheeded};
-use crate::online::rehearsal::{Reader, Shared, Writer};
-use crate::testing::{Pair, Side, Znodes, ZooKeeper, at_once};
-use crate::zk::{Ensemble, Outcome, Payload, Refusal, Unread, Why, Write};
+use crate::online::control_requests::{ClaimedImage, ProbeError};
+use crate::online::rehearsal::{MemoryReader, MemoryWriter, SharedZooKeeper};
+use crate::testing::{ClusterPair, KraftOrigin, Znodes, ZooKeeper, poll_once};
+use crate::zk::{Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteFailure};
 use crate::znode::ZnodeSink;
 
-/// Written less often than partition 0 has changed, by a controller that leads no more.
+/// State left by a previous leader. The znode version of partition 0 lags its partition epoch.
 const BEHIND: &str = r#"
 /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[2,3],"1":[3,1]}}
 /brokers/topics/orders/partitions/0/state @57 {"leader":2,"leader_epoch":9,"isr":[2,3]}
@@ -45,116 +48,116 @@ const BEHIND: &str = r#"
 /controller_epoch @7 7
 /migration @9 {"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":4,"kraft_metadata_offset":700,"kraft_metadata_epoch":4}
 "#;
-/// Its partition has no leader yet.
+/// A topic whose partition has no leader yet.
 const NEW_TOPIC: &str = r#"
 /brokers/ids/1 {"version":5,"host":"localhost","port":9092,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://localhost:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"features":{}}
 /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1]}}
 /config/topics/orders {"version":1,"config":{}}
 /controller_epoch @7 7
 "#;
-/// What a broker writes that is elected.
+/// The contents of `/controller` after a broker is elected.
 const BROKER: &[u8] = br#"{"version":2,"brokerid":1,"timestamp":"2","kraftControllerEpoch":-1}"#;
 
-/// What outlives a controller.
-struct World {
-    zookeeper: Shared,
+/// The state that survives a controller crash, and the faults to inject.
+struct TestCluster {
+    zookeeper: SharedZooKeeper,
     log: RefCell<MetadataImage>,
-    /// Writes that the controller still makes before it dies.
-    left: Cell<usize>,
-    /// Whoever asks for the time finds that some has passed.
+    /// Number of write requests until the controller crashes.
+    writes_left: Cell<usize>,
+    /// The monotonic clock. It advances on every read.
     elapsed: Cell<Duration>,
-    /// Where the log ends.
+    /// The log end offset.
     end: Cell<i64>,
     touched: RefCell<BTreeSet<Scope>>,
-    /// Most scopes that a controller had left over when it asked for more.
+    /// Largest number of scopes that were still pending when the driver fetched more.
     backlog: Cell<usize>,
-    /// What the log said, by where it ended.
+    /// Past images by end offset.
     past: RefCell<BTreeMap<i64, MetadataImage>>,
-    /// Whether whoever reads ZooKeeper gets no answer.
-    is_mute: Cell<bool>,
-    /// Where ZooKeeper lets nobody write: what the paths begin with.
+    /// If true, ZooKeeper reads get no response.
+    reads_stall: Cell<bool>,
+    /// Path prefix under which ZooKeeper denies all writes.
     locked: Cell<Option<&'static str>>,
-    /// Whether the log refuses what ZooKeeper holds.
-    refuses_copies: Cell<bool>,
-    /// How often it has.
-    refused_copies: Cell<usize>,
-    /// Whether another node was elected, which this one has not heard of.
+    /// If true, the controller rejects copies.
+    rejects_copies: Cell<bool>,
+    /// Number of rejected copies.
+    rejected_copies: Cell<usize>,
+    /// If true, another node was elected and this one does not know yet.
     is_deposed: Cell<bool>,
-    /// A broker that would not heed these controllers.
-    unheeded_by: RefCell<Option<Unheeded>>,
-    /// What brokers are told, if they are.
-    told: RefCell<Option<ClaimedImage>>,
-    terms: Terms,
+    /// The probe error to return, if any.
+    probe_error: RefCell<Option<ProbeError>>,
+    /// The image being sent to brokers, if any.
+    propagated: RefCell<Option<ClaimedImage>>,
+    config: DriverConfig,
 }
 
-impl World {
-    fn going_back(left: usize) -> Rc<World> {
-        // Twenty more changes, and a config that has not been written yet.
+impl TestCluster {
+    fn rolling_back(writes_left: usize) -> Rc<TestCluster> {
+        // Twenty more partition changes, and a config that has not been written yet.
         let ahead = BEHIND.replace("@57", "@77").replace("3600000", "5000");
-        let mut log = Pair::equal(&Znodes::parse(&ahead), Side::DualWrite)
+        let mut log = ClusterPair::equal(&Znodes::parse(&ahead), KraftOrigin::DualWrite)
             .replay()
             .image()
             .clone();
-        log.replay(Features::going_back().into()).unwrap();
-        World::new(BEHIND, log, left)
+        log.replay(Features::rollback_record().into()).unwrap();
+        TestCluster::new(BEHIND, log, writes_left)
     }
 
-    fn new(znodes: &str, log: MetadataImage, left: usize) -> Rc<World> {
-        Rc::new(World {
+    fn new(znodes: &str, log: MetadataImage, writes_left: usize) -> Rc<TestCluster> {
+        Rc::new(TestCluster {
             zookeeper: Rc::new(RefCell::new(ZooKeeper::from(&Znodes::parse(znodes)))),
             log: RefCell::new(log),
-            left: Cell::new(left),
+            writes_left: Cell::new(writes_left),
             elapsed: Cell::default(),
             end: Cell::new(720),
             touched: RefCell::default(),
             backlog: Cell::default(),
             past: RefCell::default(),
-            is_mute: Cell::default(),
+            reads_stall: Cell::default(),
             locked: Cell::default(),
-            refuses_copies: Cell::default(),
-            refused_copies: Cell::default(),
+            rejects_copies: Cell::default(),
+            rejected_copies: Cell::default(),
             is_deposed: Cell::default(),
-            unheeded_by: RefCell::default(),
-            told: RefCell::default(),
-            terms: Terms {
-                own: NodeId(3001),
+            probe_error: RefCell::default(),
+            propagated: RefCell::default(),
+            config: DriverConfig {
+                node_id: NodeId(3001),
                 cluster_id: String::new(),
                 password_encoder: None,
-                forgets_acls: false,
+                lacks_authorizer: false,
                 inter_broker_listener: None,
-                consent: Consent::default(),
+                overrides: Overrides::default(),
             },
         })
     }
 
-    fn is_dead(&self) -> bool {
-        self.left.get() == 0
+    fn has_crashed(&self) -> bool {
+        self.writes_left.get() == 0
     }
 
-    /// Has a controller lead for more steps than there are, or until it dies.
-    fn is_led_in(self: &Rc<World>, epoch: i32) {
-        let mut driver = Driver::new(Node(Rc::clone(self)));
+    /// Runs a new driver in `epoch` for more steps than it needs, or until it crashes.
+    fn run_leader(self: &Rc<TestCluster>, epoch: i32) {
+        let mut driver = MigrationDriver::new(Node(Rc::clone(self)));
         for _ in 0..50 {
-            if !self.is_dead() {
-                at_once(driver.advance(Some(Epoch(epoch))));
+            if !self.has_crashed() {
+                poll_once(driver.advance(Some(Epoch(epoch))));
             }
         }
     }
 
-    fn copy(&self, excerpt: &Excerpt) -> Result<(), NotMigrated> {
-        if self.refuses_copies.get() {
-            self.refused_copies.update(|count| count + 1);
-            return Err(NotMigrated::refused("it does not fit"));
+    fn copy(&self, chunk: &PartialImage) -> Result<(), MigrationStepError> {
+        if self.rejects_copies.get() {
+            self.rejected_copies.update(|count| count + 1);
+            return Err(MigrationStepError::rejected("copy rejected"));
         }
         let mut log = self.log.borrow_mut();
-        for record in excerpt.missing_from(&log) {
+        for record in chunk.missing_from(&log) {
             log.replay(record).unwrap();
         }
         Ok(())
     }
 
-    /// Commits how long a topic keeps its records.
-    fn retain(&self, topic: &str, value: &str) {
+    /// Commits a `retention.ms` change for the topic.
+    fn set_retention(&self, topic: &str, value: &str) {
         let config = ConfigRecord {
             resource_type: ConfigResource::Topic,
             resource_name: topic.to_owned(),
@@ -199,9 +202,12 @@ impl World {
         self.touched.borrow_mut().insert(Scope::Topic(topic.to_owned()));
     }
 
-    /// Up to where brokers are told what the log holds.
-    fn told_up_to(&self) -> Option<i64> {
-        self.told.borrow().as_ref().map(|told| told.end.offset.0)
+    /// Returns the end offset of the image being sent to brokers.
+    fn propagated_offset(&self) -> Option<i64> {
+        self.propagated
+            .borrow()
+            .as_ref()
+            .map(|propagated| propagated.end.offset.0)
     }
 
     fn text(&self, path: &str) -> Option<String> {
@@ -215,99 +221,104 @@ impl World {
     }
 }
 
-fn state(zk_migration_state: MigrationState) -> ZkMigrationStateRecord {
+fn state(zk_migration_state: ZkMigrationState) -> ZkMigrationStateRecord {
     ZkMigrationStateRecord {
         zk_migration_state,
         ..Default::default()
     }
 }
 
-/// What the log says before the copy.
-fn awaiting() -> MetadataImage {
+/// Returns the image before the copy.
+fn pre_migration() -> MetadataImage {
     let level = FeatureLevelRecord {
         name: "metadata.version".to_owned(),
         feature_level: MetadataVersion::DELEGATION_TOKENS.0,
         ..Default::default()
     };
     let mut log = MetadataImage::default();
-    for record in [level.into(), state(MigrationState::PreMigration).into()] {
+    for record in [level.into(), state(ZkMigrationState::PreMigration).into()] {
         log.replay(record).unwrap();
     }
     log
 }
 
-struct Node(Rc<World>);
+struct Node(Rc<TestCluster>);
 
-impl Host for Node {
-    type Follower = Patient;
-    type Ensemble = Mortal;
+impl MigrationHost for Node {
+    type Follower = StallingReader;
+    type Ensemble = CrashingWriter;
 
-    fn terms(&self) -> &Terms {
-        &self.0.terms
+    fn config(&self) -> &DriverConfig {
+        &self.0.config
     }
 
-    async fn follow(&self) -> Result<Patient, CaptureError> {
-        Ok(Patient(
-            Reader::new(Rc::clone(&self.0.zookeeper)),
+    async fn follow(&self) -> Result<StallingReader, CaptureError> {
+        Ok(StallingReader(
+            MemoryReader::new(Rc::clone(&self.0.zookeeper)),
             Rc::clone(&self.0),
         ))
     }
 
-    async fn connect(&self) -> Result<Mortal, CaptureError> {
-        Ok(Mortal(Writer(Rc::clone(&self.0.zookeeper)), Rc::clone(&self.0)))
+    async fn connect(&self) -> Result<CrashingWriter, CaptureError> {
+        Ok(CrashingWriter(
+            MemoryWriter(Rc::clone(&self.0.zookeeper)),
+            Rc::clone(&self.0),
+        ))
     }
 
-    fn look<T>(&self, at: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {
+    fn with_image<T>(&self, f: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {
         let end = OffsetAndEpoch {
             epoch: Epoch(4),
             offset: Offset(self.0.end.get()),
         };
-        Some(at(&self.0.log.borrow(), end))
+        Some(f(&self.0.log.borrow(), end))
     }
 
     fn committed(&self, touched: &mut BTreeSet<Scope>) -> Option<(MetadataImage, OffsetAndEpoch)> {
         self.0.backlog.set(self.0.backlog.get().max(touched.len()));
         touched.append(&mut self.0.touched.borrow_mut());
-        self.look(|image, end| (image.clone(), end))
+        self.with_image(|image, end| (image.clone(), end))
     }
 
-    async fn recall(
+    async fn image_at(
         &self,
-        then: OffsetAndEpoch,
+        end: OffsetAndEpoch,
         _: (&MetadataImage, OffsetAndEpoch),
     ) -> Option<MetadataImage> {
-        self.0.past.borrow().get(&then.offset.0).cloned()
+        self.0.past.borrow().get(&end.offset.0).cloned()
     }
 
-    async fn news(&self, known: Option<OffsetAndEpoch>) {
-        poll_fn(|_| match self.look(|_, end| end) > known {
+    async fn wait_for_commit(&self, known: Option<OffsetAndEpoch>) {
+        poll_fn(|_| match self.with_image(|_, end| end) > known {
             true => Poll::Ready(()),
             false => Poll::Pending,
         })
         .await;
     }
 
-    fn forget_touched(&self) {}
+    fn stop_tracking(&self) {}
 
-    async fn order(&self, _: Epoch, order: Order) -> Result<(), NotMigrated> {
-        let enter = |now| self.0.log.borrow_mut().replay(state(now).into()).unwrap();
-        match order {
-            Order::CopyAhead(excerpt) => return self.0.copy(&excerpt),
-            // Another node leads before this one hears that all is committed.
-            Order::Copy(excerpt) => {
-                self.0.copy(&excerpt)?;
-                enter(MigrationState::Migration);
-                return Err(NotMigrated::NotController);
+    async fn execute(&self, _: Epoch, command: ControllerCommand) -> Result<(), MigrationStepError> {
+        let enter = |next_state| self.0.log.borrow_mut().replay(state(next_state).into()).unwrap();
+        match command {
+            ControllerCommand::CopyAhead(chunk) => return self.0.copy(&chunk),
+            // Leadership is lost after the commit, but before this node learns of it.
+            ControllerCommand::Copy(chunk) => {
+                self.0.copy(&chunk)?;
+                enter(ZkMigrationState::Migration);
+                return Err(MigrationStepError::NotController);
             }
-            Order::LetGo if !self.0.is_dead() => enter(MigrationState::None),
-            Order::Prove if !self.0.is_deposed.get() => {}
-            Order::LetGo | Order::Prove => return Err(NotMigrated::NotController),
+            ControllerCommand::CompleteRollback if !self.0.has_crashed() => enter(ZkMigrationState::None),
+            ControllerCommand::ConfirmLeadership if !self.0.is_deposed.get() => {}
+            ControllerCommand::CompleteRollback | ControllerCommand::ConfirmLeadership => {
+                return Err(MigrationStepError::NotController);
+            }
         }
         Ok(())
     }
 
     async fn voters(&self) -> Vec<NodeId> {
-        vec![self.0.terms.own]
+        vec![self.0.config.node_id]
     }
 
     fn now(&self) -> Now {
@@ -323,31 +334,31 @@ impl Host for Node {
         Ok([7; 32])
     }
 
-    async fn try_brokers(&self) -> Result<(), Unheeded> {
-        self.0.unheeded_by.borrow().clone().map_or(Ok(()), Err)
+    async fn probe_brokers(&self) -> Result<(), ProbeError> {
+        self.0.probe_error.borrow().clone().map_or(Ok(()), Err)
     }
 
-    fn tell(&self, now: ClaimedImage) {
-        *self.0.told.borrow_mut() = Some(now);
+    fn propagate(&self, image: ClaimedImage) {
+        *self.0.propagated.borrow_mut() = Some(image);
     }
 
-    async fn hear_out(&self, _: OffsetAndEpoch) {}
+    async fn wait_for_acks(&self, _: OffsetAndEpoch) {}
 
-    fn rest(&self) {
-        *self.0.told.borrow_mut() = None;
+    fn stop_propagating(&self) {
+        *self.0.propagated.borrow_mut() = None;
     }
 }
 
-/// Reads once there are answers.
-struct Patient(Reader, Rc<World>);
+/// A reader that blocks while `TestCluster::reads_stall` is set.
+struct StallingReader(MemoryReader, Rc<TestCluster>);
 
-impl Follow for Patient {
+impl IncrementalCapture for StallingReader {
     async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         self.0.read(sink).await
     }
 
     async fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        poll_fn(|_| match self.1.is_mute.get() {
+        poll_fn(|_| match self.1.reads_stall.get() {
             true => Poll::Pending,
             false => Poll::Ready(()),
         })
@@ -355,52 +366,55 @@ impl Follow for Patient {
         self.0.catch_up(sink).await
     }
 
-    fn wrote(&mut self, path: &str) {
-        self.0.wrote(path);
+    fn record_write(&mut self, path: &str) {
+        self.0.record_write(path);
     }
 
-    fn doubt(&mut self, path: &str) {
-        self.0.doubt(path);
+    fn invalidate(&mut self, path: &str) {
+        self.0.invalidate(path);
     }
 
     async fn close(self) {}
 }
 
-/// The session of a controller that dies.
-struct Mortal(Writer, Rc<World>);
+/// A write session that fails once the controller has crashed.
+struct CrashingWriter(MemoryWriter, Rc<TestCluster>);
 
-impl Ensemble for Mortal {
-    async fn read<const N: usize>(&self, paths: [&'static str; N]) -> Result<[Payload; N], Unread> {
-        match self.1.is_dead() {
-            true => Err(Unread::Lost("it is dead".to_owned())),
+impl Ensemble for CrashingWriter {
+    async fn read<const N: usize>(
+        &self,
+        paths: [&'static str; N],
+    ) -> Result<[VersionedData; N], ReadFailure> {
+        match self.1.has_crashed() {
+            true => Err(ReadFailure::Lost("the controller crashed".to_owned())),
             false => self.0.read(paths).await,
         }
     }
 
     async fn missing(&self, paths: &[&'static str]) -> Option<Vec<&'static str>> {
-        match self.1.is_dead() {
+        match self.1.has_crashed() {
             true => None,
             false => self.0.missing(paths).await,
         }
     }
 
-    fn send(&self, writes: &[Write<'_>]) -> impl Future<Output = Outcome> + use<'_> {
+    fn send(&self, writes: &[MultiOp<'_>]) -> impl Future<Output = MultiOutcome> + use<'_> {
         let locked = self.1.locked.get();
-        let is_locked = |write: &Write<'_>| match write {
-            Write::Planned(planned) => locked.is_some_and(|locked| planned.path().starts_with(locked)),
+        let is_locked = |write: &MultiOp<'_>| match write {
+            MultiOp::Planned(planned) => locked.is_some_and(|locked| planned.path().starts_with(locked)),
             _ => false,
         };
-        let refused = writes.iter().position(is_locked);
-        let sent = (!self.1.is_dead() && refused.is_none()).then(|| self.0.send(writes));
-        self.1.left.set(self.1.left.get().saturating_sub(1));
+        let rejected = writes.iter().position(is_locked);
+        let sent = (!self.1.has_crashed() && rejected.is_none()).then(|| self.0.send(writes));
+        self.1.writes_left.set(self.1.writes_left.get().saturating_sub(1));
         async move {
-            match (sent, refused) {
+            match (sent, rejected) {
                 (Some(sent), _) => sent.await,
-                (None, Some(write)) => Outcome::Refused(Refusal {
-                    write,
-                    why: Why::Refused("access is denied".to_owned()),
+                (None, Some(write)) => MultiOutcome::Failed(WriteFailure {
+                    index: write,
+                    cause: FailureCause::Rejected("access is denied".to_owned()),
                 }),
-                (None, None) => Outcome::Lost("it is dead".to_owned()),
+                (None, None) => MultiOutcome::Lost("the controller crashed".to_owned()),
             }
         }
     }
@@ -408,7 +422,7 @@ impl Ensemble for Mortal {
     async fn recover(&mut self) -> Result<(), CaptureError> {
         Err(CaptureError::Ensemble {
             servers: "in memory".to_owned(),
-            problem: "the controller is dead".to_owned(),
+            problem: "the controller crashed".to_owned(),
         })
     }
 
@@ -416,93 +430,97 @@ impl Ensemble for Mortal {
 }
 
 #[test]
-fn whichever_write_on_the_way_back_is_a_controllers_last_the_next_one_goes_on() {
+fn rollback_resumes_after_crash_at_any_write() {
     for writes in 1.. {
-        let world = World::going_back(writes);
-        world.is_led_in(5);
-        let has_died = world.is_dead();
-        let is_released = world.text("/controller").is_none();
+        let cluster = TestCluster::rolling_back(writes);
+        cluster.run_leader(5);
+        let has_crashed = cluster.has_crashed();
+        let is_released = cluster.text("/controller").is_none();
         if is_released {
-            world.zookeeper.borrow_mut().put("/controller", BROKER, 0);
+            cluster.zookeeper.borrow_mut().put("/controller", BROKER, 0);
         }
-        world.left.set(usize::MAX);
-        world.is_led_in(6);
+        cluster.writes_left.set(usize::MAX);
+        cluster.run_leader(6);
 
-        assert!(world.log.borrow().features.has_gone_back());
-        assert_eq!(world.text("/migration"), None, "after {writes} writes");
+        assert!(cluster.log.borrow().features.is_rolled_back());
+        assert_eq!(cluster.text("/migration"), None, "after {writes} writes");
         let controller = is_released.then(|| String::from_utf8_lossy(BROKER).into_owned());
-        assert_eq!(world.text("/controller"), controller, "after {writes} writes");
-        let configs = world.text("/config/topics/orders").unwrap();
+        assert_eq!(cluster.text("/controller"), controller, "after {writes} writes");
+        let configs = cluster.text("/config/topics/orders").unwrap();
         assert!(configs.contains("5000"), "{configs}");
-        let state = |id| world.version(&format!("/brokers/topics/orders/partitions/{id}/state"));
+        let state = |id| cluster.version(&format!("/brokers/topics/orders/partitions/{id}/state"));
         assert_eq!([state(0), state(1)], [Some(77), Some(3)], "after {writes} writes");
-        if !has_died {
+        if !has_crashed {
             assert!(
                 writes > 5,
-                "it takes more than {writes} to claim, write and release"
+                "claim, write and release need more than {writes} writes"
             );
             return;
         }
     }
 }
 
-/// Else they have none for as long as the migration waits for somebody.
+/// Otherwise the brokers have no controller while the migration waits.
 #[test]
-fn a_role_that_was_taken_and_not_used_is_given_back_while_the_migration_has_to_wait() {
+fn unused_claim_is_released_while_migration_waits() {
     let claimed = BEHIND
         .replace(r#""brokerid":3000"#, r#""brokerid":3001"#)
         .replace("700", "-1");
     let mut log = MetadataImage::default();
-    log.replay(state(MigrationState::PreMigration).into()).unwrap();
-    let world = World::new(&claimed, log, usize::MAX);
-    world.is_led_in(5);
-    assert_eq!(world.text("/controller"), None);
-    let of_another_quorum = claimed.replace(r#""brokerid":3001"#, r#""brokerid":3000"#);
-    let log = world.log.borrow().clone();
-    let world = World::new(&of_another_quorum, log, usize::MAX);
-    world.is_led_in(5);
-    assert!(world.text("/controller").is_some());
+    log.replay(state(ZkMigrationState::PreMigration).into()).unwrap();
+    let cluster = TestCluster::new(&claimed, log, usize::MAX);
+    cluster.run_leader(5);
+    assert_eq!(cluster.text("/controller"), None);
+    let other_quorum = claimed.replace(r#""brokerid":3001"#, r#""brokerid":3000"#);
+    let log = cluster.log.borrow().clone();
+    let cluster = TestCluster::new(&other_quorum, log, usize::MAX);
+    cluster.run_leader(5);
+    assert!(cluster.text("/controller").is_some());
 }
 
-/// A leader that was deposed may take the role before it hears of that, and nobody else would ever take it away.
+/// A deposed leader may claim leadership before it notices, and nothing else would release that claim.
 #[test]
-fn a_role_that_is_taken_after_the_cluster_went_back_is_given_to_the_brokers_again() {
+fn claim_after_rollback_is_released() {
     let mut log = MetadataImage::default();
-    log.replay(state(MigrationState::None).into()).unwrap();
-    log.replay(Features::going_back().into()).unwrap();
+    log.replay(state(ZkMigrationState::None).into()).unwrap();
+    log.replay(Features::rollback_record().into()).unwrap();
     let stray = BEHIND
         .replace(r#""brokerid":3000"#, r#""brokerid":3001"#)
         .replace("700", "-1");
-    let world = World::new(&stray, log.clone(), usize::MAX);
-    world.is_led_in(5);
+    let cluster = TestCluster::new(&stray, log.clone(), usize::MAX);
+    cluster.run_leader(5);
     assert_eq!(
-        (world.text("/controller"), world.text("/migration")),
+        (cluster.text("/controller"), cluster.text("/migration")),
         (None, None)
     );
 
-    let of_a_broker = stray.replace(r#""kraftControllerEpoch":4"#, r#""kraftControllerEpoch":-1"#);
-    let of_another_copy = stray.replace("-1", "700");
-    for theirs in [of_a_broker, of_another_copy] {
-        let world = World::new(&theirs, log.clone(), usize::MAX);
-        let before = world.text("/controller");
-        world.is_led_in(5);
-        assert_eq!(world.text("/controller"), before);
-        assert_eq!(world.version("/controller_epoch"), Some(7), "nobody is deposed");
+    let broker_claim = stray.replace(r#""kraftControllerEpoch":4"#, r#""kraftControllerEpoch":-1"#);
+    let other_copy = stray.replace("-1", "700");
+    for znodes in [broker_claim, other_copy] {
+        let cluster = TestCluster::new(&znodes, log.clone(), usize::MAX);
+        let before = cluster.text("/controller");
+        cluster.run_leader(5);
+        assert_eq!(cluster.text("/controller"), before);
+        assert_eq!(
+            cluster.version("/controller_epoch"),
+            Some(7),
+            "the controller is not deposed"
+        );
     }
 }
 
-/// After a lost connection everything is read again, which takes a while.
+/// A connection loss triggers a slow full read.
 #[test]
-fn what_is_committed_need_not_wait_until_zookeeper_is_read() {
-    let (world, mut driver) = in_step(&[]);
-    world.is_mute.set(true);
-    world.elapsed.set(world.elapsed.get() + 2 * LOOKING);
+fn commits_are_written_while_zookeeper_is_being_read() {
+    let (cluster, mut driver) = in_sync(&[]);
+    cluster.reads_stall.set(true);
+    cluster.elapsed.set(cluster.elapsed.get() + 2 * POLL_INTERVAL);
     for retention in ["1000", "2000"] {
         {
             let mut reading = pin!(driver.advance(Some(Epoch(5))));
             let mut poll = || reading.as_mut().poll(&mut Context::from_waker(Waker::noop()));
             assert!(poll().is_pending());
-            world.retain("orders", retention);
+            cluster.set_retention("orders", retention);
             assert!(poll().is_ready());
         }
         let mut writing = pin!(driver.advance(Some(Epoch(5))));
@@ -512,13 +530,13 @@ fn what_is_committed_need_not_wait_until_zookeeper_is_read() {
                 .poll(&mut Context::from_waker(Waker::noop()))
                 .is_pending()
         );
-        let configs = world.text("/config/topics/orders").unwrap();
+        let configs = cluster.text("/config/topics/orders").unwrap();
         assert!(configs.contains(retention), "{configs}");
     }
 }
 
-/// Topics of one partition, which that broker leads.
-fn znodes_of(topics: &[String], broker: i32) -> String {
+/// Returns the znodes of single-partition topics led by `broker`.
+fn topic_znodes(topics: &[String], broker: i32) -> String {
     let topics = topics.iter().enumerate().map(|(at, name)| {
         format!(
             r#"/brokers/topics/{name} {{"version":3,"topic_id":"{at:0>20}0A","partitions":{{"0":[{broker}]}}}}
@@ -529,49 +547,49 @@ fn znodes_of(topics: &[String], broker: i32) -> String {
     topics.collect()
 }
 
-/// A cluster of these topics beside `orders`, whose log a controller has written until now.
-fn in_step(topics: &[String]) -> (Rc<World>, Driver<Node>) {
-    let znodes = format!("{}{}", BEHIND, znodes_of(topics, 2));
-    let log = Pair::equal(&Znodes::parse(&znodes), Side::DualWrite);
-    let world = World::new(&znodes, log.replay().image().clone(), usize::MAX);
-    let mut driver = Driver::new(Node(Rc::clone(&world)));
-    while !at_once(driver.advance(Some(Epoch(5)))).is_in_step {}
-    (world, driver)
+/// Returns a cluster with `orders` and these topics, and a driver that is in sync.
+fn in_sync(topics: &[String]) -> (Rc<TestCluster>, MigrationDriver<Node>) {
+    let znodes = format!("{}{}", BEHIND, topic_znodes(topics, 2));
+    let log = ClusterPair::equal(&Znodes::parse(&znodes), KraftOrigin::DualWrite);
+    let cluster = TestCluster::new(&znodes, log.replay().image().clone(), usize::MAX);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    while !poll_once(driver.advance(Some(Epoch(5)))).is_in_sync {}
+    (cluster, driver)
 }
 
-/// Of what came later no controller before can have told them.
+/// Previous controllers cannot have sent later changes.
 #[test]
-fn what_brokers_are_told_stands_beside_what_was_committed_when_its_controller_began_to_lead() {
-    let (world, mut driver) = in_step(&[]);
-    world.delete("orders");
-    at_once(driver.advance(Some(Epoch(5))));
-    let told = world.told.borrow().clone().unwrap();
+fn inherited_image_is_image_at_start_of_epoch() {
+    let (cluster, mut driver) = in_sync(&[]);
+    cluster.delete("orders");
+    poll_once(driver.advance(Some(Epoch(5))));
+    let propagated = cluster.propagated.borrow().clone().unwrap();
     let has_orders = |image: &MetadataImage| image.topics.get("orders").is_some();
     assert_eq!(
-        (has_orders(&told.inherited), has_orders(&told.image)),
+        (has_orders(&propagated.inherited), has_orders(&propagated.image)),
         (true, false)
     );
 }
 
-/// One that runs with a failed disk makes no replica that it should have already.
+/// A broker with a failed disk creates a replica only if it is flagged as new.
 #[test]
-fn a_topic_that_zookeeper_did_not_have_yet_is_new_to_brokers() {
-    let (world, _) = in_step(&[]);
-    world.create("audit");
-    world.is_led_in(6);
-    let told = world.told.borrow().clone().unwrap();
+fn topic_missing_from_zookeeper_is_new_to_brokers() {
+    let (cluster, _) = in_sync(&[]);
+    cluster.create("audit");
+    cluster.run_leader(6);
+    let propagated = cluster.propagated.borrow().clone().unwrap();
     let topics = |image: &MetadataImage| -> Vec<String> {
         let topics = image.topics.iter();
         topics.map(|(name, _)| name.to_owned()).collect()
     };
-    assert_eq!(topics(&told.inherited), ["orders"]);
-    assert_eq!(topics(&told.image), ["audit", "orders"]);
+    assert_eq!(topics(&propagated.inherited), ["orders"]);
+    assert_eq!(topics(&propagated.image), ["audit", "orders"]);
 }
 
 #[test]
-fn a_partition_or_replica_that_zookeeper_did_not_have_yet_is_new_to_brokers() {
-    let (world, _) = in_step(&[]);
-    let topic_id = world.log.borrow().topics.get("orders").unwrap().id;
+fn replica_missing_from_zookeeper_is_new_to_brokers() {
+    let (cluster, _) = in_sync(&[]);
+    let topic_id = cluster.log.borrow().topics.get("orders").unwrap().id;
     let added = PartitionRecord {
         partition_id: PartitionId(2),
         topic_id,
@@ -584,32 +602,32 @@ fn a_partition_or_replica_that_zookeeper_did_not_have_yet_is_new_to_brokers() {
         replicas: Some([NodeId(3), NodeId(1), NodeId(2)].into()),
         ..Default::default()
     };
-    world.commit("orders", added.into());
-    world.commit("orders", moved.into());
-    world.is_led_in(6);
-    let told = world.told.borrow().clone().unwrap();
+    cluster.commit("orders", added.into());
+    cluster.commit("orders", moved.into());
+    cluster.run_leader(6);
+    let propagated = cluster.propagated.borrow().clone().unwrap();
     let replicas = |image: &MetadataImage| -> Vec<usize> {
         let partitions = image.topics.get("orders").unwrap().partitions.values();
         partitions.map(|partition| partition.replicas.len()).collect()
     };
-    assert_eq!(replicas(&told.inherited), [2, 2, 0]);
-    assert_eq!(replicas(&told.image), [2, 3, 1]);
+    assert_eq!(replicas(&propagated.inherited), [2, 2, 0]);
+    assert_eq!(replicas(&propagated.image), [2, 3, 1]);
 }
 
 #[test]
-fn whoever_leads_no_more_leaves_brokers_alone_though_it_had_lost_the_role_before() {
-    let (world, mut driver) = in_step(&[]);
-    world.left.set(0);
-    world.retain("orders", "1000");
-    at_once(driver.advance(Some(Epoch(5))));
-    assert!(world.told_up_to().is_some());
-    at_once(driver.advance(None));
-    assert_eq!(world.told_up_to(), None);
+fn deposed_leader_stops_propagating_after_losing_claim() {
+    let (cluster, mut driver) = in_sync(&[]);
+    cluster.writes_left.set(0);
+    cluster.set_retention("orders", "1000");
+    poll_once(driver.advance(Some(Epoch(5))));
+    assert!(cluster.propagated_offset().is_some());
+    poll_once(driver.advance(None));
+    assert_eq!(cluster.propagated_offset(), None);
 }
 
-/// What the log says when all are there who must be.
+/// Returns the image before the copy, with all required brokers registered.
 fn ready() -> MetadataImage {
-    let mut log = awaiting();
+    let mut log = pre_migration();
     let broker = RegisterBrokerRecord {
         broker_id: NodeId(1),
         is_migrating_zk_broker: true,
@@ -620,49 +638,49 @@ fn ready() -> MetadataImage {
     log
 }
 
-/// A leader before has died just when it had taken the role.
+/// The previous leader crashed right after its claim.
 #[test]
-fn brokers_get_a_controller_of_their_own_while_the_log_refuses_what_zookeeper_holds() {
+fn claim_is_released_while_copy_is_rejected() {
     let claimed = format!(
         "{NEW_TOPIC}{}",
         r#"/controller {"version":2,"brokerid":3001,"timestamp":"1","kraftControllerEpoch":4}
 /migration {"version":0,"kraft_controller_id":3001,"kraft_controller_epoch":4,"kraft_metadata_offset":-1,"kraft_metadata_epoch":-1}
 "#
     );
-    let world = World::new(&claimed, ready(), usize::MAX);
-    world.refuses_copies.set(true);
-    let mut driver = Driver::new(Node(Rc::clone(&world)));
-    let mut obstacles = (0..10).flat_map(|_| at_once(driver.advance(Some(Epoch(5)))).obstacles);
-    assert!(obstacles.any(|obstacle| obstacle == "it does not fit"));
-    assert_eq!(world.text("/controller"), None);
+    let cluster = TestCluster::new(&claimed, ready(), usize::MAX);
+    cluster.rejects_copies.set(true);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    let mut blockers = (0..10).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
+    assert!(blockers.any(|blocker| blocker == "copy rejected"));
+    assert_eq!(cluster.text("/controller"), None);
 }
 
-/// Another node may have been elected, and have taken the role and given it back.
+/// Another node may have been elected, claimed leadership and released it.
 #[test]
-fn nobody_takes_the_role_without_being_sure_to_lead() {
-    let world = World::new(NEW_TOPIC, ready(), usize::MAX);
-    world.is_deposed.set(true);
-    let before = world.text("/controller");
-    world.is_led_in(5);
+fn claim_requires_confirmed_quorum_leadership() {
+    let cluster = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
+    cluster.is_deposed.set(true);
+    let before = cluster.text("/controller");
+    cluster.run_leader(5);
     assert_eq!(
-        (world.text("/controller"), world.text("/migration")),
+        (cluster.text("/controller"), cluster.text("/migration")),
         (before, None)
     );
-    world.is_deposed.set(false);
-    world.is_led_in(5);
-    assert!(world.text("/controller").unwrap().contains("3001"));
+    cluster.is_deposed.set(false);
+    cluster.run_leader(5);
+    assert!(cluster.text("/controller").unwrap().contains("3001"));
 }
 
-/// A partition without a leader gets one by being copied, of which ZooKeeper knows nothing.
+/// The copy assigns a leader to a leaderless partition, which must then be written to ZooKeeper.
 #[test]
-fn what_zookeeper_lacks_of_a_copy_is_written_though_nobody_said_that_the_copy_counts() {
-    let world = World::new(NEW_TOPIC, ready(), usize::MAX);
-    world.is_led_in(5);
-    let migration = world.text("/migration").unwrap();
+fn deferred_writes_happen_after_unacknowledged_copy() {
+    let cluster = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
+    cluster.run_leader(5);
+    let migration = cluster.text("/migration").unwrap();
     assert!(
         migration.contains(r#""kraft_metadata_offset":719"#),
         "{migration}"
     );
-    let state = world.text("/brokers/topics/orders/partitions/0/state").unwrap();
+    let state = cluster.text("/brokers/topics/orders/partitions/0/state").unwrap();
     assert!(state.contains(r#""leader":1"#), "{state}");
 }

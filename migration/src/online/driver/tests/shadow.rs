@@ -1,19 +1,19 @@
-//! While brokers are waited for, the log follows ZooKeeper, and nothing is written there.
+//! Tests of shadowing: while waiting for brokers, the log follows ZooKeeper and never writes to it.
 
 use super::*;
 
-/// Has the brokers' controller set how long a topic keeps its records; returns what the log says of that after a while.
-fn follows(driver: &mut Driver<Node>, retention: &str) -> Option<String> {
-    let world = Rc::clone(&driver.host().0);
+/// Sets `retention.ms` in ZooKeeper, runs the driver, and returns the value in the log.
+fn shadowed_retention(driver: &mut MigrationDriver<Node>, retention: &str) -> Option<String> {
+    let cluster = Rc::clone(&driver.host().0);
     let configs = format!(r#"{{"version":1,"config":{{"retention.ms":"{retention}"}}}}"#);
-    world
+    cluster
         .zookeeper
         .borrow_mut()
         .put("/config/topics/orders", configs.as_bytes(), 0);
     for _ in 0..50 {
-        at_once(driver.advance(Some(Epoch(5))));
+        poll_once(driver.advance(Some(Epoch(5))));
     }
-    let log = world.log.borrow();
+    let log = cluster.log.borrow();
     log.configs
         .get(ConfigResource::Topic, "orders")?
         .get("retention.ms")
@@ -21,55 +21,55 @@ fn follows(driver: &mut Driver<Node>, retention: &str) -> Option<String> {
 }
 
 #[test]
-fn the_log_follows_zookeeper_before_any_broker_knows_of_it() {
-    let world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
-    let mut driver = Driver::new(Node(Rc::clone(&world)));
-    assert_eq!(follows(&mut driver, "1000").as_deref(), Some("1000"));
-    assert_eq!(follows(&mut driver, "2000").as_deref(), Some("2000"));
-    assert_eq!(world.left.get(), usize::MAX, "nothing was sent that writes");
-    let state = world.log.borrow().features.migration_state;
-    assert_eq!(state, Some(MigrationState::PreMigration));
+fn log_follows_zookeeper_before_brokers_register() {
+    let cluster = TestCluster::new(NEW_TOPIC, pre_migration(), usize::MAX);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    assert_eq!(shadowed_retention(&mut driver, "1000").as_deref(), Some("1000"));
+    assert_eq!(shadowed_retention(&mut driver, "2000").as_deref(), Some("2000"));
+    assert_eq!(cluster.writes_left.get(), usize::MAX, "no write was sent");
+    let state = cluster.log.borrow().features.migration_state;
+    assert_eq!(state, Some(ZkMigrationState::PreMigration));
 }
 
 #[test]
-fn what_is_in_the_way_stays_out_of_the_log_until_it_is_mended() {
-    let mut driver = Driver::new(Node(World::new(NEW_TOPIC, awaiting(), usize::MAX)));
-    follows(&mut driver, "1000");
-    assert_eq!(follows(&mut driver, "soon").as_deref(), Some("1000"));
-    assert_eq!(follows(&mut driver, "2000").as_deref(), Some("2000"));
+fn invalid_config_is_not_copied_until_fixed() {
+    let mut driver = MigrationDriver::new(Node(TestCluster::new(NEW_TOPIC, pre_migration(), usize::MAX)));
+    shadowed_retention(&mut driver, "1000");
+    assert_eq!(shadowed_retention(&mut driver, "soon").as_deref(), Some("1000"));
+    assert_eq!(shadowed_retention(&mut driver, "2000").as_deref(), Some("2000"));
 }
 
-/// Each commit has the next step be taken at once, those of the pieces that the log did take among them.
+/// Every commit wakes the driver, including those of the chunks that were accepted.
 #[test]
-fn a_copy_that_the_log_refuses_is_told_all_the_time_and_tried_again_after_a_pause() {
-    let world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
-    world.refuses_copies.set(true);
-    let mut driver = Driver::new(Node(Rc::clone(&world)));
-    at_once(driver.advance(Some(Epoch(5))));
+fn rejected_copy_is_reported_and_retried_with_backoff() {
+    let cluster = TestCluster::new(NEW_TOPIC, pre_migration(), usize::MAX);
+    cluster.rejects_copies.set(true);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    poll_once(driver.advance(Some(Epoch(5))));
     for _ in 0..10 {
-        world.elapsed.set(Duration::ZERO);
-        let progress = at_once(driver.advance(Some(Epoch(5))));
-        assert!(progress.obstacles.contains(&"it does not fit".to_owned()) && !progress.shadows);
+        cluster.elapsed.set(Duration::ZERO);
+        let progress = poll_once(driver.advance(Some(Epoch(5))));
+        assert!(progress.blockers.contains(&"copy rejected".to_owned()) && !progress.is_shadowing);
     }
-    assert_eq!(world.refused_copies.get(), 1);
+    assert_eq!(cluster.rejected_copies.get(), 1);
 
-    world.refuses_copies.set(false);
-    assert_eq!(follows(&mut driver, "1000").as_deref(), Some("1000"));
-    assert!(at_once(driver.advance(Some(Epoch(5)))).shadows);
+    cluster.rejects_copies.set(false);
+    assert_eq!(shadowed_retention(&mut driver, "1000").as_deref(), Some("1000"));
+    assert!(poll_once(driver.advance(Some(Epoch(5)))).is_shadowing);
 }
 
-/// After going back it would be carried out again.
+/// Otherwise it would be executed again after a rollback.
 #[test]
-fn a_request_to_reassign_that_came_since_the_first_copy_goes_at_the_takeover() {
+fn late_reassignment_request_is_deleted_after_copy() {
     const REQUEST: &str = "/admin/reassign_partitions";
-    let world = World::new(NEW_TOPIC, awaiting(), usize::MAX);
-    let mut driver = Driver::new(Node(Rc::clone(&world)));
-    follows(&mut driver, "1000");
+    let cluster = TestCluster::new(NEW_TOPIC, pre_migration(), usize::MAX);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    shadowed_retention(&mut driver, "1000");
     let request = br#"{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1]}]}"#;
-    world.zookeeper.borrow_mut().put(REQUEST, request, 0);
-    world.log.borrow_mut().brokers = ready().brokers;
+    cluster.zookeeper.borrow_mut().put(REQUEST, request, 0);
+    cluster.log.borrow_mut().brokers = ready().brokers;
 
-    assert!((0..50).any(|_| at_once(driver.advance(Some(Epoch(5)))).is_in_step));
+    assert!((0..50).any(|_| poll_once(driver.advance(Some(Epoch(5)))).is_in_sync));
 
-    assert_eq!(world.text(REQUEST), None);
+    assert_eq!(cluster.text(REQUEST), None);
 }

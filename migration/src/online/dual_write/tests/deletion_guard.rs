@@ -1,8 +1,8 @@
 use super::{image, observed, options, plan_all};
-use crate::online::dual_write::{Brake, Deletions};
-use crate::testing::{Side, Znodes, ZooKeeper};
+use crate::online::dual_write::{DeletionGuard, Deletions};
+use crate::testing::{KraftOrigin, Znodes, ZooKeeper};
 
-/// Five topics, one of them to be deleted and one of nobody, two resources with ACLs, two users.
+/// Five topics (one pending deletion, one without partitions), two resources with ACLs, two users.
 fn cluster() -> Znodes {
     let mut znodes = Znodes::default();
     for name in ["audit", "billing", "doomed", "orders"] {
@@ -20,49 +20,55 @@ fn cluster() -> Znodes {
     znodes
 }
 
-const BRAKE: Brake = Brake {
+const GUARD: DeletionGuard = DeletionGuard {
     percent_max: 20,
-    always: 0,
+    always_allowed: 0,
 };
 
 #[test]
-fn f2_a_quorum_that_knows_nothing_deletes_nothing_without_consent() {
+fn wiped_quorum_is_blocked_by_deletion_guard() {
     let zookeeper = ZooKeeper::from(&cluster());
-    let wiped = image(&Znodes::default(), Side::DualWrite);
+    let wiped = image(&Znodes::default(), KraftOrigin::DualWrite);
     let plan = plan_all(&zookeeper, &wiped, &options());
-    let error = BRAKE
-        .check(&Deletions::of(&plan), &observed(&zookeeper))
+    let error = GUARD
+        .check(&Deletions::from_plan(&plan), &observed(&zookeeper))
         .unwrap_err();
     assert_eq!(
         error.to_string(),
-        "would delete 3 of 3 topics (/brokers/topics/audit, /brokers/topics/billing, /brokers/topics/orders), \
-         2 of 2 resources with ACLs (/kafka-acl/Topic/audit, /kafka-acl/Topic/orders), \
-         2 of 2 entities with configs (/config/users/audit, /config/users/orders) from ZooKeeper; \
-         is this the quorum that took the cluster over?"
+        "would delete 3 of 3 topics (/brokers/topics/audit, /brokers/topics/billing, \
+         /brokers/topics/orders), 2 of 2 resources with ACLs (/kafka-acl/Topic/audit, \
+         /kafka-acl/Topic/orders), 2 of 2 entities with configs (/config/users/audit, /config/users/orders) \
+         from ZooKeeper; check that this is the quorum that migrated the cluster."
     );
 }
 
 #[test]
-fn what_was_to_be_deleted_anyway_and_a_few_more_pass_the_brake() {
+fn pending_deletions_and_a_few_more_are_allowed() {
     let mut kraft = cluster();
     let zookeeper = ZooKeeper::from(&kraft);
-    let check = |kraft: &Znodes, brake: Brake| {
-        let plan = plan_all(&zookeeper, &image(kraft, Side::DualWrite), &options());
-        let deletions = Deletions::of(&plan);
+    let check = |kraft: &Znodes, guard: DeletionGuard| {
+        let plan = plan_all(&zookeeper, &image(kraft, KraftOrigin::DualWrite), &options());
+        let deletions = Deletions::from_plan(&plan);
         for name in ["bare", "doomed"] {
             assert!(deletions.topics.contains(&format!("/brokers/topics/{name}")));
         }
-        brake.check(&deletions, &observed(&zookeeper)).is_ok()
+        guard.check(&deletions, &observed(&zookeeper)).is_ok()
     };
-    assert!(check(&kraft, BRAKE));
+    assert!(check(&kraft, GUARD));
     kraft.0.remove("/brokers/topics/audit");
-    assert!(!check(&kraft, BRAKE));
-    assert!(check(&kraft, Brake { always: 1, ..BRAKE }));
+    assert!(!check(&kraft, GUARD));
     assert!(check(
         &kraft,
-        Brake {
+        DeletionGuard {
+            always_allowed: 1,
+            ..GUARD
+        }
+    ));
+    assert!(check(
+        &kraft,
+        DeletionGuard {
             percent_max: 34,
-            ..BRAKE
+            ..GUARD
         }
     ));
 }

@@ -9,14 +9,14 @@ use super::{encoder, image, observed, options, plan_all, planned, text};
 use crate::diff::{Kind, Scope};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::online::dual_write::{PlanOptions, plan};
-use crate::testing::{Side, Znodes, ZooKeeper, differences};
+use crate::testing::{KraftOrigin, Znodes, ZooKeeper, differences};
 use crate::translate::project::Projection;
-use crate::znode::Unit;
+use crate::znode::ZkTransaction;
 
 const ALICE: &str = r#"/config/users/alice%40corp {"version":1,"config":{"producer_byte_rate":"1048576","request_percentage":"12.5","SCRAM-SHA-256":"salt=c2FsdA==,stored_key=c3Q=,server_key=c2U=,iterations=4096"}}"#;
 
 #[test]
-fn t72_t78_configs_of_topics_and_brokers_are_written_and_told_in_one_unit() {
+fn configs_and_notification_share_a_transaction() {
     let topic = r#"
 /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[1]}}
 /brokers/topics/orders/partitions/0/state {"leader":1,"leader_epoch":0,"isr":[1]}
@@ -40,7 +40,7 @@ set /config/brokers/4 {"config":{"log.cleaner.threads":"2"},"version":1}
 notify /config/changes/config_change_ {"entity_path":"brokers/4","version":2}
 "#
     );
-    // T-109: a topic that lives keeps the znode of its configs.
+    // An existing topic keeps its config znode.
     assert_eq!(
         planned(&new, &old),
         r#"set /config/topics/orders {"config":{},"version":1}
@@ -56,9 +56,9 @@ notify /config/changes/config_change_ {"entity_path":"brokers/4","version":2}
 }
 
 #[test]
-fn t3_t72_passwords_are_written_as_brokers_can_open_them() {
+fn passwords_are_encrypted_for_brokers() {
     let wanted = r#"/config/brokers/4 {"version":1,"config":{"listener.name.tls.ssl.key.password":"hush","max.connections":"9"}}"#;
-    let wanted = image(&Znodes::parse(wanted), Side::DualWrite);
+    let wanted = image(&Znodes::parse(wanted), KraftOrigin::DualWrite);
     let mut zookeeper = ZooKeeper::default();
     zookeeper.put("/config/brokers", b"", 0);
     zookeeper.put("/config/changes", b"", 0);
@@ -82,29 +82,29 @@ fn t3_t72_passwords_are_written_as_brokers_can_open_them() {
 }
 
 #[test]
-fn without_the_secret_a_broker_keeps_the_passwords_that_it_has_and_gets_all_else() {
+fn without_secret_passwords_are_kept_and_rest_is_written() {
     const PASSWORD: &str = "listener.name.tls.ssl.key.password";
     let wanted = |connections: u32| {
         let configs = format!(r#"{{"{PASSWORD}":"hush","max.connections":"{connections}"}}"#);
         let znode = format!(r#"/config/brokers/4 {{"version":1,"config":{configs}}}"#);
-        image(&Znodes::parse(&znode), Side::DualWrite)
+        image(&Znodes::parse(&znode), KraftOrigin::DualWrite)
     };
     let without = PlanOptions {
         password_encoder: None,
         ..options()
     };
     let write = |zookeeper: &mut ZooKeeper, wanted: &MetadataImage| {
-        let units = |zookeeper: &ZooKeeper| {
+        let txns = |zookeeper: &ZooKeeper| {
             let (observed, wanted) = (zookeeper.cluster(None), Projection::new(wanted));
             plan(&observed, &wanted, &[Scope::All].into(), &without)
         };
-        units(zookeeper)
+        txns(zookeeper)
             .iter()
-            .for_each(|unit| zookeeper.multi(&[], unit).unwrap());
+            .for_each(|txn| zookeeper.multi(&[], txn).unwrap());
         assert_eq!(
-            units(zookeeper),
-            Vec::<Unit>::new(),
-            "nothing is written again and again"
+            txns(zookeeper),
+            Vec::<ZkTransaction>::new(),
+            "the write is not repeated"
         );
         let different = differences(&zookeeper.cluster(None), wanted);
         let different: Vec<String> = different.iter().map(|item| item.entity.to_string()).collect();
@@ -126,20 +126,20 @@ fn without_the_secret_a_broker_keeps_the_passwords_that_it_has_and_gets_all_else
     );
 }
 
-/// That of one controller may be another than that of the others and the brokers.
+/// One controller may have a different secret than the other controllers and the brokers.
 #[test]
-fn passwords_that_the_secret_does_not_open_stay_as_they_are() {
+fn undecryptable_passwords_are_left_unchanged() {
     let wanted = |connections: u32| {
         let configs =
             format!(r#"{{"listener.name.tls.ssl.key.password":"hush","max.connections":"{connections}"}}"#);
         let znode = format!(r#"/config/brokers/4 {{"version":1,"config":{configs}}}"#);
-        image(&Znodes::parse(&znode), Side::DualWrite)
+        image(&Znodes::parse(&znode), KraftOrigin::DualWrite)
     };
     let mut zookeeper = ZooKeeper::default();
     zookeeper.put("/config/brokers", b"", 0);
     zookeeper.put("/config/changes", b"", 0);
-    let units = plan_all(&zookeeper, &wanted(9), &options());
-    units.iter().for_each(|unit| zookeeper.multi(&[], unit).unwrap());
+    let txns = plan_all(&zookeeper, &wanted(9), &options());
+    txns.iter().for_each(|txn| zookeeper.multi(&[], txn).unwrap());
 
     let other = PasswordEncoder::new(Secret("another secret".to_owned()), None);
     let with_other = PlanOptions {
@@ -148,13 +148,13 @@ fn passwords_that_the_secret_does_not_open_stay_as_they_are() {
     };
     let found = zookeeper.cluster(Some(other));
     let wanted = wanted(10);
-    let units = plan(
+    let txns = plan(
         &found,
         &Projection::new(&wanted),
         &[Scope::All].into(),
         &with_other,
     );
-    units.iter().for_each(|unit| zookeeper.multi(&[], unit).unwrap());
+    txns.iter().for_each(|txn| zookeeper.multi(&[], txn).unwrap());
     let written = observed(&zookeeper).broker_configs.into_values().next().unwrap();
     assert_eq!(
         (
@@ -165,9 +165,9 @@ fn passwords_that_the_secret_does_not_open_stay_as_they_are() {
     );
 }
 
-/// Once a controller leads that has the brokers' secret.
+/// Happens once a controller with the brokers' secret becomes the leader.
 #[test]
-fn a_password_that_was_written_with_another_secret_is_put_right() {
+fn password_encrypted_with_wrong_secret_is_rewritten() {
     let other = PasswordEncoder::new(Secret("another secret".to_owned()), None);
     let configs = |own: &str, others: &str| {
         format!(
@@ -182,19 +182,19 @@ fn a_password_that_was_written_with_another_secret_is_put_right() {
     zookeeper.put("/config/changes", b"", 0);
     zookeeper.put("/config/brokers/4", stored.as_bytes(), 0);
     let wanted = format!("/config/brokers/4 {}", configs("hush", "sesame"));
-    let wanted = image(&Znodes::parse(&wanted), Side::DualWrite);
-    let units = plan_all(&zookeeper, &wanted, &options());
-    units.iter().for_each(|unit| zookeeper.multi(&[], unit).unwrap());
+    let wanted = image(&Znodes::parse(&wanted), KraftOrigin::DualWrite);
+    let txns = plan_all(&zookeeper, &wanted, &options());
+    txns.iter().for_each(|txn| zookeeper.multi(&[], txn).unwrap());
     let written = observed(&zookeeper).broker_configs.into_values().next().unwrap();
     let passwords: Vec<&str> = written.values().map(String::as_str).collect();
     assert_eq!(passwords, ["hush", "sesame"]);
 }
 
 #[test]
-fn without_the_secret_a_password_that_is_deleted_in_kraft_goes_though_nothing_else_has_changed() {
+fn deleted_password_is_removed_without_secret() {
     let wanted = |configs: &str| {
         let znode = format!(r#"/config/brokers/4 {{"version":1,"config":{{{configs}}}}}"#);
-        image(&Znodes::parse(&znode), Side::DualWrite)
+        image(&Znodes::parse(&znode), KraftOrigin::DualWrite)
     };
     let mut zookeeper = ZooKeeper::default();
     zookeeper.put("/config/brokers", b"", 0);
@@ -219,19 +219,18 @@ notify /config/changes/config_change_ {"entity_path":"brokers/4","version":2}
 }
 
 #[test]
-fn t74_t75_s10_a_user_is_written_whole_whatever_has_changed() {
+fn user_znode_is_rewritten_in_full_on_any_change() {
     let without_scram = r#"/config/users/alice%40corp {"version":1,"config":{"producer_byte_rate":"1048576","request_percentage":"12.5"}}"#;
-    let whole = r#"set /config/users/alice%40corp {"config":{"SCRAM-SHA-256":"salt=c2FsdA==,stored_key=c3Q=,server_key=c2U=,iterations=4096","producer_byte_rate":"1048576","request_percentage":"12.5"},"version":1}
+    let full = r#"set /config/users/alice%40corp {"config":{"SCRAM-SHA-256":"salt=c2FsdA==,stored_key=c3Q=,server_key=c2U=,iterations=4096","producer_byte_rate":"1048576","request_percentage":"12.5"},"version":1}
 notify /config/changes/config_change_ {"entity_path":"users/alice%40corp","version":2}
 "#;
-    assert_eq!(planned(without_scram, ALICE), whole);
-    assert_eq!(planned(&ALICE.replace("1048576", "5"), ALICE), whole);
-    // T-105
+    assert_eq!(planned(without_scram, ALICE), full);
+    assert_eq!(planned(&ALICE.replace("1048576", "5"), ALICE), full);
     assert_eq!(planned(ALICE, ALICE), "");
 }
 
 #[test]
-fn t84_s11_whoever_loses_the_last_quota_keeps_an_empty_znode_and_brokers_are_told() {
+fn removing_last_quota_keeps_empty_znode_and_notifies() {
     let quotas = r#"
 /config/clients/c1 {"version":1,"config":{"producer_byte_rate":"5"}}
 /config/ips/<default> {"version":1,"config":{"connection_creation_rate":"5"}}
@@ -252,7 +251,7 @@ notify /config/changes/config_change_ {"entity_path":"ips/<default>","version":2
 }
 
 #[test]
-fn an_address_is_written_as_brokers_look_it_up_and_known_with_its_colons_escaped_too() {
+fn ipv6_quota_is_written_unescaped_and_read_either_way() {
     let quota = |name: &str, rate: u32| {
         format!(r#"/config/ips/{name} {{"version":1,"config":{{"connection_creation_rate":"{rate}"}}}}"#)
     };
@@ -269,7 +268,7 @@ notify /config/changes/config_change_ {"entity_path":"ips/2001:db8::5","version"
 }
 
 #[test]
-fn t156_a_quota_that_zookeeper_can_hold_without_its_fraction_only_is_written_once() {
+fn fractional_quota_is_rounded_and_written_once() {
     let quota = |rate: &str| {
         format!(r#"/config/clients/c1 {{"version":1,"config":{{"producer_byte_rate":"{rate}"}}}}"#)
     };
@@ -278,7 +277,7 @@ fn t156_a_quota_that_zookeeper_can_hold_without_its_fraction_only_is_written_onc
 }
 
 #[test]
-fn a_client_of_a_user_brings_the_znodes_above_it_unless_something_tells_that_they_are_there() {
+fn user_client_quota_creates_missing_ancestors() {
     let client = r#"/config/users/alice%40corp/clients/c1 {"version":1,"config":{"producer_byte_rate":"5"}}"#;
     let created = |zookeeper: &str| {
         let plan = planned(zookeeper, &format!("{zookeeper}\n{client}"));
@@ -290,7 +289,7 @@ fn a_client_of_a_user_brings_the_znodes_above_it_unless_something_tells_that_the
 }
 
 #[test]
-fn t73_t79_s12_s13_acls_are_written_resource_by_resource_and_told_in_the_form_of_their_pattern() {
+fn acls_are_written_per_resource_and_notified_by_pattern() {
     let three = r#"
 /kafka-acl/TransactionalId/t {"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Write","host":"*"}]}
 /kafka-acl-extended/prefixed/Topic/ord {"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read","host":"*"},{"principal":"User:b","permissionType":"Allow","operation":"Read","host":"*"},{"principal":"User:c","permissionType":"Deny","operation":"Read","host":"*"}]}
@@ -310,7 +309,7 @@ notify /kafka-acl-changes/acl_changes_ TRANSACTIONAL_ID:t
 }
 
 #[test]
-fn t87_t88_tokens_are_told_and_their_parents_made_where_there_never_was_one() {
+fn first_token_creates_parents_and_notifies() {
     let token = r#"/delegation_token/tokens/d0Hn {"version":3,"owner":"User%3Aalice","tokenRequester":"User%3Asvc%20admin","renewers":["User%3Abob"],"issueTimestamp":1,"maxTimestamp":3,"expiryTimestamp":2,"tokenId":"d0Hn"}"#;
     assert_eq!(
         planned("", token),
@@ -321,7 +320,7 @@ create /delegation_token/token_changes
 notify /delegation_token/token_changes/token_change_ d0Hn
 "#
     );
-    // KRaft removes a token that has expired, and nobody else would.
+    // KRaft removes an expired token, and nothing else would delete its znode.
     assert_eq!(
         planned(token, ""),
         "delete /delegation_token/tokens/d0Hn\nnotify /delegation_token/token_changes/token_change_ d0Hn\n"
@@ -329,7 +328,7 @@ notify /delegation_token/token_changes/token_change_ d0Hn
 }
 
 #[test]
-fn t99_producer_ids_are_written_as_the_block_handed_out_last_and_never_lowered() {
+fn producer_id_block_is_written_and_never_lowered() {
     let block = |first: i64| {
         let last = first + 999;
         format!(
@@ -338,15 +337,16 @@ fn t99_producer_ids_are_written_as_the_block_handed_out_last_and_never_lowered()
     };
     assert_eq!(
         planned(&block(16_000), &block(17_000)),
-        "set /latest_producer_id_block {\"block_end\":\"17999\",\"block_start\":\"17000\",\"broker\":-1,\"version\":1}\n"
+        "set /latest_producer_id_block \
+         {\"block_end\":\"17999\",\"block_start\":\"17000\",\"broker\":-1,\"version\":1}\n"
     );
     assert_eq!(planned(&block(17_000), &block(17_000)), "");
     assert_eq!(planned(&block(17_000), &block(16_000)), "");
 }
 
 #[test]
-fn t85_t89_t106_what_zookeeper_cannot_hold_is_left_out_and_hinders_nothing() {
-    let mut wanted = image(&Znodes::default(), Side::DualWrite);
+fn unrepresentable_entities_are_skipped() {
+    let mut wanted = image(&Znodes::default(), KraftOrigin::DualWrite);
     let acl = |name: &str, id| AccessControlEntryRecord {
         id: kraft_bridge_protocol::Uuid([id; 16]),
         resource_name: name.to_owned(),

@@ -1,24 +1,24 @@
-//! What is written, and what comes of it in a ZooKeeper in memory.
+//! Tests of plans and of their effect on an in-memory ZooKeeper.
 
 mod deletion_guard;
 mod entities;
-mod laws;
 mod notifications;
-mod refusals;
+mod properties;
+mod rejections;
 mod topics;
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::Secret;
 
-use super::{PlanOptions, Seen, plan};
+use super::{PlanOptions, SeenZnodes, plan};
 use crate::diff::Scope;
 use crate::legacy::LegacyCluster;
 use crate::legacy::password_encoder::PasswordEncoder;
-use crate::testing::{Pair, Side, Znodes, ZooKeeper};
+use crate::testing::{ClusterPair, KraftOrigin, Znodes, ZooKeeper};
 use crate::translate::project::Projection;
-use crate::znode::{Operation, Unit};
+use crate::znode::{ZkTransaction, ZnodeOp};
 
-/// Options of a controller that has claimed epoch 41.
+/// Returns the options of a controller that has claimed epoch 41.
 fn options() -> PlanOptions {
     PlanOptions {
         controller_epoch: 41,
@@ -31,17 +31,17 @@ fn encoder() -> PasswordEncoder {
     PasswordEncoder::new(Secret("correct horse".to_owned()), None)
 }
 
-/// What KRaft says after it took over a cluster of these znodes.
-fn image(znodes: &Znodes, side: Side) -> MetadataImage {
-    Pair::equal(znodes, side).replay().image().clone()
+/// Returns the KRaft image after migrating these znodes.
+fn image(znodes: &Znodes, side: KraftOrigin) -> MetadataImage {
+    ClusterPair::equal(znodes, side).replay().image().clone()
 }
 
-/// What a capture of the tree tells.
+/// Decodes the tree into the legacy model.
 fn observed(zookeeper: &ZooKeeper) -> LegacyCluster {
     zookeeper.cluster(Some(encoder()))
 }
 
-fn plan_all(zookeeper: &ZooKeeper, wanted: &MetadataImage, options: &PlanOptions) -> Vec<Unit> {
+fn plan_all(zookeeper: &ZooKeeper, wanted: &MetadataImage, options: &PlanOptions) -> Vec<ZkTransaction> {
     plan(
         &observed(zookeeper),
         &Projection::new(wanted),
@@ -50,39 +50,39 @@ fn plan_all(zookeeper: &ZooKeeper, wanted: &MetadataImage, options: &PlanOptions
     )
 }
 
-/// The plan by which a ZooKeeper with the first znodes comes to hold the second ones, as text.
+/// Returns, as text, the plan that turns the `zookeeper` znodes into the `kraft` ones.
 fn planned(zookeeper: &str, kraft: &str) -> String {
     let zookeeper = ZooKeeper::from(&Znodes::parse(zookeeper));
-    let kraft = image(&Znodes::parse(kraft), Side::DualWrite);
+    let kraft = image(&Znodes::parse(kraft), KraftOrigin::DualWrite);
     text(&plan_all(&zookeeper, &kraft, &options()))
 }
 
-/// An operation a line, an empty line between units.
-fn text(plan: &[Unit]) -> String {
-    let line = |operation: &Operation| {
+/// Formats one operation per line, with a blank line between transactions.
+fn text(plan: &[ZkTransaction]) -> String {
+    let line = |operation: &ZnodeOp| {
         let data = String::from_utf8_lossy(operation.data());
         format!("{operation} {data}").trim_end().to_owned() + "\n"
     };
-    let units: Vec<String> = plan.iter().map(|unit| unit.iter().map(line).collect()).collect();
-    units.join("\n")
+    let txns: Vec<String> = plan.iter().map(|txn| txn.iter().map(line).collect()).collect();
+    txns.join("\n")
 }
 
-/// Looks at what a refused unit leaves in doubt.
-fn look(zookeeper: &ZooKeeper, unit: &Unit) -> Seen {
-    let mut seen = Seen::default();
-    for path in Seen::in_doubt(unit) {
+/// Reads back the paths that a rejected transaction depends on.
+fn read_back(zookeeper: &ZooKeeper, txn: &ZkTransaction) -> SeenZnodes {
+    let mut seen = SeenZnodes::default();
+    for path in SeenZnodes::paths_to_check(txn) {
         match zookeeper.get(path) {
-            Some(_) => seen.there(path),
-            None => seen.missing(path),
+            Some(_) => seen.mark_present(path),
+            None => seen.mark_missing(path),
         }
     }
-    for operation in unit
+    for operation in txn
         .iter()
-        .filter(|operation| matches!(operation, Operation::Delete { .. }))
+        .filter(|operation| matches!(operation, ZnodeOp::Delete { .. }))
     {
         let below = format!("{}/", operation.path());
         let found = zookeeper.iter().filter(|(path, _)| path.starts_with(&below));
-        found.for_each(|(path, _)| seen.there(path));
+        found.for_each(|(path, _)| seen.mark_present(path));
     }
     seen
 }

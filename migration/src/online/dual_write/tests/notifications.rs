@@ -10,7 +10,7 @@ use crate::znode::{Stat, Znode, ZnodeSink};
 const MINUTE_MS: i64 = 60_000;
 
 #[test]
-fn notifications_go_after_a_quarter_of_an_hour_once_no_broker_in_zookeeper_mode_removes_them() {
+fn notifications_expire_after_15_minutes_without_zk_brokers() {
     let mut zookeeper = ZooKeeper::default();
     for (path, minute) in [
         ("/config/changes/config_change_0000000007", 4),

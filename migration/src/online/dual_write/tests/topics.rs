@@ -4,11 +4,11 @@ use kraft_bridge_metadata::release::Release;
 
 use super::{image, observed, options, plan_all, planned, text};
 use crate::diff::Scope;
-use crate::online::dual_write::{PlanOptions, UNIT_OPERATIONS_MAX, plan};
-use crate::testing::{Side, Znodes, ZooKeeper};
+use crate::online::dual_write::{PlanOptions, TXN_OPERATIONS_MAX, plan};
+use crate::testing::{KraftOrigin, Znodes, ZooKeeper};
 use crate::translate::project::Projection;
 
-/// A topic of two partitions, with everything that belongs to it.
+/// All znodes of a topic with two partitions.
 const ORDERS: &str = r#"
 /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[2,3],"1":[3,1]}}
 /brokers/topics/orders/partitions/0/state @57 {"leader":2,"leader_epoch":9,"isr":[2,3]}
@@ -17,13 +17,12 @@ const ORDERS: &str = r#"
 "#;
 
 #[test]
-fn what_is_the_same_is_not_written() {
+fn equal_topic_is_not_written() {
     assert_eq!(planned(ORDERS, ORDERS), "");
 }
 
 #[test]
-fn a_topic_is_created_whole_with_its_configs_and_the_claimed_controller_epoch() {
-    // T-97
+fn new_topic_has_configs_and_claimed_controller_epoch() {
     assert_eq!(
         planned("", ORDERS),
         r#"create /brokers/topics/orders {"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{"0":[2,3],"1":[3,1]},"adding_replicas":{},"removing_replicas":{}}
@@ -38,15 +37,15 @@ create /brokers/topics/orders/partitions/1/state {"version":1,"controller_epoch"
 }
 
 #[test]
-fn t76_t92_a_topic_without_configs_has_their_znode_too_and_takes_over_one_that_was_left() {
+fn topic_without_configs_gets_empty_config_znode() {
     let bare = ORDERS.replace(r#""retention.ms":"3600000""#, "");
     let created = planned("", &bare);
     assert!(
         created.contains("\ncreate /config/topics/orders {\"config\":{},\"version\":1}\n"),
         "{created}"
     );
-    let left = r#"/config/topics/orders {"version":1,"config":{"retention.ms":"5000"}}"#;
-    let created = planned(left, &bare);
+    let leftover = r#"/config/topics/orders {"version":1,"config":{"retention.ms":"5000"}}"#;
+    let created = planned(leftover, &bare);
     assert!(
         created.contains("\nset /config/topics/orders {\"config\":{},\"version\":1}\n"),
         "{created}"
@@ -54,7 +53,7 @@ fn t76_t92_a_topic_without_configs_has_their_znode_too_and_takes_over_one_that_w
 }
 
 #[test]
-fn t70_new_replicas_and_partitions_are_written_to_the_topic_before_their_states() {
+fn assignment_is_written_before_partition_states() {
     let grown = ORDERS.replace(
         r#""1":[3,1]}"#,
         r#""1":[4,3,1],"2":[1,2]},"adding_replicas":{"1":[4]}"#,
@@ -69,7 +68,7 @@ create /brokers/topics/orders/partitions/2/state {"version":1,"controller_epoch"
 }
 
 #[test]
-fn t71_a_new_leader_is_written_to_the_state_alone() {
+fn leader_change_writes_only_the_state() {
     let elected = ORDERS.replace(
         r#"@57 {"leader":2,"leader_epoch":9,"isr":[2,3]}"#,
         r#"@58 {"leader":3,"leader_epoch":10,"isr":[3],"leader_recovery_state":1}"#,
@@ -82,7 +81,7 @@ fn t71_a_new_leader_is_written_to_the_state_alone() {
 }
 
 #[test]
-fn t94_f13_a_state_that_is_missing_below_a_topic_is_created_with_all_above_it() {
+fn missing_state_is_created_with_its_ancestors() {
     let unfinished: String = ORDERS
         .lines()
         .filter(|line| !line.contains("/partitions/"))
@@ -100,7 +99,7 @@ create /brokers/topics/orders/partitions/1/state {"version":1,"controller_epoch"
 }
 
 #[test]
-fn t95_a_partition_that_kraft_does_not_know_goes_with_its_state_first() {
+fn unknown_partition_is_deleted_state_first() {
     let stray = ORDERS.to_owned()
         + r#"/brokers/topics/orders/partitions/7/state {"leader":1,"leader_epoch":0,"isr":[1]}"#;
     assert_eq!(
@@ -110,10 +109,10 @@ fn t95_a_partition_that_kraft_does_not_know_goes_with_its_state_first() {
 }
 
 #[test]
-fn t77_a_deleted_topic_goes_with_all_below_it_its_configs_and_the_request_to_delete_it() {
-    let doomed = ORDERS.to_owned() + "/admin/delete_topics/orders\n/admin/delete_topics/long-gone";
+fn topic_deletion_removes_subtree_configs_and_request() {
+    let deleting = ORDERS.to_owned() + "/admin/delete_topics/orders\n/admin/delete_topics/long-gone";
     assert_eq!(
-        planned(&doomed, ""),
+        planned(&deleting, ""),
         "delete /admin/delete_topics/long-gone
 
 delete /brokers/topics/orders/partitions/1/state
@@ -129,20 +128,20 @@ delete /brokers/topics/orders
 }
 
 #[test]
-fn t31_a_request_to_reassign_partitions_goes_lest_it_is_carried_out_again_after_going_back() {
+fn reassignment_request_is_deleted() {
     let request = r#"{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2]}]}"#;
     let requested = format!("{ORDERS}/admin/reassign_partitions {request}");
     assert_eq!(planned(&requested, ORDERS), "delete /admin/reassign_partitions\n");
 }
 
 #[test]
-fn t93_s8_a_topic_made_anew_under_the_same_name_is_deleted_first_then_created_whole() {
-    let anew = r#"
+fn recreated_topic_is_deleted_then_created() {
+    let recreated = r#"
 /brokers/topics/orders {"version":3,"topic_id":"AAECAwQFBgcICQoLDA0ODw","partitions":{"0":[1]}}
 /brokers/topics/orders/partitions/0/state {"leader":1,"leader_epoch":0,"isr":[1]}
 "#;
     assert_eq!(
-        planned(ORDERS, anew),
+        planned(ORDERS, recreated),
         r#"delete /brokers/topics/orders/partitions/1/state
 delete /brokers/topics/orders/partitions/1
 delete /brokers/topics/orders/partitions/0/state
@@ -160,7 +159,7 @@ create /brokers/topics/orders/partitions/0/state {"version":1,"controller_epoch"
 }
 
 #[test]
-fn a_topic_without_an_id_gets_the_one_that_kraft_gave_it_and_stays() {
+fn topic_without_id_gets_kraft_id_in_place() {
     let without = ORDERS.replace(r#""topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","#, "");
     let written = planned(&without, ORDERS);
     assert_eq!(written.lines().count(), 1, "{written}");
@@ -170,26 +169,28 @@ fn a_topic_without_an_id_gets_the_one_that_kraft_gave_it_and_stays() {
 }
 
 #[test]
-fn t96_directories_and_eligible_leaders_are_no_reason_to_write() {
-    let wanted = image(&Znodes::parse(ORDERS), Side::Copied(Release::V4_3));
+fn directories_and_elr_cause_no_writes() {
+    let wanted = image(&Znodes::parse(ORDERS), KraftOrigin::Copied(Release::V4_3));
     let mut zookeeper = ZooKeeper::from(&Znodes::parse(ORDERS));
     zookeeper.put("/config/brokers", b"", 0);
     zookeeper.put("/config/changes", b"", 0);
-    let unled = plan_all(&zookeeper, &wanted, &options());
-    // Nobody leads yet, and whoever may lead is told as in sync: it is all that ZooKeeper mode knows.
+    let leaderless = plan_all(&zookeeper, &wanted, &options());
+    // There is no leader yet. ZooKeeper mode has no ELR, so eligible replicas are written as the ISR.
     assert!(
-        text(&unled).contains(r#""leader":-1,"leader_epoch":9,"isr":[2,3]}"#),
+        text(&leaderless).contains(r#""leader":-1,"leader_epoch":9,"isr":[2,3]}"#),
         "{}",
-        text(&unled)
+        text(&leaderless)
     );
-    unled.iter().for_each(|unit| zookeeper.multi(&[], unit).unwrap());
+    leaderless
+        .iter()
+        .for_each(|txn| zookeeper.multi(&[], txn).unwrap());
     assert_eq!(text(&plan_all(&zookeeper, &wanted, &options())), "");
 }
 
 #[test]
-fn t98_a_state_is_written_until_its_version_has_caught_up_with_the_partition_if_that_is_asked_for() {
+fn state_is_rewritten_until_version_reaches_epoch() {
     let ahead = ORDERS.replace("@57", "@60").replace("@3 ", "@2 ");
-    let wanted = image(&Znodes::parse(&ahead), Side::DualWrite);
+    let wanted = image(&Znodes::parse(&ahead), KraftOrigin::DualWrite);
     let plan = |epoch_writes_max| {
         let options = PlanOptions {
             epoch_writes_max,
@@ -203,14 +204,14 @@ fn t98_a_state_is_written_until_its_version_has_caught_up_with_the_partition_if_
 }
 
 #[test]
-fn a_topic_too_large_for_one_unit_is_created_parents_first_and_deleted_children_first() {
+fn large_topic_is_split_in_parent_child_order() {
     let partitions = 1_200;
     let list: Vec<String> = (0..partitions).map(|id| format!(r#""{id}":[1]"#)).collect();
     let topic = format!(
         r#"/brokers/topics/wide {{"version":3,"topic_id":"Yk3vWq1xTLa0hM6tPz8sCg","partitions":{{{}}}}}"#,
         list.join(",")
     );
-    let wide = image(&Znodes::parse(&topic), Side::DualWrite);
+    let wide = image(&Znodes::parse(&topic), KraftOrigin::DualWrite);
     let mut zookeeper = ZooKeeper::default();
     for path in ["/brokers/topics", "/config/topics"] {
         zookeeper.put(path, b"", 0);
@@ -218,27 +219,28 @@ fn a_topic_too_large_for_one_unit_is_created_parents_first_and_deleted_children_
     let empty = zookeeper.clone();
     let create = plan_all(&zookeeper, &wide, &options());
     assert_eq!(create.iter().map(Vec::len).collect::<Vec<_>>(), [999, 1_000, 404]);
-    for unit in &create {
-        zookeeper.multi(&[], unit).unwrap();
-        // Whoever goes on after a crash does what is left.
-        let left = plan_all(&zookeeper, &wide, &options()).concat();
+    for txn in &create {
+        zookeeper.multi(&[], txn).unwrap();
+        // A plan after a crash contains only the remaining operations.
+        let remaining = plan_all(&zookeeper, &wide, &options()).concat();
         assert!(
-            left.iter()
+            remaining
+                .iter()
                 .all(|operation| operation.path().contains("/partitions/"))
         );
     }
     assert_eq!(observed(&zookeeper).topics["wide"].partitions.len(), partitions);
 
-    let gone = image(&Znodes::default(), Side::DualWrite);
+    let gone = image(&Znodes::default(), KraftOrigin::DualWrite);
     let delete = plan_all(&zookeeper, &gone, &options());
-    assert!(delete.len() > 1 && delete.iter().all(|unit| unit.len() <= UNIT_OPERATIONS_MAX));
-    delete.iter().for_each(|unit| zookeeper.multi(&[], unit).unwrap());
+    assert!(delete.len() > 1 && delete.iter().all(|txn| txn.len() <= TXN_OPERATIONS_MAX));
+    delete.iter().for_each(|txn| zookeeper.multi(&[], txn).unwrap());
     assert!(zookeeper.iter().eq(empty.iter()));
 }
 
 #[test]
-fn only_what_is_in_scope_is_written() {
-    let kraft = image(&Znodes::parse(ORDERS), Side::DualWrite);
+fn only_scoped_topics_are_written() {
+    let kraft = image(&Znodes::parse(ORDERS), KraftOrigin::DualWrite);
     let zookeeper = observed(&ZooKeeper::default());
     let scoped = |name: &str| {
         let scopes = BTreeSet::from([Scope::Topic(name.to_owned())]);

@@ -1,4 +1,4 @@
-//! Rules for everything but partitions' leadership.
+//! Tests of the rules that are not about partition leadership.
 
 use kraft_bridge_metadata::records::{
     AccessControlEntryRecord, AclOperation, AclPermission, ConfigRecord, ConfigResource,
@@ -7,12 +7,12 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_protocol::{NodeId, ProducerId, Uuid};
 
-use super::{TO_3_9, TO_4_3, cluster, said, said_after, with};
+use super::{TO_3_9, TO_4_3, cluster, cluster_with, reported, reported_after};
 use crate::diff::Difference;
-use crate::parity::{Terms, Verdict};
-use crate::testing::{NOW, Pair, Side, Znodes};
+use crate::parity::{CompareOptions, Verdict};
+use crate::testing::{ClusterPair, KraftOrigin, NOW, Znodes};
 
-fn removed(records: &mut Vec<MetadataRecord>, key: &str) {
+fn remove_config(records: &mut Vec<MetadataRecord>, key: &str) {
     records.retain(|record| !matches!(record, MetadataRecord::Config(config) if config.name == key));
 }
 
@@ -28,46 +28,46 @@ fn config(resource_type: ConfigResource, resource_name: &str, name: &str) -> Met
 }
 
 #[test]
-fn a_config_is_dropped_by_4_0_and_lost_before() {
-    let znodes = with(
+fn removed_config_is_explained_only_from_4_0() {
+    let znodes = cluster_with(
         "/config/topics/orders",
         r#"{"version":1,"config":{"message.format.version":"2.8","retention.ms":"5"}}"#,
     );
     let (key, entity) = ("message.format.version", "orders: message.format.version");
-    let newer = Pair::equal(&znodes, TO_4_3);
+    let newer = ClusterPair::equal(&znodes, TO_4_3);
     assert_eq!(
-        said(&newer.compare(), entity),
+        reported(&newer.compare(), entity),
         ["missing-in-kraft config-dropped"]
     );
-    let other = said_after(&newer, entity, |records| {
+    let other = reported_after(&newer, entity, |records| {
         records.push(config(ConfigResource::Topic, "orders", key));
     });
     assert_eq!(other, ["value !"]);
-    let older = Pair::equal(&znodes, TO_3_9);
+    let older = ClusterPair::equal(&znodes, TO_3_9);
     assert_eq!(
-        said_after(&older, entity, |records| removed(records, key)),
+        reported_after(&older, entity, |records| remove_config(records, key)),
         ["missing-in-kraft !"]
     );
-    let beside = said_after(&newer, "orders: retention.ms", |records| {
-        removed(records, "retention.ms")
+    let unrelated = reported_after(&newer, "orders: retention.ms", |records| {
+        remove_config(records, "retention.ms")
     });
-    assert_eq!(beside, ["missing-in-kraft !"]);
+    assert_eq!(unrelated, ["missing-in-kraft !"]);
 }
 
 #[test]
-fn configs_of_no_topic_stay_behind_and_must_not_appear_in_kraft() {
-    let znodes = with(
+fn orphaned_configs_are_not_migrated_and_unexpected_in_kraft() {
+    let znodes = cluster_with(
         "/config/topics/gone",
         r#"{"version":1,"config":{"retention.ms":"5"}}"#,
     );
-    let pair = Pair::equal(&znodes, TO_3_9);
+    let pair = ClusterPair::equal(&znodes, TO_3_9);
     let entity = "gone: retention.ms";
     assert_eq!(
-        said(&pair.compare(), entity),
+        reported(&pair.compare(), entity),
         ["missing-in-kraft config-without-topic"]
     );
     let kept = |topic: &'static str, key: &'static str| {
-        said_after(&pair, &format!("{topic}: {key}"), |records| {
+        reported_after(&pair, &format!("{topic}: {key}"), |records| {
             records.push(config(ConfigResource::Topic, topic, key));
         })
     };
@@ -77,62 +77,62 @@ fn configs_of_no_topic_stay_behind_and_must_not_appear_in_kraft() {
 }
 
 #[test]
-fn min_insync_replicas_leaves_single_brokers_with_eligible_leaders_only() {
-    let znodes = with(
+fn per_broker_min_isr_is_dropped_only_with_elr() {
+    let znodes = cluster_with(
         "/config/brokers/2",
         r#"{"version":1,"config":{"min.insync.replicas":"2","max.connections":"9"}}"#,
     );
     let entity = "broker 2: min.insync.replicas";
-    let newer = Pair::equal(&znodes, TO_4_3);
+    let newer = ClusterPair::equal(&znodes, TO_4_3);
     assert_eq!(
-        said(&newer.compare(), entity),
+        reported(&newer.compare(), entity),
         ["missing-in-kraft min-insync-replicas"]
     );
-    let older = Pair::equal(&znodes, TO_3_9);
-    let lost = said_after(&older, entity, |records| {
+    let older = ClusterPair::equal(&znodes, TO_3_9);
+    let lost = reported_after(&older, entity, |records| {
         records.retain(
             |record| !matches!(record, MetadataRecord::Config(config) if config.resource_name == "2"),
         );
     });
     assert_eq!(lost, ["missing-in-kraft !"]);
-    let beside = said_after(&newer, "broker 2: max.connections", |records| {
+    let unrelated = reported_after(&newer, "broker 2: max.connections", |records| {
         records.retain(
             |record| !matches!(record, MetadataRecord::Config(config) if config.resource_name == "2"),
         );
     });
-    assert_eq!(beside, ["missing-in-kraft !"]);
+    assert_eq!(unrelated, ["missing-in-kraft !"]);
 }
 
-/// Messages would be acknowledged that one replica alone has.
+/// A lower value would acknowledge messages that only one replica has.
 #[test]
-fn min_insync_replicas_are_no_fewer_than_before() {
+fn min_isr_must_not_decrease() {
     let znodes = r#"/config/brokers/2 {"version":1,"config":{"min.insync.replicas":"2"}}"#;
-    let pair = Pair::equal(&Znodes::parse(znodes), TO_4_3);
-    let entity = "default of all brokers: min.insync.replicas";
-    for (of_files, said_then) in [
+    let pair = ClusterPair::equal(&Znodes::parse(znodes), TO_4_3);
+    let entity = "cluster-wide default: min.insync.replicas";
+    for (static_value, expected) in [
         (None, "only-in-kraft min-insync-replicas"),
         (Some(1), "only-in-kraft min-insync-replicas"),
         (Some(3), "only-in-kraft !"),
     ] {
-        let terms = Terms {
-            min_insync_replicas: of_files,
-            ..Pair::terms()
+        let terms = CompareOptions {
+            min_insync_replicas: static_value,
+            ..ClusterPair::options()
         };
-        assert_eq!(said(&pair.compare_with(&terms), entity), [said_then]);
+        assert_eq!(reported(&pair.compare_with(&terms), entity), [expected]);
     }
 }
 
 #[test]
-fn the_highest_min_insync_replicas_count_for_all_brokers_and_no_others() {
+fn cluster_wide_min_isr_must_equal_previous_maximum() {
     let znodes = [
         r#"/config/brokers/2 {"version":1,"config":{"min.insync.replicas":"2"}}"#,
         r#"/config/brokers/<default> {"version":1,"config":{"min.insync.replicas":"1"}}"#,
     ];
-    let pair = Pair::equal(&Znodes::parse(&znodes.join("\n")), TO_4_3);
-    let entity = "default of all brokers: min.insync.replicas";
-    assert_eq!(said(&pair.compare(), entity), ["value min-insync-replicas"]);
+    let pair = ClusterPair::equal(&Znodes::parse(&znodes.join("\n")), TO_4_3);
+    let entity = "cluster-wide default: min.insync.replicas";
+    assert_eq!(reported(&pair.compare(), entity), ["value min-insync-replicas"]);
     for value in ["1", "3"] {
-        let another = said_after(&pair, entity, |records| {
+        let another = reported_after(&pair, entity, |records| {
             for record in records {
                 if let MetadataRecord::Config(config) = record {
                     config.value = Some(value.to_owned());
@@ -145,9 +145,9 @@ fn the_highest_min_insync_replicas_count_for_all_brokers_and_no_others() {
 }
 
 #[test]
-fn configs_under_a_number_that_no_broker_has_are_no_brokers() {
-    let pair = Pair::equal(&cluster(), TO_3_9);
-    let renamed = said_after(&pair, "broker 1: max.connections", |records| {
+fn noncanonical_broker_id_does_not_match_broker() {
+    let pair = ClusterPair::equal(&cluster(), TO_3_9);
+    let renamed = reported_after(&pair, "broker 1: max.connections", |records| {
         for record in records {
             if let MetadataRecord::Config(config) = record
                 && config.resource_name == "1"
@@ -160,15 +160,18 @@ fn configs_under_a_number_that_no_broker_has_are_no_brokers() {
 }
 
 #[test]
-fn a_token_is_missed_until_it_has_expired() {
+fn missing_token_is_explained_only_after_expiry() {
     let token = |expiry: i64| {
         format!(
             r#"{{"version":3,"owner":"User%3Aalice","tokenRequester":"User%3Aalice","renewers":[],"tokenId":"old","issueTimestamp":1,"maxTimestamp":1800000000000,"expiryTimestamp":{expiry}}}"#
         )
     };
     let lost = |expiry| {
-        let pair = Pair::equal(&with("/delegation_token/tokens/old", &token(expiry)), TO_3_9);
-        said_after(&pair, "old", |records| {
+        let pair = ClusterPair::equal(
+            &cluster_with("/delegation_token/tokens/old", &token(expiry)),
+            TO_3_9,
+        );
+        reported_after(&pair, "old", |records| {
             records.retain(
                 |record| !matches!(record, MetadataRecord::DelegationToken(token) if token.token_id == "old"),
             );
@@ -176,9 +179,12 @@ fn a_token_is_missed_until_it_has_expired() {
     };
     assert_eq!(lost(NOW.0 - 1), ["missing-in-kraft token-expired"]);
     assert_eq!(lost(NOW.0), ["missing-in-kraft !"]);
-    let pair = Pair::equal(&with("/delegation_token/tokens/old", &token(NOW.0 - 1)), TO_3_9);
+    let pair = ClusterPair::equal(
+        &cluster_with("/delegation_token/tokens/old", &token(NOW.0 - 1)),
+        TO_3_9,
+    );
     let after = |change: fn(&mut DelegationTokenRecord)| {
-        said_after(&pair, "old", |records| {
+        reported_after(&pair, "old", |records| {
             for record in records {
                 if let MetadataRecord::DelegationToken(token) = record {
                     change(token);
@@ -197,32 +203,39 @@ fn a_token_is_missed_until_it_has_expired() {
 }
 
 #[test]
-fn producer_ids_move_on_in_kraft_alone() {
+fn producer_ids_may_advance_only_in_kraft() {
     let next = |side, next| {
-        said_after(&Pair::equal(&cluster(), side), "next producer id", |records| {
-            for record in records {
-                if let MetadataRecord::ProducerIds(record) = record {
-                    record.next_producer_id = ProducerId(next);
+        reported_after(
+            &ClusterPair::equal(&cluster(), side),
+            "next producer id",
+            |records| {
+                for record in records {
+                    if let MetadataRecord::ProducerIds(record) = record {
+                        record.next_producer_id = ProducerId(next);
+                    }
                 }
-            }
-        })
+            },
+        )
     };
     assert_eq!(next(TO_3_9, 19_000), ["next id producer-ids-moved-on"]);
     assert_eq!(next(TO_3_9, 17_000), ["next id !"]);
-    assert_eq!(next(Side::DualWrite, 19_000), ["next id !"]);
-    // The block that Kafka keeps in ZooKeeper begins where KRaft goes on.
-    assert_eq!(next(Side::DualWrite, 17_000), ["next id producer-ids-ahead"]);
-    assert_eq!(next(Side::DualWrite, 16_000), ["next id !"]);
+    assert_eq!(next(KraftOrigin::DualWrite, 19_000), ["next id !"]);
+    // The block that Kafka stores in ZooKeeper starts at KRaft's next id.
+    assert_eq!(
+        next(KraftOrigin::DualWrite, 17_000),
+        ["next id producer-ids-ahead"]
+    );
+    assert_eq!(next(KraftOrigin::DualWrite, 16_000), ["next id !"]);
 }
 
 #[test]
-fn what_zookeeper_mode_does_not_have_is_kraft_only() {
-    let pair = Pair::equal(&cluster(), TO_3_9);
-    let metrics = said_after(&pair, "client-metrics probe: interval.ms", |records| {
+fn kraft_only_metadata_is_explained() {
+    let pair = ClusterPair::equal(&cluster(), TO_3_9);
+    let metrics = reported_after(&pair, "client-metrics probe: interval.ms", |records| {
         records.push(config(ConfigResource::ClientMetrics, "probe", "interval.ms"));
     });
     assert_eq!(metrics, ["only-in-kraft kraft-only"]);
-    let feature = said_after(&pair, "group.version", |records| {
+    let feature = reported_after(&pair, "group.version", |records| {
         records.push(
             FeatureLevelRecord {
                 name: "group.version".to_owned(),
@@ -233,21 +246,21 @@ fn what_zookeeper_mode_does_not_have_is_kraft_only() {
         );
     });
     assert_eq!(feature, ["only-in-kraft kraft-only"]);
-    let topic = said_after(&pair, "orders: flush.ms", |records| {
+    let topic = reported_after(&pair, "orders: flush.ms", |records| {
         records.push(config(ConfigResource::Topic, "orders", "flush.ms"));
     });
     assert_eq!(topic, ["only-in-kraft !"]);
 }
 
 #[test]
-fn brokers_come_and_go_apart_from_those_in_zookeeper_mode() {
+fn registrations_may_differ_except_for_unfenced_zk_brokers() {
     assert_eq!(
-        said(&Pair::equal(&cluster(), TO_3_9).compare(), "broker 1"),
+        reported(&ClusterPair::equal(&cluster(), TO_3_9).compare(), "broker 1"),
         ["missing-in-kraft broker-registration"]
     );
     let registered = |migrating, fenced| {
-        said_after(
-            &Pair::equal(&cluster(), Side::DualWrite),
+        reported_after(
+            &ClusterPair::equal(&cluster(), KraftOrigin::DualWrite),
             "broker 9",
             move |records| {
                 records.push(
@@ -268,10 +281,10 @@ fn brokers_come_and_go_apart_from_those_in_zookeeper_mode() {
 }
 
 #[test]
-fn a_topic_without_an_id_gets_the_derived_one_and_no_other() {
-    let pair = Pair::equal(&cluster(), TO_3_9);
-    assert_eq!(said(&pair.compare(), "audit"), ["id derived-topic-id"]);
-    let other = said_after(&pair, "audit", |records| {
+fn only_the_derived_topic_id_is_explained() {
+    let pair = ClusterPair::equal(&cluster(), TO_3_9);
+    assert_eq!(reported(&pair.compare(), "audit"), ["id derived-topic-id"]);
+    let other = reported_after(&pair, "audit", |records| {
         let mut derived = Uuid::ZERO;
         for record in records {
             match record {
@@ -289,39 +302,39 @@ fn a_topic_without_an_id_gets_the_derived_one_and_no_other() {
 }
 
 #[test]
-fn a_state_without_assignment_stays_behind_and_a_partition_assigned_to_nobody_is_missed() {
-    let stray = with(
+fn stray_state_is_explained_but_empty_assignment_is_not() {
+    let stray = cluster_with(
         "/brokers/topics/orders/partitions/9/state",
         r#"{"version":1,"leader":1,"leader_epoch":9,"isr":[1]}"#,
     );
-    let report = Pair::equal(&stray, TO_3_9).compare();
-    assert_eq!(said(&report, "orders-9"), ["missing-in-kraft no-assignment"]);
-    let nobody = with(
+    let report = ClusterPair::equal(&stray, TO_3_9).compare();
+    assert_eq!(reported(&report, "orders-9"), ["missing-in-kraft no-assignment"]);
+    let unassigned = cluster_with(
         "/brokers/topics/half",
         r#"{"version":1,"partitions":{"0":[],"1":[1]}}"#,
     );
-    let report = Pair::equal(&nobody, TO_3_9).compare();
-    assert_eq!(said(&report, "half-0"), ["missing-in-kraft !"]);
+    let report = ClusterPair::equal(&unassigned, TO_3_9).compare();
+    assert_eq!(reported(&report, "half-0"), ["missing-in-kraft !"]);
 }
 
 #[test]
-fn a_topic_that_is_assigned_to_nobody_stays_behind() {
-    let bare = with("/brokers/topics/bare", r#"{"version":1,"partitions":{}}"#);
-    let report = Pair::equal(&bare, TO_3_9).compare();
-    assert_eq!(said(&report, "bare"), ["missing-in-kraft no-assignment"]);
+fn topic_without_replicas_is_not_migrated() {
+    let bare = cluster_with("/brokers/topics/bare", r#"{"version":1,"partitions":{}}"#);
+    let report = ClusterPair::equal(&bare, TO_3_9).compare();
+    assert_eq!(reported(&report, "bare"), ["missing-in-kraft no-assignment"]);
     assert_eq!(report.verdict, Verdict::Equal);
 }
 
 #[test]
-fn a_topic_pending_deletion_stays_behind() {
-    let report = Pair::equal(&cluster(), TO_3_9).compare();
-    assert_eq!(said(&report, "doomed"), ["missing-in-kraft pending-deletion"]);
+fn topic_pending_deletion_is_not_migrated() {
+    let report = ClusterPair::equal(&cluster(), TO_3_9).compare();
+    assert_eq!(reported(&report, "doomed"), ["missing-in-kraft pending-deletion"]);
     assert_eq!(report.verdict, Verdict::Equal);
 }
 
 #[test]
-fn an_acl_that_no_znode_can_hold_is_explained_once_no_broker_is_in_zookeeper_mode() {
-    let mut pair = Pair::equal(&cluster(), Side::DualWrite);
+fn unrepresentable_acl_is_explained_only_without_zk_brokers() {
+    let mut pair = ClusterPair::equal(&cluster(), KraftOrigin::DualWrite);
     let acl = AccessControlEntryRecord {
         resource_type: ResourceType::Group,
         resource_name: "team/app".to_owned(),
@@ -333,13 +346,13 @@ fn an_acl_that_no_znode_can_hold_is_explained_once_no_broker_is_in_zookeeper_mod
         ..Default::default()
     };
     pair.records.push(acl.into());
-    let is_among = |differences: &[Difference]| {
+    let contains_rule = |differences: &[Difference]| {
         let mut rules = differences.iter().map(|difference| difference.rule.as_deref());
         rules.any(|rule| rule == Some("not-representable"))
     };
     let report = pair.compare();
     assert_eq!(report.verdict, Verdict::Different);
-    assert!(is_among(&report.differences), "{:?}", report.differences);
+    assert!(contains_rule(&report.differences), "{:?}", report.differences);
 
     for record in &mut pair.records {
         if let MetadataRecord::RegisterBroker(broker) = record {
@@ -348,5 +361,5 @@ fn an_acl_that_no_znode_can_hold_is_explained_once_no_broker_is_in_zookeeper_mod
     }
     let report = pair.compare();
     assert_eq!(report.verdict, Verdict::Equal, "{:?}", report.differences);
-    assert!(is_among(&report.explained));
+    assert!(contains_rule(&report.explained));
 }

@@ -1,20 +1,20 @@
-//! Rules for partitions: leadership, ISR, reassignment.
+//! Tests of the rules for partition leadership, ISR and reassignment.
 
-use kraft_bridge_metadata::records::{LeaderRecovery, MetadataRecord, MigrationState, PartitionRecord};
+use kraft_bridge_metadata::records::{LeaderRecovery, MetadataRecord, PartitionRecord, ZkMigrationState};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId};
 
-use super::{TO_3_9, TO_4_3, cluster, said_after, with};
-use crate::testing::{Pair, Side};
+use super::{TO_3_9, TO_4_3, cluster, cluster_with, reported_after};
+use crate::testing::{ClusterPair, KraftOrigin};
 
-/// What is said of a partition of the catalogue's cluster once its record has been changed.
-fn partition(side: Side, of: &str, change: impl Fn(&mut PartitionRecord)) -> Vec<String> {
-    partition_of(&Pair::equal(&cluster(), side), of, change)
+/// Returns what is reported for a partition of the base cluster after changing its record.
+fn partition(side: KraftOrigin, name: &str, change: impl Fn(&mut PartitionRecord)) -> Vec<String> {
+    partition_in(&ClusterPair::equal(&cluster(), side), name, change)
 }
 
-fn partition_of(pair: &Pair, of: &str, change: impl Fn(&mut PartitionRecord)) -> Vec<String> {
-    let (topic, number) = of.rsplit_once('-').unwrap();
+fn partition_in(pair: &ClusterPair, name: &str, change: impl Fn(&mut PartitionRecord)) -> Vec<String> {
+    let (topic, number) = name.rsplit_once('-').unwrap();
     let number = PartitionId(number.parse().unwrap());
-    said_after(pair, of, |records| {
+    reported_after(pair, name, |records| {
         let mut current = String::new();
         for record in records {
             match record {
@@ -28,7 +28,7 @@ fn partition_of(pair: &Pair, of: &str, change: impl Fn(&mut PartitionRecord)) ->
     })
 }
 
-fn moved(
+fn set_leadership(
     record: &mut PartitionRecord,
     leader: Option<i32>,
     leader_epoch: i32,
@@ -46,19 +46,21 @@ fn ids(ids: &[i32]) -> NodeIds {
 }
 
 #[test]
-fn leadership_moved_on_when_kraft_elected_a_leader() {
+fn new_leader_or_isr_is_explained() {
     let elected = partition(TO_3_9, "orders-0", |record| {
-        moved(record, Some(2), 10, 58, &[2, 1])
+        set_leadership(record, Some(2), 10, 58, &[2, 1])
     });
     assert_eq!(elected, ["leadership leadership-moved-on"]);
-    let shrunk = partition(TO_3_9, "orders-0", |record| moved(record, Some(1), 9, 58, &[1]));
+    let shrunk = partition(TO_3_9, "orders-0", |record| {
+        set_leadership(record, Some(1), 9, 58, &[1])
+    });
     assert_eq!(shrunk, ["leadership leadership-moved-on"]);
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_lower_leader_epoch() {
+fn lower_leader_epoch_is_not_explained() {
     let lower = partition(TO_3_9, "orders-0", |record| {
-        moved(record, None, 8, 60, &[1, 2, 3])
+        set_leadership(record, None, 8, 60, &[1, 2, 3])
     });
     assert_eq!(
         lower,
@@ -67,88 +69,92 @@ fn leadership_that_moved_on_explains_no_lower_leader_epoch() {
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_second_leader_of_the_same_epoch() {
+fn different_leader_in_same_epoch_is_not_explained() {
     let second = partition(TO_3_9, "orders-0", |record| {
-        moved(record, Some(2), 9, 60, &[1, 2, 3])
+        set_leadership(record, Some(2), 9, 60, &[1, 2, 3])
     });
     assert_eq!(second, ["leader !", "partition epoch !"]);
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_leader_out_of_sync_and_no_stranger_in_the_isr() {
+fn leader_outside_isr_or_non_replica_in_isr_is_not_explained() {
     let out_of_sync = partition(TO_3_9, "orders-0", |record| {
-        moved(record, Some(2), 10, 60, &[1, 3])
+        set_leadership(record, Some(2), 10, 60, &[1, 3])
     });
     assert!(out_of_sync.contains(&"leader !".to_owned()), "{out_of_sync:?}");
-    let stranger = partition(TO_3_9, "orders-0", |record| {
-        moved(record, Some(1), 10, 60, &[1, 77])
+    let non_replica = partition(TO_3_9, "orders-0", |record| {
+        set_leadership(record, Some(1), 10, 60, &[1, 77])
     });
-    assert!(stranger.contains(&"isr !".to_owned()), "{stranger:?}");
+    assert!(non_replica.contains(&"isr !".to_owned()), "{non_replica:?}");
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_first_leader_that_was_out_of_sync() {
+fn out_of_sync_first_leader_is_not_explained() {
     let led_by = |leader, leader_epoch, partition_epoch| {
         partition(TO_3_9, "orders-1", |record| {
-            moved(record, Some(leader), leader_epoch, partition_epoch, &[leader]);
+            set_leadership(record, Some(leader), leader_epoch, partition_epoch, &[leader]);
         })
     };
-    let moved_on = ["leadership leadership-moved-on"];
-    assert_eq!(led_by(1, 5, 13), moved_on);
+    let advanced = ["leadership leadership-moved-on"];
+    assert_eq!(led_by(1, 5, 13), advanced);
     let lost = ["isr !", "leader !", "leader epoch !", "partition epoch !"];
     assert_eq!(led_by(2, 5, 13), lost);
-    assert_eq!(led_by(2, 5, 20), lost, "whatever came later");
-    assert_eq!(led_by(2, 6, 15), moved_on, "it may have joined under the first");
+    assert_eq!(led_by(2, 5, 20), lost, "later changes do not matter");
+    assert_eq!(
+        led_by(2, 6, 15),
+        advanced,
+        "it may have joined the ISR under the first leader"
+    );
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_later_leader_of_which_kraft_says_that_it_was_out_of_sync() {
+fn recovering_later_leader_is_not_explained() {
     let led = partition(TO_3_9, "orders-1", |record| {
-        moved(record, Some(2), 6, 15, &[2]);
+        set_leadership(record, Some(2), 6, 15, &[2]);
         record.leader_recovery_state = LeaderRecovery::Recovering;
     });
     assert!(led.contains(&"recovery !".to_owned()), "{led:?}");
 }
 
 #[test]
-fn the_first_leader_may_be_any_replica_if_zookeeper_knew_of_none_in_sync_or_of_no_state() {
+fn any_replica_may_lead_first_without_isr_or_state() {
     let state = r#"{"version":1,"leader":-1,"leader_epoch":4,"isr":[]}"#;
-    let nobody = with("/brokers/topics/orders/partitions/1/state", state);
-    let mut only = with("/brokers/topics/fresh", r#"{"version":1,"partitions":{"0":[2]}}"#);
-    only.set("/brokers/topics/fresh/partitions/0/state", state, 1);
-    let stateless = with(
+    let empty_isr = cluster_with("/brokers/topics/orders/partitions/1/state", state);
+    let mut single_replica = cluster_with("/brokers/topics/fresh", r#"{"version":1,"partitions":{"0":[2]}}"#);
+    single_replica.set("/brokers/topics/fresh/partitions/0/state", state, 1);
+    let stateless = cluster_with(
         "/brokers/topics/fresh",
         r#"{"version":1,"partitions":{"0":[1,2]}}"#,
     );
-    for (znodes, of, leader_epoch) in [
-        (nobody, "orders-1", 5),
-        (only, "fresh-0", 5),
+    for (znodes, name, leader_epoch) in [
+        (empty_isr, "orders-1", 5),
+        (single_replica, "fresh-0", 5),
         (stateless, "fresh-0", 1),
     ] {
-        let led = partition_of(&Pair::equal(&znodes, TO_3_9), of, |record| {
-            moved(record, Some(2), leader_epoch, 2, &[2]);
+        let led = partition_in(&ClusterPair::equal(&znodes, TO_3_9), name, |record| {
+            set_leadership(record, Some(2), leader_epoch, 2, &[2]);
         });
-        assert_eq!(led, ["leadership leadership-moved-on"], "{of}");
+        assert_eq!(led, ["leadership leadership-moved-on"], "{name}");
     }
 }
 
 #[test]
-fn a_leader_after_kafkas_own_migration_may_have_joined_the_isr_since() {
-    let znodes = with(
+fn new_leader_after_online_migration_may_have_joined_isr() {
+    let znodes = cluster_with(
         "/controller",
         r#"{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":4}"#,
     );
-    let joined = partition_of(&Pair::equal(&znodes, TO_3_9), "orders-1", |record| {
-        moved(record, Some(2), 5, 14, &[1, 2]);
+    let joined = partition_in(&ClusterPair::equal(&znodes, TO_3_9), "orders-1", |record| {
+        set_leadership(record, Some(2), 5, 14, &[1, 2]);
     });
     assert_eq!(joined, ["leadership leadership-moved-on"]);
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_partition_that_nobody_may_lead_any_more() {
+fn partition_without_leader_candidates_is_not_explained() {
     let leaderless = |side, isr: &'static [i32], last_known: Option<i32>| {
         partition(side, "orders-0", move |record| {
-            moved(record, None, 10, 60, isr);
+            set_leadership(record, None, 10, 60, isr);
             record.eligible_leader_replicas = None;
             record.last_known_elr = last_known.map(|id| ids(&[id]));
         })
@@ -159,22 +165,26 @@ fn leadership_that_moved_on_explains_no_partition_that_nobody_may_lead_any_more(
         "leader leader-fenced",
         "partition epoch !",
     ];
-    let moved_on = ["leadership leadership-moved-on"];
+    let advanced = ["leadership leadership-moved-on"];
     assert_eq!(leaderless(TO_3_9, &[], None), lost);
-    assert_eq!(leaderless(TO_3_9, &[2], None), moved_on);
+    assert_eq!(leaderless(TO_3_9, &[2], None), advanced);
     assert_eq!(leaderless(TO_4_3, &[], None), lost);
     assert_eq!(
         leaderless(TO_4_3, &[], Some(-1)),
         lost,
-        "a last leader that is none"
+        "the last known leader is not a replica"
     );
-    assert_eq!(leaderless(TO_4_3, &[], Some(1)), moved_on, "the last leader may");
+    assert_eq!(
+        leaderless(TO_4_3, &[], Some(1)),
+        advanced,
+        "the last known leader is a candidate"
+    );
 }
 
 #[test]
-fn leadership_that_moved_on_explains_nothing_in_dual_write() {
-    let elected = partition(Side::DualWrite, "orders-0", |record| {
-        moved(record, Some(2), 10, 58, &[2, 1]);
+fn leader_change_is_not_explained_in_dual_write() {
+    let elected = partition(KraftOrigin::DualWrite, "orders-0", |record| {
+        set_leadership(record, Some(2), 10, 58, &[2, 1]);
     });
     assert_eq!(
         elected,
@@ -188,21 +198,21 @@ fn leadership_that_moved_on_explains_nothing_in_dual_write() {
 }
 
 #[test]
-fn leadership_that_moved_on_explains_no_other_replicas() {
+fn leader_change_does_not_explain_changed_replicas() {
     let replaced = partition(TO_3_9, "orders-0", |record| {
-        moved(record, Some(2), 10, 58, &[2, 1]);
+        set_leadership(record, Some(2), 10, 58, &[2, 1]);
         record.replicas = ids(&[1, 2, 4]);
     });
     assert_eq!(replaced, ["leadership leadership-moved-on", "replicas !"]);
 }
 
 #[test]
-fn partition_epochs_drift_in_dual_write_and_hide_no_lost_replica() {
-    let drifted = partition(Side::DualWrite, "orders-0", |record| {
+fn epoch_drift_in_dual_write_does_not_hide_isr_loss() {
+    let drifted = partition(KraftOrigin::DualWrite, "orders-0", |record| {
         record.partition_epoch = PartitionEpoch(54);
     });
     assert_eq!(drifted, ["partition epoch partition-epoch-counted"]);
-    let lost = partition(Side::DualWrite, "orders-0", |record| {
+    let lost = partition(KraftOrigin::DualWrite, "orders-0", |record| {
         record.partition_epoch = PartitionEpoch(54);
         record.isr = ids(&[1, 2]);
     });
@@ -210,23 +220,23 @@ fn partition_epochs_drift_in_dual_write_and_hide_no_lost_replica() {
 }
 
 #[test]
-fn after_dual_write_an_epoch_that_drifted_stays_explained_and_a_lower_leader_epoch_does_not() {
-    let mut pair = Pair::equal(&cluster(), Side::DualWrite);
+fn after_dual_write_only_partition_epoch_may_be_lower() {
+    let mut pair = ClusterPair::equal(&cluster(), KraftOrigin::DualWrite);
     for record in &mut pair.records {
         if let MetadataRecord::ZkMigrationState(record) = record {
-            record.zk_migration_state = MigrationState::PostMigration;
+            record.zk_migration_state = ZkMigrationState::PostMigration;
         }
     }
-    let drifted = partition_of(&pair, "orders-0", |record| {
+    let drifted = partition_in(&pair, "orders-0", |record| {
         record.partition_epoch = PartitionEpoch(54)
     });
     assert_eq!(drifted, ["partition epoch partition-epoch-counted"]);
-    let elected = partition_of(&pair, "orders-0", |record| {
-        moved(record, Some(2), 10, 55, &[2, 1])
+    let elected = partition_in(&pair, "orders-0", |record| {
+        set_leadership(record, Some(2), 10, 55, &[2, 1])
     });
     assert_eq!(elected, ["leadership leadership-moved-on"]);
-    let lower = partition_of(&pair, "orders-0", |record| {
-        moved(record, Some(1), 8, 54, &[1, 2, 3])
+    let lower = partition_in(&pair, "orders-0", |record| {
+        set_leadership(record, Some(1), 8, 54, &[1, 2, 3])
     });
     assert_eq!(
         lower,
@@ -235,23 +245,23 @@ fn after_dual_write_an_epoch_that_drifted_stays_explained_and_a_lower_leader_epo
 }
 
 #[test]
-fn a_partition_without_state_may_be_led_by_its_first_replica_and_no_other_until_zookeeper_is_written() {
-    let znodes = with(
+fn stateless_partition_may_be_led_only_by_first_replica() {
+    let znodes = cluster_with(
         "/brokers/topics/fresh",
         r#"{"version":1,"partitions":{"0":[2,1]}}"#,
     );
     let led_by = |side, leader| {
-        partition_of(&Pair::equal(&znodes, side), "fresh-0", |record| {
+        partition_in(&ClusterPair::equal(&znodes, side), "fresh-0", |record| {
             record.leader = Some(NodeId(leader));
         })
     };
     assert_eq!(led_by(TO_3_9, 2), ["leader no-state"]);
     assert_eq!(led_by(TO_3_9, 1), ["leader !"]);
-    assert_eq!(led_by(Side::DualWrite, 2), ["leader !"]);
+    assert_eq!(led_by(KraftOrigin::DualWrite, 2), ["leader !"]);
 }
 
 #[test]
-fn an_isr_may_be_written_as_eligible_leaders_if_both_are_the_same() {
+fn isr_as_elr_is_explained_only_if_sets_match() {
     let as_elr = partition(TO_4_3, "orders-1", |_| {});
     assert_eq!(as_elr, ["isr isr-as-elr", "leader leader-fenced"]);
     for eligible in [&[3][..], &[3, 1, 2], &[3, 2]] {
@@ -263,43 +273,43 @@ fn an_isr_may_be_written_as_eligible_leaders_if_both_are_the_same() {
 }
 
 #[test]
-fn nobody_else_may_be_eligible_beside_the_same_isr() {
-    let beside = partition(TO_4_3, "orders-1", |record| {
+fn extra_eligible_replica_is_not_explained() {
+    let extra = partition(TO_4_3, "orders-1", |record| {
         record.isr = ids(&[3, 1]);
         record.eligible_leader_replicas = Some(ids(&[2]));
     });
-    assert_eq!(beside, ["isr !", "leader leader-fenced"]);
+    assert_eq!(extra, ["isr !", "leader leader-fenced"]);
 }
 
 #[test]
-fn a_broker_twice_in_the_isr_does_not_stand_for_another() {
-    let znodes = with(
+fn duplicate_isr_entry_does_not_hide_extra_replica() {
+    let znodes = cluster_with(
         "/brokers/topics/orders/partitions/0/state",
         r#"{"version":1,"leader":1,"leader_epoch":9,"isr":[1,1,2]}"#,
     );
-    let pair = Pair::equal(&znodes, TO_3_9);
-    let lost = partition_of(&pair, "orders-0", |record| record.isr = ids(&[1, 2, 3]));
+    let pair = ClusterPair::equal(&znodes, TO_3_9);
+    let lost = partition_in(&pair, "orders-0", |record| record.isr = ids(&[1, 2, 3]));
     assert_eq!(lost, ["isr !", "leader leader-fenced"]);
 }
 
 #[test]
-fn an_isr_is_mended_of_brokers_without_a_replica_and_loses_no_other() {
-    let znodes = with(
+fn isr_repair_removes_only_non_replicas() {
+    let znodes = cluster_with(
         "/brokers/topics/orders/partitions/0/state",
         r#"{"version":1,"leader":1,"leader_epoch":9,"isr":[1,2,77]}"#,
     );
-    let pair = Pair::equal(&znodes, TO_3_9);
-    let mended = partition_of(&pair, "orders-0", |_| {});
-    assert_eq!(mended, ["isr isr-mended", "leader leader-fenced"]);
-    let lost = partition_of(&pair, "orders-0", |record| record.isr = ids(&[1]));
+    let pair = ClusterPair::equal(&znodes, TO_3_9);
+    let repaired = partition_in(&pair, "orders-0", |_| {});
+    assert_eq!(repaired, ["isr isr-mended", "leader leader-fenced"]);
+    let lost = partition_in(&pair, "orders-0", |record| record.isr = ids(&[1]));
     assert_eq!(lost, ["isr !", "leader leader-fenced"]);
 }
 
 #[test]
-fn a_reassignment_is_completed_if_its_replicas_are_those_it_was_for() {
+fn reassignment_is_completed_only_with_target_replicas() {
     let completed = |replicas: &'static [i32], leader_epoch, partition_epoch| {
         partition(TO_3_9, "payments-0", move |record| {
-            moved(record, Some(2), leader_epoch, partition_epoch, &[3, 2]);
+            set_leadership(record, Some(2), leader_epoch, partition_epoch, &[3, 2]);
             record.replicas = ids(replicas);
             record.directories = Vec::new();
             record.adding_replicas = ids(&[]);

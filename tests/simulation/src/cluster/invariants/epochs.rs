@@ -1,22 +1,23 @@
-//! KIP-497, KAFKA-15021: each change raises the partition epoch by one, and a change of leader the leader epoch.
+//! KIP-497, KAFKA-15021: every change increments the partition epoch, and a leader change increases the
+//! leader epoch.
 
-use super::{Committed, Leaders};
+use super::{CommitContext, Leaders};
 
-pub(super) fn check(committed: &Committed<'_>, _: &mut Leaders) -> Result<(), String> {
-    let (Some(was), Some((_, now))) = (&committed.was, committed.partition()) else {
+pub(super) fn check(committed: &CommitContext<'_>, _: &mut Leaders) -> Result<(), String> {
+    let (Some(old), Some((_, new))) = (&committed.old_partition, committed.partition()) else {
         return Ok(());
     };
-    if now.partition_epoch.0 != was.partition_epoch.0 + 1 {
+    if new.partition_epoch.0 != old.partition_epoch.0 + 1 {
         return Err(format!(
             "partition epoch {} follows {}",
-            now.partition_epoch, was.partition_epoch
+            new.partition_epoch, old.partition_epoch
         ));
     }
-    let needs_epoch = now.leader != was.leader && now.leader.is_some();
-    if now.leader_epoch < was.leader_epoch || needs_epoch && now.leader_epoch == was.leader_epoch {
+    let needs_epoch = new.leader != old.leader && new.leader.is_some();
+    if new.leader_epoch < old.leader_epoch || needs_epoch && new.leader_epoch == old.leader_epoch {
         return Err(format!(
             "leader epoch {} follows {}",
-            now.leader_epoch, was.leader_epoch
+            new.leader_epoch, old.leader_epoch
         ));
     }
     Ok(())

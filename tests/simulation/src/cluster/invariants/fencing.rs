@@ -1,27 +1,27 @@
-//! KIP-631: a broker that is fenced leads nothing.
+//! KIP-631: a fenced broker is never a leader.
 
 use kraft_bridge_metadata::records::{FencingChange, MetadataRecord};
 use kraft_bridge_protocol::NodeId;
 
-use super::{Committed, Leaders};
+use super::{CommitContext, Leaders};
 use crate::cluster::partitions;
 
-pub(super) fn check(committed: &Committed<'_>, _: &mut Leaders) -> Result<(), String> {
-    if let Some((_, now)) = committed.partition()
-        && let Some(leader) = now.leader
+pub(super) fn check(committed: &CommitContext<'_>, _: &mut Leaders) -> Result<(), String> {
+    if let Some((_, new)) = committed.partition()
+        && let Some(leader) = new.leader
         && committed
             .image
             .brokers
             .get(&leader)
             .is_none_or(|broker| broker.fenced)
     {
-        return Err(format!("{leader} leads, and is fenced"));
+        return Err(format!("leader {leader} is fenced"));
     }
     let Some(fenced) = fenced_by(committed.record) else {
         return Ok(());
     };
     match partitions(committed.image).find(|(_, partition)| partition.leader == Some(fenced)) {
-        Some((key, _)) => Err(format!("{fenced} is fenced, and leads {key:?}")),
+        Some((key, _)) => Err(format!("broker {fenced} is fenced but is the leader of {key:?}")),
         None => Ok(()),
     }
 }

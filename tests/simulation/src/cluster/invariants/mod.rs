@@ -1,4 +1,4 @@
-//! What must be so of every committed record, one invariant a file.
+//! Invariants that every committed metadata record must satisfy, one per file.
 
 mod epochs;
 mod fencing;
@@ -14,78 +14,78 @@ pub(super) use leaders::Leaders;
 
 use super::acked::Acked;
 use super::brokers::Broker;
-use super::{Key, index, partition};
+use super::{PartitionKey, broker_index, partition};
 use crate::invariants::Violation;
 
-/// A record that has just been committed, and the world at that moment.
-pub(super) struct Committed<'a> {
+/// A newly committed record and the state at that moment.
+pub(super) struct CommitContext<'a> {
     pub(super) record: &'a MetadataRecord,
-    /// With the record.
+    /// The image after the record.
     pub(super) image: &'a MetadataImage,
-    /// The partition that the record is about.
-    pub(super) key: Option<Key>,
-    /// The same before the record.
-    pub(super) was: Option<Partition>,
-    /// The broker that the record is about, before it.
-    pub(super) earlier: Option<BrokerRegistration>,
-    /// Where producer ids went on before it.
+    /// The partition that the record changes.
+    pub(super) key: Option<PartitionKey>,
+    /// That partition's state before the record.
+    pub(super) old_partition: Option<Partition>,
+    /// The affected broker's registration before the record.
+    pub(super) old_broker: Option<BrokerRegistration>,
+    /// The next producer id before the record.
     pub(super) producer_ids: Option<ProducerId>,
     pub(super) brokers: &'a [Broker],
     pub(super) acked: &'a Acked,
     pub(super) has_elr: bool,
 }
 
-impl<'a> Committed<'a> {
-    /// Whether a broker has everything that was acknowledged, or its run is over.
-    fn has_all(&self, key: Key, id: NodeId) -> bool {
-        let broker = &self.brokers[index(id)];
+impl<'a> CommitContext<'a> {
+    /// Returns true if a broker has all acknowledged records or its registered incarnation has stopped.
+    fn has_all_acked(&self, key: PartitionKey, id: NodeId) -> bool {
+        let broker = &self.brokers[broker_index(id)];
         let known = self.image.brokers.get(&id);
-        let is_over = known.is_none_or(|known| !broker.is_run(known.broker_epoch));
-        is_over || self.acked.is_in(key, broker.records(key))
+        let is_stale = known.is_none_or(|known| !broker.has_epoch(known.broker_epoch));
+        is_stale || self.acked.is_in(key, broker.records(key))
     }
 
-    /// The partition with the record.
-    fn partition(&self) -> Option<(Key, &'a Partition)> {
+    /// Returns the partition's state after the record.
+    fn partition(&self) -> Option<(PartitionKey, &'a Partition)> {
         let key = self.key?;
         Some((key, partition(self.image, key)?))
     }
 }
 
-type Check = fn(&Committed<'_>, &mut Leaders) -> Result<(), String>;
+type Check = fn(&CommitContext<'_>, &mut Leaders) -> Result<(), String>;
 
 const ALL: [(&str, Check); 6] = [
-    ("epochs of partitions only rise", epochs::check),
+    ("partition epochs only increase", epochs::check),
     (
-        "one leader an epoch, in sync, and with all that was acknowledged",
+        "each leader epoch has one leader, which is in the ISR and has all acknowledged records",
         leaders::check,
     ),
     (
-        "whoever is in an ISR is alive and has all that was acknowledged",
+        "new ISR members are unfenced and have all acknowledged records",
         isr::check,
     ),
-    ("brokers that are fenced lead nothing", fencing::check),
+    ("a fenced broker is never a leader", fencing::check),
     (
-        "a broker's runs follow each other, and serve once they know of themselves",
+        "broker epochs increase, and a broker replays its registration before it is unfenced",
         registrations::check,
     ),
-    ("no producer id is handed out twice", producer_ids::check),
+    ("no producer id is allocated twice", producer_ids::check),
 ];
 
-/// Holds a record to all of them.
+/// Checks a record against all invariants.
 ///
 /// # Errors
 ///
-/// [`Violation`]: the first one.
+/// Returns the first [`Violation`].
 pub(super) fn check(
-    committed: &Committed<'_>,
+    committed: &CommitContext<'_>,
     leaders: &mut Leaders,
     offset: Offset,
 ) -> Result<(), Violation> {
-    for (sentence, check) in ALL {
+    for (description, check) in ALL {
         check(committed, leaders).map_err(|problem| {
-            let (record, was) = (committed.record, &committed.was);
-            let problem = format!("offset {offset}: {problem}; {record:?} upon {was:?}");
-            Violation::new(sentence, problem)
+            let (record, old_partition) = (committed.record, &committed.old_partition);
+            let problem = format!("offset {offset}: {problem}; {record:?} applied to {old_partition:?}");
+            Violation::new(description, problem)
         })?;
     }
     Ok(())

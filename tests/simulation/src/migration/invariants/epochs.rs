@@ -1,30 +1,30 @@
-//! KIP-866: brokers in ZooKeeper mode refuse a controller whose epoch is lower than one that they have heard of.
+//! KIP-866: ZooKeeper-mode brokers reject a controller whose epoch is lower than one they have seen.
 
-use super::{Memory, Written};
+use super::{InvariantState, WriteContext};
 use crate::migration::cluster::CONTROLLER_EPOCH;
 
-/// The highest that `/controller_epoch` has been.
-pub(super) struct Highest(i32);
+/// The highest value of `/controller_epoch` so far.
+pub(super) struct HighestEpoch(i32);
 
-impl Default for Highest {
-    /// As brokers have left it.
-    fn default() -> Highest {
-        Highest(CONTROLLER_EPOCH)
+impl Default for HighestEpoch {
+    /// Returns the initial ZooKeeper controller epoch.
+    fn default() -> HighestEpoch {
+        HighestEpoch(CONTROLLER_EPOCH)
     }
 }
 
-pub(super) fn check(written: &Written<'_>, memory: &mut Memory) -> Result<(), String> {
-    let Highest(highest) = &mut memory.epochs;
-    let (data, _) = written
+pub(super) fn check(context: &WriteContext<'_>, state: &mut InvariantState) -> Result<(), String> {
+    let HighestEpoch(highest) = &mut state.epochs;
+    let (data, _) = context
         .tree
         .get("/controller_epoch")
-        .ok_or("/controller_epoch is gone")?;
+        .ok_or("/controller_epoch does not exist")?;
     let text = String::from_utf8_lossy(data);
     let epoch: i32 = text
         .parse()
-        .map_err(|_| format!("/controller_epoch holds {text}"))?;
+        .map_err(|_| format!("/controller_epoch is malformed: {text}"))?;
     if epoch < *highest {
-        return Err(format!("/controller_epoch was {highest}, and is {epoch}"));
+        return Err(format!("/controller_epoch decreased from {highest} to {epoch}"));
     }
     *highest = epoch;
     Ok(())

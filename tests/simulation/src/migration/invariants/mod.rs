@@ -1,130 +1,133 @@
-//! What must be so after each write that comes into ZooKeeper and each commit of the log, one invariant a file.
+//! Invariants checked after each applied ZooKeeper write and each commit, one per file.
 
-mod ahead;
-mod copied;
+mod atomic_topics;
 mod epochs;
 mod fenced;
-mod forward;
-mod returned;
-mod spelled;
-mod told;
-mod untouched;
-mod whole;
+mod initial_copy;
+mod migration_offset;
+mod no_early_writes;
+mod notifications;
+mod rollback;
+mod sanitized_names;
+mod zk_matches_log;
 
 use kraft_bridge_migration::testing::ZooKeeper;
-use kraft_bridge_migration::zk::Write;
+use kraft_bridge_migration::zk::MultiOp;
 
-use super::ensemble::By;
+use super::ensemble::WriterId;
 use super::log::Log;
 use crate::invariants::Violation;
 
-/// A request of a controller that has just come in.
-pub(super) struct Written<'a> {
-    pub(super) by: By,
-    pub(super) writes: &'a [Write<'static>],
-    /// With these writes.
+/// A controller's write request that was just applied.
+pub(super) struct WriteContext<'a> {
+    pub(super) writer: WriterId,
+    pub(super) writes: &'a [MultiOp<'static>],
+    /// The data tree after the writes.
     pub(super) tree: &'a ZooKeeper,
     pub(super) log: &'a Log,
-    /// Whether somebody writes to ZooKeeper who is no controller.
-    pub(super) has_strangers: bool,
+    /// Whether clients other than controllers write to ZooKeeper in this run.
+    pub(super) has_external_writers: bool,
 }
 
-/// What is remembered from one write to the next.
+/// The state that the invariants keep between writes.
 #[derive(Default)]
-pub(super) struct Memory {
-    fenced: fenced::Claimed,
-    epochs: epochs::Highest,
-    forward: forward::Furthest,
-    returned: returned::Returned,
+pub(super) struct InvariantState {
+    fenced: fenced::ClaimedEpoch,
+    epochs: epochs::HighestEpoch,
+    migration_offset: migration_offset::HighestOffset,
+    rollback: rollback::Released,
 }
 
-type Check = fn(&Written<'_>, &mut Memory) -> Result<(), String>;
+type Check = fn(&WriteContext<'_>, &mut InvariantState) -> Result<(), String>;
 
 const ALL: [(&str, Check); 9] = [
-    ("no write of a deposed controller comes in", fenced::check),
+    ("no write from a deposed controller is applied", fenced::check),
     (
-        "nothing of the cluster is written before it is copied",
-        untouched::check,
+        "no cluster metadata is written before the initial copy",
+        no_early_writes::check,
     ),
-    ("the epoch that brokers go by only rises", epochs::check),
-    ("ZooKeeper is never said to hold less than it did", forward::check),
+    ("the ZooKeeper controller epoch never decreases", epochs::check),
     (
-        "ZooKeeper holds whole batches, up to where it is said to, and never more than is committed",
-        ahead::check,
-    ),
-    (
-        "brokers get the role back with everything, and keep it",
-        returned::check,
+        "the offset in /migration never decreases",
+        migration_offset::check,
     ),
     (
-        "a topic is there with all that belongs to it, or not at all",
-        whole::check,
+        "ZooKeeper contains complete committed batches up to the offset in /migration",
+        zk_matches_log::check,
     ),
     (
-        "brokers are told of configs in the moment that they change",
-        told::check,
+        "a rollback releases leadership with all metadata written, and writes nothing afterwards",
+        rollback::check,
     ),
-    ("names are spelled as brokers look for them", spelled::check),
+    (
+        "a topic's znodes are all present or all absent",
+        atomic_topics::check,
+    ),
+    (
+        "config changes are written atomically with their notifications",
+        notifications::check,
+    ),
+    (
+        "entity names are sanitized as brokers expect",
+        sanitized_names::check,
+    ),
 ];
 
-/// All of them, with what they remember.
+/// All invariants and their state.
 #[derive(Default)]
 pub(super) struct Invariants {
-    memory: Memory,
-    copied: copied::Copied,
-    pub(super) has_strangers: bool,
+    state: InvariantState,
+    initial_copy: initial_copy::InitialCopy,
+    pub(super) has_external_writers: bool,
 }
 
 impl Invariants {
-    /// Holds a write to all of them.
+    /// Checks a write against all invariants.
     ///
     /// # Errors
     ///
-    /// [`Violation`]: the first one.
-    pub(super) fn see_write(
+    /// Returns the first [`Violation`].
+    pub(super) fn check_write(
         &mut self,
-        by: By,
-        writes: &[Write<'static>],
+        writer: WriterId,
+        writes: &[MultiOp<'static>],
         tree: &ZooKeeper,
         log: &Log,
     ) -> Result<(), Violation> {
-        let written = Written {
-            by,
+        let context = WriteContext {
+            writer,
             writes,
             tree,
             log,
-            has_strangers: self.has_strangers,
+            has_external_writers: self.has_external_writers,
         };
-        for (sentence, check) in ALL {
-            let checked = check(&written, &mut self.memory);
-            checked.map_err(|problem| Violation::new(sentence, format!("{by:?}: {problem}")))?;
+        for (description, check) in ALL {
+            let checked = check(&context, &mut self.state);
+            checked.map_err(|problem| Violation::new(description, format!("{writer:?}: {problem}")))?;
         }
         Ok(())
     }
 
-    /// Forgets what only holds within one attempt to migrate.
-    pub(super) fn begin_anew(&mut self) {
-        let epochs = std::mem::take(&mut self.memory.epochs);
-        self.memory = Memory {
+    /// Resets the state that is specific to one migration attempt.
+    pub(super) fn reset_attempt(&mut self) {
+        let epochs = std::mem::take(&mut self.state.epochs);
+        self.state = InvariantState {
             epochs,
-            ..Memory::default()
+            ..InvariantState::default()
         };
-        self.copied = copied::Copied::default();
+        self.initial_copy = initial_copy::InitialCopy::default();
     }
 
-    /// Looks at the log after a commit.
+    /// Checks the log after a commit.
     ///
     /// # Errors
     ///
-    /// [`Violation`].
-    pub(super) fn see_commit(&mut self, tree: &ZooKeeper, log: &Log) -> Result<(), Violation> {
-        returned::see(log).map_err(|problem| {
-            Violation::new("nothing is changed by way of a log that goes back", problem)
-        })?;
-        let has_strangers = self.has_strangers;
-        let checked = self.copied.see(tree, log, has_strangers);
-        checked.map_err(|problem| {
-            Violation::new("the copy is all that ZooKeeper held, and nothing else", problem)
-        })
+    /// Returns the first [`Violation`].
+    pub(super) fn check_commit(&mut self, tree: &ZooKeeper, log: &Log) -> Result<(), Violation> {
+        rollback::check_commit(log)
+            .map_err(|problem| Violation::new("no client change is committed during a rollback", problem))?;
+        let has_external_writers = self.has_external_writers;
+        let checked = self.initial_copy.check(tree, log, has_external_writers);
+        checked.map_err(|problem| Violation::new("the initial copy matches ZooKeeper exactly", problem))
     }
 }

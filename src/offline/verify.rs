@@ -1,0 +1,47 @@
+//! Last step of an offline migration: compares the written metadata with the source, field by field, in both
+//! directions.
+
+use kraft_bridge_migration::parity::{self, CompareOptions, KraftInput, Verdict, ZookeeperInput};
+
+/// Maximum number of differences listed in the error.
+const PROBLEMS_MAX: usize = 5;
+
+/// The written metadata does not match the source.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{target}: the metadata that was just written does not match the source ({verdict}): {}; {}, and report \
+     this as a bug in kraft-bridge",
+    problems.join("; "),
+    super::read_back::REMOVE_OUTPUT
+)]
+pub(crate) struct ReadBackMismatchError {
+    target: String,
+    verdict: Verdict,
+    problems: Vec<String>,
+}
+
+/// Compares the metadata that was read back with the source. Returns the number of entities compared.
+///
+/// # Errors
+///
+/// [`ReadBackMismatchError`] if there is an unexplained difference or the comparison is inconclusive.
+pub(crate) fn verify_written(
+    observed: ZookeeperInput<'_>,
+    written: KraftInput<'_>,
+    options: &CompareOptions,
+) -> Result<u64, ReadBackMismatchError> {
+    let report = parity::compare(observed, written, options, None);
+    if report.verdict == Verdict::Equal {
+        return Ok(report.totals.values().map(|totals| totals.zookeeper).sum());
+    }
+    let differences = report.differences.iter().map(ToString::to_string);
+    let not_compared = report
+        .not_compared
+        .iter()
+        .map(|notice| format!("{}: {}", notice.path, notice.problem));
+    Err(ReadBackMismatchError {
+        target: written.target.to_owned(),
+        verdict: report.verdict,
+        problems: differences.chain(not_compared).take(PROBLEMS_MAX).collect(),
+    })
+}
