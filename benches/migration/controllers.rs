@@ -15,7 +15,7 @@ const COUNT: usize = 3;
 const PARITY_TIMEOUT: Duration = Duration::from_mins(10);
 /// Log message that ends the initial copy, and the prefix of its duration in ms: kraft-bridge, then Kafka.
 const COPY_LOG_PATTERNS: [(&str, &str); 2] = [
-    ("the log holds what ZooKeeper does", "took_ms="),
+    ("Copied ZooKeeper metadata into the log", "took_ms="),
     ("Completed migration of metadata from ZooKeeper", "generated in "),
 ];
 

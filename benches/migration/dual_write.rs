@@ -159,8 +159,7 @@ pub(crate) fn backlog(ensemble: &mut Ensemble, ports: &[u16]) -> anyhow::Result<
     ensemble.collect_garbage()?;
     let names = ensemble.while_paused(|| {
         // The writer blocks on this change, so it cannot prepare the burst in advance.
-        let (_, created, leader) =
-            send_to_leader(ports, &create(std::iter::once("in-the-way".to_owned()), 1))?;
+        let (_, created, leader) = send_to_leader(ports, &create(std::iter::once("blocking".to_owned()), 1))?;
         check_created(&created)?;
         create_large(ports[leader], "backlog")
     })?;

@@ -358,6 +358,6 @@ mod tests {
         assert_eq!(read("min.insync.replicas=2").unwrap(), Some(2));
         assert!(read("min.insync.replicas=0").is_err());
         let error = read("min.insync.replicas=2 ").unwrap_err().to_string();
-        assert!(error.contains("blank"), "{error}");
+        assert!(error.contains("whitespace"), "{error}");
     }
 }

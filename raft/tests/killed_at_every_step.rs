@@ -42,7 +42,7 @@ use kraft_bridge_raft::storage::quorum_state::QuorumState;
 const CHILD_ENV: &str = "KILLED_AT_EVERY_STEP";
 
 #[test]
-fn a_process_killed_at_any_step_leaves_what_it_had_done() {
+fn killed_process_keeps_completed_actions() {
     if let Ok(task) = env::var(CHILD_ENV) {
         return run_child(&task);
     }
@@ -110,11 +110,7 @@ fn run_child(task: &str) {
 fn spawn_and_kill(path: &Path, kill_point: KillPoint) -> usize {
     let KillPoint { step, moment } = kill_point;
     let mut child = Command::new(env::current_exe().unwrap())
-        .args([
-            "--exact",
-            "a_process_killed_at_any_step_leaves_what_it_had_done",
-            "--nocapture",
-        ])
+        .args(["--exact", "killed_process_keeps_completed_actions", "--nocapture"])
         .env(CHILD_ENV, format!("{step} {moment:?} {}", path.display()))
         .stdout(Stdio::null())
         .stderr(Stdio::piped())

@@ -90,7 +90,7 @@ fn complete_migration_passes_until_records_and_offsets_are_deleted() {
     assert_contains(
         &cluster.verify(1),
         &[
-            "different: 3 differences need an operator",
+            "different: 3 differences need attention",
             "partition orders-1 [records-deleted] committed records at offsets 0 to 299",
             "group audit [group-offsets-missing]",
             "group billing [group-offsets-lower] 1 committed offset is lower than at shutdown; orders-0 was \

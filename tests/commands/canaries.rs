@@ -66,7 +66,7 @@ fn start(dir: &Path) -> Node {
     serve.args(["serve", "--metrics", &metrics.to_string(), "--config"]);
     serve.arg(&config).env("RUST_LOG", "trace");
     let mut process = Process::start("serve", serve, &dir.join("out")).unwrap();
-    let is_active = |output: &str| Ok(output.contains("decides for brokers"));
+    let is_active = |output: &str| Ok(output.contains("Became active controller"));
     process.wait_until(START_TIMEOUT, is_active).unwrap();
     Node {
         plain,

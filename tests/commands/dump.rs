@@ -310,5 +310,5 @@ fn directory_or_unknown_file_is_rejected_with_a_hint() {
         "{error}"
     );
     let (_, error) = dump_failure(Path::new("Cargo.toml"));
-    assert!(error.contains("Cargo.toml: neither name nor content"), "{error}");
+    assert!(error.contains("Cargo.toml: unrecognized file"), "{error}");
 }

@@ -59,7 +59,7 @@ fn finalize_works_without_zookeeper() {
         .arg(format_in_migration(dir.path(), node_id));
     serve.env("RUST_LOG", "info");
     let mut node = Process::start("serve", serve, &dir.path().join("out")).unwrap();
-    let is_active = |output: &str| Ok(output.contains("decides for brokers"));
+    let is_active = |output: &str| Ok(output.contains("Became active controller"));
     node.wait_until(START_TIMEOUT, is_active).unwrap();
     let quorum = format!("kafka://localhost:{node_id}");
     let run = |arguments: &[&str], status: i32| {

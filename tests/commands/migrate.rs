@@ -91,7 +91,7 @@ fn non_empty_directory_blocks_all_writes() {
         .code(2);
     let error = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
     assert!(
-        error.contains("3001: is not empty (it holds precious)"),
+        error.contains("3001: directory is not empty (it contains precious)"),
         "{error}"
     );
     assert_eq!(tree(dir.path()), before);
@@ -191,7 +191,10 @@ fn broker_config_is_rejected() {
     .unwrap();
     let output = migrate().arg("--config").arg(&config).assert().code(2);
     let error = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
-    assert!(error.contains("give the controllers' files here"), "{error}");
+    assert!(
+        error.contains("pass the controllers' configuration files here"),
+        "{error}"
+    );
 }
 
 #[test]

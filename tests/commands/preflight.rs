@@ -76,11 +76,11 @@ fn many_topics_without_id_are_summarized() {
     assert_eq!(code, Some(0));
     assert!(text.lines().count() < 20, "{text}");
     assert!(
-        text.contains("and 9995 more of [topic-without-id]; --json lists them all"),
+        text.contains("and 9995 more [topic-without-id]; use --json to list them all"),
         "{text}"
     );
     assert!(
-        text.ends_with("nothing stands in the way of Kafka 3.9 (metadata.version 3.9-IV0); next: migrate\n"),
+        text.ends_with("no blockers for Kafka 3.9 (metadata.version 3.9-IV0); next: migrate\n"),
         "{text}"
     );
 }

@@ -142,9 +142,9 @@ fn preview_prints_the_plan_and_modifies_nothing() {
     for line in [
         "broker 1 of cluster cluster",
         "b: 3 replicas",
-        "write partition.metadata with the topic's id into 2 replicas",
-        "[topic-pending-deletion] topic doomed was being deleted",
-        "--apply does it",
+        "write partition.metadata with the topic id to 2 replicas",
+        "[topic-pending-deletion] topic doomed was pending deletion",
+        "use --apply to make these changes",
     ] {
         assert!(plan.contains(line), "{line} is missing in {plan}");
     }
@@ -237,7 +237,7 @@ fn blocker_prevents_changes_to_all_directories() {
     let (output, _) = printed(host.prepare(&["--apply"]), 1);
 
     assert!(
-        output.contains("[other-cluster] the directory is of cluster another"),
+        output.contains("[other-cluster] the directory belongs to cluster another"),
         "{output}"
     );
     assert_eq!(tree(host.root.path()), before);
@@ -271,7 +271,7 @@ fn source_older_than_last_leader_epoch_is_a_blocker() {
     host.write(leader_epochs, "0\n3\n0 0\n3 17\n5 40\n");
     let (output, _) = printed(host.prepare(&["--apply"]), 1);
     assert!(
-        output.contains("[source-out-of-date] the replica had a leader in epoch 5"),
+        output.contains("[source-out-of-date] the replica has leader epoch 5"),
         "{output}"
     );
 
@@ -443,14 +443,14 @@ fn missing_directory_error_names_the_config_key() {
 
     let (_, error) = printed(host.prepare(&[]), 2);
     assert!(
-        error.contains("metadata.log.dir: /nowhere/at/all is no directory"),
+        error.contains("metadata.log.dir: /nowhere/at/all is not a directory"),
         "{error}"
     );
 
     fs::remove_dir_all(host.path("a")).unwrap();
     let (_, error) = printed(host.prepare(&[]), 2);
     assert!(
-        error.contains("log.dirs: ") && error.contains("a is no directory"),
+        error.contains("log.dirs: ") && error.contains("a is not a directory"),
         "{error}"
     );
 }
@@ -464,7 +464,7 @@ fn controller_config_is_rejected() {
     command.args(["prepare-broker", "--undo", "--config"]).arg(config);
 
     let (_, error) = printed(command, 2);
-    assert!(error.contains("process.roles has no broker"), "{error}");
+    assert!(error.contains("process.roles does not include broker"), "{error}");
 }
 
 #[test]

@@ -145,12 +145,12 @@ fn verify_rejects_offsets_from_another_cluster() {
         (&["offsets"][..], "belongs to cluster other"),
         (
             &["offsets", "offsets/broker-7.offsets.json"],
-            "a second file of broker 7",
+            "duplicate file for broker 7",
         ),
         (&["data"], "contains no *.offsets.json"),
         (
             &["server.properties"],
-            "not a file of `kraft-bridge record-offsets`",
+            "not a file written by `kraft-bridge record-offsets`",
         ),
     ] {
         let arguments = [

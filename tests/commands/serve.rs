@@ -167,7 +167,7 @@ fn corrupt_quorum_state_error_names_the_file() {
         .code(2);
 
     let stderr = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
-    assert!(stderr.contains("quorum-state: not one line of JSON"), "{stderr}");
+    assert!(stderr.contains("quorum-state: invalid JSON"), "{stderr}");
 }
 
 #[test]

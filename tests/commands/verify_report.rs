@@ -42,11 +42,11 @@ fn signed_report_is_valid_with_the_signing_key() {
     let (status, output) = verify_report(&fixture("small.signed.json"), &["--key", &public_key()]);
     assert_eq!(status, 0, "{output}");
     assert!(
-        output.contains("valid, signed by the key given\nkey: "),
+        output.contains("valid, signed with the given key\nkey: "),
         "{output}"
     );
     assert!(
-        output.contains("different: 7 differences need an operator"),
+        output.contains("different: 7 differences need attention"),
         "{output}"
     );
     assert!(output.contains("zxid 0x100000041 to 0x100000052"), "{output}");
@@ -56,7 +56,7 @@ fn signed_report_is_valid_with_the_signing_key() {
 fn fingerprint_is_printed_when_no_key_is_given() {
     let (status, output) = verify_report(&fixture("small.signed.json"), &[]);
     assert_eq!(status, 0, "{output}");
-    assert!(output.contains("nothing says whose key it is"), "{output}");
+    assert!(output.contains("the signer is unverified"), "{output}");
     let (_, json) = verify_report(&fixture("small.signed.json"), &["--json"]);
     let json: Value = serde_json::from_str(&json).unwrap();
     let fingerprint = json["signature"]["fingerprint"].as_str().unwrap();
@@ -86,9 +86,13 @@ fn modified_wrong_key_and_unsigned_are_distinguished() {
         (
             &fixture("small.signed.json"),
             vec!["--key", other.to_str().unwrap()],
-            "NOT VALID: signed by another key",
+            "NOT VALID: signed with a different key",
         ),
-        (&fixture("small.json"), vec![], "not signed: nothing proves"),
+        (
+            &fixture("small.json"),
+            vec![],
+            "not signed: the report's integrity",
+        ),
     ] {
         let (status, output) = verify_report(file, &arguments);
         assert_eq!(status, 1, "{output}");
@@ -102,8 +106,8 @@ fn html_report_carries_a_valid_signature() {
     let page = signed_page(dir.path());
     let (status, output) = verify_report(&page, &["--key", &public_key()]);
     assert_eq!(status, 0, "{output}");
-    assert!(output.contains("valid, signed by the key given"), "{output}");
-    assert!(output.contains("page: shows what its data says"), "{output}");
+    assert!(output.contains("valid, signed with the given key"), "{output}");
+    assert!(output.contains("page: matches its embedded data"), "{output}");
 }
 
 #[test]
@@ -115,13 +119,16 @@ fn html_report_with_modified_text_is_invalid() {
         &page,
         text.replace(
             "ZooKeeper and KRaft differ",
-            "ZooKeeper and KRaft hold the same metadata",
+            "ZooKeeper and KRaft have the same metadata",
         ),
     )
     .unwrap();
     let (status, output) = verify_report(&page, &["--key", &public_key()]);
     assert_eq!(status, 1, "{output}");
-    assert!(output.contains("page: NOT what its data makes"), "{output}");
+    assert!(
+        output.contains("page: DOES NOT match its embedded data"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -139,11 +146,14 @@ fn non_report_or_unknown_schema_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("file");
     for (content, expected) in [
-        ("", "is no parity report"),
-        ("<!DOCTYPE html><p>hello", "is a page, but holds no parity report"),
+        ("", "not a parity report"),
+        (
+            "<!DOCTYPE html><p>hello",
+            "the HTML page contains no parity report",
+        ),
         (
             r#"{"schemaVersion": 7, "toolVersion": "3.0.0"}"#,
-            "take kraft-bridge 3.0.0",
+            "use kraft-bridge 3.0.0",
         ),
     ] {
         fs::write(&file, content).unwrap();

@@ -82,49 +82,49 @@ pub(crate) fn assert_errors_suggest_a_fix(node: &Node) {
             "PASSWORDS",
             "127.0.0.1",
             plain("admin", "open-sesame"),
-            "refuses the login of \"admin\"",
+            "rejected authentication as \"admin\"",
         ),
         (
             "SCRAM",
             "127.0.0.1",
             scram("SCRAM-SHA-512", "open-sesame"),
-            "refuses the login of \"admin\"",
+            "rejected authentication as \"admin\"",
         ),
         (
             "SCRAM",
             "127.0.0.1",
             scram("SCRAM-SHA-256", "admin-password"),
-            "refuses the login of \"admin\"",
+            "rejected authentication as \"admin\"",
         ),
         (
             "SCRAM",
             "127.0.0.1",
             plain("admin", "admin-password").with("security.protocol", "SASL_PLAINTEXT"),
-            "takes no login by PLAIN, but by SCRAM-SHA-",
+            "does not support SASL mechanism PLAIN (enabled: SCRAM-SHA-",
         ),
         (
             "TLS",
             "localhost",
             mutual_tls(),
-            "name the server as its certificate does",
+            "use a host name from the server certificate",
         ),
         (
             "TLS",
             "127.0.0.1",
             trusting(mutual_tls(), "trusts-client.p12"),
-            "nobody in our trust store vouches for its certificate",
+            "the server certificate is not signed by a trusted CA",
         ),
         (
             "TLS",
             "127.0.0.1",
             trusting(config("SSL"), "trusts-server.p12"),
-            "does it want a certificate (ssl.keystore.location)",
+            "requires a trusted client certificate (ssl.keystore.location)",
         ),
         (
             "TLS",
             "127.0.0.1",
             mutual_tls().with("ssl.truststore.password", "open-sesame"),
-            "trusts-server.p12: the password does not open it",
+            "trusts-server.p12: wrong store password",
         ),
         (
             "TLS",
@@ -136,19 +136,19 @@ pub(crate) fn assert_errors_suggest_a_fix(node: &Node) {
             "CONTROLLER",
             "127.0.0.1",
             mutual_tls(),
-            "does this listener speak TLS at all?",
+            "check that the listener uses TLS",
         ),
         (
             "CLIENTS",
             "127.0.0.1",
             config("PLAINTEXT"),
-            "name a listener of a controller, not of a broker",
+            "specify a controller listener, not a broker listener",
         ),
         (
             "SCRAM",
             "127.0.0.1",
             config("PLAINTEXT"),
-            "is security.protocol that of this listener",
+            "security.protocol matches the listener",
         ),
     ] {
         let uri = node.uri(listener, host);
@@ -183,7 +183,7 @@ pub(crate) fn assert_status_authenticates(node: &Node) {
         "{error}"
     );
     let error = run_status("CLIENTS", config("PLAINTEXT")).unwrap_err();
-    assert!(error.contains("name a listener of a controller"), "{error}");
+    assert!(error.contains("specify a controller listener"), "{error}");
 }
 
 pub(crate) fn assert_wrong_cluster_id_is_rejected(node: &Node) {
@@ -191,7 +191,7 @@ pub(crate) fn assert_wrong_cluster_id_is_rejected(node: &Node) {
     dump_with(&uri, &["--cluster-id", CLUSTER_ID]).unwrap();
     let error = dump_with(&uri, &["--cluster-id", "I0WzDjMqQ0eYbH4v0yRaXw"]).unwrap_err();
     assert!(
-        error.contains("not that of cluster I0WzDjMqQ0eYbH4v0yRaXw"),
+        error.contains("does not belong to cluster I0WzDjMqQ0eYbH4v0yRaXw"),
         "{error}"
     );
 }

@@ -94,7 +94,7 @@ pub(crate) fn assert_dump_fails_without_leader(controllers: &Controllers) {
         )),
         "{error}"
     );
-    assert!(error.contains("takes no connections"), "{error}");
+    assert!(error.contains("is not accepting connections"), "{error}");
 }
 
 fn records(lines: &[Value]) -> Vec<&Value> {

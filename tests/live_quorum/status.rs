@@ -168,12 +168,12 @@ pub(crate) fn assert_status_fails_without_leader(controllers: &Controllers) {
         .write(&file)
         .unwrap();
     let error = status(&controllers.uri(), Some(&file)).unwrap_err();
-    assert!(error.contains("no leader of the quorum at 127.0.0.1:"), "{error}");
+    assert!(error.contains("no quorum leader found at 127.0.0.1:"), "{error}");
     for address in controllers.addresses() {
         assert!(error.contains(&format!("{address} ")), "{error}");
     }
     assert!(
-        error.contains("does not lead, and ") && error.contains("takes no connections"),
+        error.contains("is not the leader") && error.contains("is not accepting connections"),
         "{error}"
     );
 }

@@ -13,7 +13,7 @@ use crate::support::{ensemble, old_config, quorum, report, verify_with_settle};
 pub(crate) const BRIDGE: Migrator = Migrator {
     count: 3,
     program: Some((serve, "serving")),
-    dual_write_message: "ZooKeeper and the log hold the same",
+    dual_write_message: "ZooKeeper is in sync with the metadata log",
 };
 
 /// Returns the command that runs a kraft-bridge controller with this configuration file.
@@ -30,7 +30,7 @@ const COPY_TIMEOUT: Duration = Duration::from_mins(1);
 /// Asserts that, before any broker is in migration mode, the log has the cluster and ZooKeeper has no
 /// `/migration`.
 pub(crate) fn assert_shadow_is_equal(cluster: &mut DualWrite) {
-    let copied = "the log holds what ZooKeeper does";
+    let copied = "Copied ZooKeeper metadata into the log";
     cluster
         .kraft
         .wait_for_controller_log(copied, COPY_TIMEOUT)

@@ -73,7 +73,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
         "{rehearsal:#}"
     );
     for broker in cluster.legacy.brokers.members.clone() {
-        assert_finalize_blocked(&cluster, "have to be restarted in KRaft mode");
+        assert_finalize_blocked(&cluster, "must be restarted in KRaft mode");
         assert_eq!(prepare_broker_blockers(&cluster, &broker), [""; 0]);
         cluster.move_broker(&broker).unwrap();
         assert_verify_equal(&cluster, DUAL_WRITE);
@@ -101,7 +101,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     );
     confirmation_token(&cluster);
     assert_dual_write_status(&cluster, &[], &[1, 2, 3]);
-    assert_finalize_blocked(&cluster, "this is not the word");
+    assert_finalize_blocked(&cluster, "invalid or expired confirmation token");
     finalize(&cluster);
     assert_events_logged(&cluster, &["finalized"]);
     let topics = "--create --topic afterwards --partitions 3 --replication-factor 3";
@@ -136,7 +136,7 @@ fn assert_preflight_reports_shadow_status(cluster: &DualWrite) {
     };
     expect_report(
         0,
-        "broker 1 is registered in ZooKeeper and not at the controllers",
+        "broker 1 is registered in ZooKeeper but not with the controllers",
     );
     let znodes = cluster.legacy.znodes();
     znodes
@@ -277,7 +277,8 @@ fn assert_rollback_blocked_by_zk_data_loss(cluster: &DualWrite) {
     let reported = wait_for(Duration::from_secs(30), || {
         let (_, output) = run_json(cluster, "rollback", &[]);
         let blockers = output["obstacles"].to_string();
-        let reported = blockers.contains("/migration is gone, and this quorum's log holds the cluster");
+        let reported =
+            blockers.contains("/migration is missing, but this quorum's log contains the migrated cluster");
         reported.then_some(()).ok_or(blockers)
     });
     reported.unwrap();

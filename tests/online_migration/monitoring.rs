@@ -89,7 +89,7 @@ fn logged(config: &Path) -> Vec<Value> {
 /// Sends an HTTP GET to a controller and returns the response body.
 fn get(config: &Path, path: &str) -> String {
     let mut lines = logged(config).into_iter();
-    let listening = lines.find(|line| line["message"] == "serves metrics").unwrap();
+    let listening = lines.find(|line| line["message"] == "Serving metrics").unwrap();
     let address = listening["address"].as_str().unwrap();
     let mut stream = TcpStream::connect(address).unwrap();
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");

@@ -15,12 +15,12 @@ use crate::rehearsal::{roll_back, roll_back_as_predicted, tree};
 use crate::support::{DUAL_WRITE, assert_verify_equal, ensemble, fresh_dir, quorum, report, verify};
 
 /// Message logged by the leader of a quorum that was rolled back.
-const ROLLED_BACK_MESSAGE: &str = "this quorum has no cluster";
+const ROLLED_BACK_MESSAGE: &str = "The cluster was rolled back to ZooKeeper, and this quorum no longer";
 /// Message with which Kafka's controllers exit when they replay the rollback marker.
 const KAFKA_EXIT_MESSAGE: &str =
     "FeatureLevelRecord(name='back.to.zookeeper', featureLevel=1), but this controller only";
 /// Blocker of a quorum that finds another quorum's migration in ZooKeeper.
-const WIPED_BLOCKER: &str = "this one's directories were wiped";
+const WIPED_BLOCKER: &str = "this quorum's directories were wiped";
 /// Long enough for the controllers to take over the cluster if they were going to.
 const TAKEOVER_TIME: Duration = Duration::from_secs(5);
 /// Timeout for background progress.

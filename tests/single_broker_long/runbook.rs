@@ -103,7 +103,7 @@ fn preflight_rejects_other_chroots(cluster: &mut Cluster) {
         ("/missing", "/missing"),
         ("", "contains no Kafka cluster"),
         ("/empty", "contains no Kafka cluster"),
-        ("/other", "holds another cluster"),
+        ("/other", "contains a different cluster"),
         ("/copy", "live brokers in --from (1)"),
     ] {
         cluster.restart_controller(chroot);

@@ -21,7 +21,7 @@ pub(crate) fn assert_wrong_cluster_is_rejected(cluster: &DualWrite) {
     let output = verify(cluster, &other.display().to_string(), &quorum(cluster))
         .output()
         .unwrap();
-    assert_not_compared(&output, "the quorum is not that of cluster");
+    assert_not_compared(&output, "the quorum does not belong to cluster");
 }
 
 /// A log directory that was copied during dual write is reported as behind ZooKeeper. It is still equal if
@@ -148,13 +148,13 @@ pub(crate) fn assert_leaderless_quorum_times_out(cluster: &mut DualWrite) {
     cluster.kraft.pause_controllers().unwrap();
     let paused = short_timeout.output();
     cluster.kraft.resume_controllers().unwrap();
-    assert_not_compared(&paused.unwrap(), "no leader of the quorum");
+    assert_not_compared(&paused.unwrap(), "no quorum leader found");
     assert_verify_equal(cluster, DUAL_WRITE);
 
     cluster.kraft.stop_controllers().unwrap();
     let stopped = short_timeout.output();
     cluster.kraft.start_controllers().unwrap();
-    assert_not_compared(&stopped.unwrap(), "takes no connections");
+    assert_not_compared(&stopped.unwrap(), "is not accepting connections");
 }
 
 /// Builds a `verify` command that reaches ZooKeeper through a proxy, with a short session timeout.

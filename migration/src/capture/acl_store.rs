@@ -73,7 +73,7 @@ pub struct AclFilterSink<'a> {
 
 impl std::fmt::Debug for AclFilterSink<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Part")
+        f.debug_struct("AclFilterSink")
             .field("acls", &self.acls)
             .finish_non_exhaustive()
     }

@@ -241,7 +241,7 @@ fn mutual_tls_works_with_pkcs12_stores() {
     options.tls = tls(store("client-trust.p12", "open-sesame"), None);
     let error = capture(options).unwrap_err().to_string();
     assert!(
-        error.contains("client-trust.p12: the password does not open it"),
+        error.contains("client-trust.p12: wrong store password"),
         "{error}"
     );
     assert!(!error.contains("open-sesame"), "{error}");

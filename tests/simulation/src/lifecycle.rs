@@ -72,7 +72,7 @@ impl World {
         self.hosts[index].record_durable_state();
         let termination = self.random.pick(&[Termination::Killed, Termination::PowerCut]);
         // A simulated power loss must not be treated as a plain kill.
-        let is_power_loss = error.to_string().contains("the machine has stopped");
+        let is_power_loss = error.to_string().contains("the host has crashed");
         self.terminate(
             index,
             if is_power_loss {

@@ -67,8 +67,8 @@ impl std::fmt::Debug for SecretsMode<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             SecretsMode::Included => "Included",
-            SecretsMode::Redacted => "LeftOut",
-            SecretsMode::Encrypted { .. } => "Sealed",
+            SecretsMode::Redacted => "Redacted",
+            SecretsMode::Encrypted { .. } => "Encrypted",
         })
     }
 }

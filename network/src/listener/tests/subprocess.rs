@@ -11,11 +11,11 @@ use tracing::subscriber::DefaultGuard;
 use super::{SocketServer, StubHandler, TestClient, config, open, wait_until_accepting, with_limits};
 
 /// Environment variable that is set in the subprocess.
-const SUBPROCESS_VAR: &str = "KRAFT_BRIDGE_TEST_APART";
+const SUBPROCESS_VAR: &str = "KRAFT_BRIDGE_TEST_SUBPROCESS";
 
-/// Reruns the named test in a subprocess after the shell command `before`. In the subprocess, runs the test
+/// Reruns the current test in a subprocess after the shell command `before`. In the subprocess, runs the test
 /// body.
-fn run_in_subprocess(test: &str, before: &str, body: impl Future<Output = ()>) {
+fn run_in_subprocess(before: &str, body: impl Future<Output = ()>) {
     if std::env::var_os(SUBPROCESS_VAR).is_some() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         return runtime.unwrap().block_on(body);
@@ -23,7 +23,11 @@ fn run_in_subprocess(test: &str, before: &str, body: impl Future<Output = ()>) {
     let output = Command::new("sh")
         .args(["-c", &format!("{before}; exec \"$0\" --exact \"$1\" --nocapture")])
         .arg(std::env::current_exe().unwrap())
-        .arg(format!("server::tests::apart::{test}"))
+        .arg(
+            std::thread::current()
+                .name()
+                .expect("libtest names the thread after the test"),
+        )
         .env(SUBPROCESS_VAR, "1")
         .output()
         .unwrap();
@@ -36,47 +40,27 @@ fn run_in_subprocess(test: &str, before: &str, body: impl Future<Output = ()>) {
 
 #[test]
 fn listener_survives_file_descriptor_exhaustion() {
-    run_in_subprocess(
-        "a_listener_outlives_a_lack_of_file_descriptors",
-        "ulimit -n 64",
-        exhaust_file_descriptors(),
-    );
+    run_in_subprocess("ulimit -n 64", exhaust_file_descriptors());
 }
 
 #[test]
 fn listeners_share_the_open_file_limit() {
-    run_in_subprocess(
-        "listeners_share_what_files_the_process_may_open",
-        "ulimit -n 200",
-        check_shared_limit(),
-    );
+    run_in_subprocess("ulimit -n 200", check_shared_limit());
 }
 
 #[test]
 fn listener_raises_the_soft_file_limit() {
-    run_in_subprocess(
-        "a_listener_takes_all_files_that_the_process_can_have",
-        "ulimit -Sn 100",
-        check_raised_limit(),
-    );
+    run_in_subprocess("ulimit -Sn 100", check_raised_limit());
 }
 
 #[test]
 fn malformed_request_warnings_are_rate_limited() {
-    run_in_subprocess(
-        "the_log_is_told_once_of_an_address_that_sends_garbage_all_the_time",
-        ":",
-        check_malformed_request_log(),
-    );
+    run_in_subprocess(":", check_malformed_request_log());
 }
 
 #[test]
 fn authorization_denials_are_rate_limited() {
-    run_in_subprocess(
-        "the_log_is_told_who_is_refused_what_and_not_each_time",
-        ":",
-        check_denial_log(),
-    );
+    run_in_subprocess(":", check_denial_log());
 }
 
 async fn exhaust_file_descriptors() {

@@ -213,7 +213,10 @@ fn truncated_closed_segment_is_rejected() {
     let valid = fixture.file(SEGMENT);
     fixture.write_file(SEGMENT, &valid[..valid.len() - 1]);
     let error = fixture.open_error();
-    assert!(error.contains("byte 200, offset 2: batch is cut off"), "{error}");
+    assert!(
+        error.contains("byte 200, offset 2: batch is truncated"),
+        "{error}"
+    );
 }
 
 #[test]

@@ -64,7 +64,7 @@ fn invalid_fetched_batches_are_rejected_without_writing() {
             ("gap", &sent[second..], "the batch starts at offset 1, expected 0"),
             ("later epoch", &later_epoch, "has epoch 3, expected 2 to 2"),
             ("older epoch", &older_epoch, "has epoch 1, expected 2 to 2"),
-            ("cut off", &sent[..40], "batch is cut off"),
+            ("cut off", &sent[..40], "batch is truncated"),
         ] {
             let error = log.append_fetched(bytes).unwrap_err().to_string();
             assert!(error.contains(problem), "{case}: {error}");
