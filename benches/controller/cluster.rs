@@ -3,15 +3,14 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
+use kraft_bridge_harness::controllers::{Program, format, memory, wait_until_listening};
+use kraft_bridge_harness::rpc::brokers::{register, registration};
+use kraft_bridge_harness::rpc::connection::Connection;
+use kraft_bridge_harness::rpc::leader::send_to_leader;
 use kraft_bridge_harness::{Process, Properties, free_port};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, BrokerRegistrationRequest, SupportedFeature};
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use tempfile::TempDir;
-
-use crate::shared::brokers::{register, registration};
-use crate::shared::connection::Connection;
-use crate::shared::controllers::{Program, format, memory, wait_until_listening};
-use crate::shared::leader::send_to_leader;
 
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 /// Number of simulated brokers.
@@ -39,7 +38,7 @@ impl Cluster {
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
         let ports: Vec<u16> = (0..count).map(|_| free_port()).collect::<anyhow::Result<_>>()?;
         let settings = Properties::new().with("auto.leader.rebalance.enable", false);
-        let configs = format(dir.path(), &ports, CLUSTER_ID, "4.3", &settings)?;
+        let configs = format(KRAFT_BRIDGE, dir.path(), &ports, CLUSTER_ID, "4.3", &settings)?;
         let controllers = configs.into_iter().zip(ports);
         let controllers = controllers.map(|(config, port)| Controller {
             port,

@@ -1,11 +1,11 @@
 //! Failover time with three voters: from the killed leader's last response to the new leader's first.
 
+use kraft_bridge_harness::controllers::Program;
+use kraft_bridge_harness::rpc::topics::{check_created, create};
 use kraft_bridge_harness::{now, pause};
 
 use crate::cluster::Cluster;
 use crate::results::Results;
-use crate::shared::controllers::Program;
-use crate::shared::topics::{check_created, create};
 
 const KILLS: u32 = 5;
 

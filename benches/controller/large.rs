@@ -4,6 +4,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use kraft_bridge_harness::controllers::Program;
+use kraft_bridge_harness::rpc::brokers::heartbeat;
+use kraft_bridge_harness::rpc::connection::Connection;
+use kraft_bridge_harness::rpc::topics::{check_created, create};
 use kraft_bridge_harness::{now, pause, timed};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, FetchPartition, FetchRequest, FetchTopic, METADATA_TOPIC_ID,
@@ -13,10 +17,6 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 
 use crate::cluster::Cluster;
 use crate::results::Results;
-use crate::shared::brokers::heartbeat;
-use crate::shared::connection::Connection;
-use crate::shared::controllers::Program;
-use crate::shared::topics::{check_created, create};
 
 /// Partitions per topic, and topics per request.
 const PARTITIONS: i32 = 100;

@@ -4,7 +4,7 @@
 //! cargo bench --bench controller                          all rows, against Kafka 4.3.1
 //! cargo bench --bench controller -- --partitions 100000   maximum cluster size (default 1000000)
 //! cargo bench --bench controller -- --rows create,failover
-//! cargo bench --bench controller -- --ours                kraft-bridge only: quick, no ratios
+//! cargo bench --bench controller -- --kraft-bridge-only   kraft-bridge only: quick, no ratios
 //! ```
 //!
 //! The two run one after the other in separate directories. Brokers are simulated by a client that registers
@@ -17,16 +17,15 @@ mod cluster;
 mod failover;
 mod large;
 mod results;
-#[path = "../shared/mod.rs"]
-mod shared;
 mod single;
 
 use anyhow::{Context, bail};
+use kraft_bridge_harness::controllers::Program;
 use results::{Results, table};
-use shared::controllers::Program;
 
 /// Kafka release to compare against.
 const KAFKA: &str = "4.3.1";
+const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
 /// Command-line options.
 struct Options {
@@ -66,7 +65,7 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
     let mut options = Options {
         rows: Vec::new(),
         partitions: 1_000_000,
-        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge],
+        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge(KRAFT_BRIDGE)],
     };
     while let Some(argument) = arguments.next() {
         let mut value = || {
@@ -77,13 +76,13 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
         match argument.as_str() {
             "--rows" => options.rows = value()?.split(',').map(str::to_owned).collect(),
             "--partitions" => options.partitions = value()?.parse()?,
-            "--ours" => options.programs = vec![Program::KraftBridge],
+            "--kraft-bridge-only" => options.programs = vec![Program::KraftBridge(KRAFT_BRIDGE)],
             // `cargo bench` passes this to every benchmark.
             "--bench" => {}
             other => {
                 bail!(
                     "unknown argument {other}; expected --rows create,failover,large, --partitions N or \
-                     --ours"
+                     --kraft-bridge-only"
                 )
             }
         }

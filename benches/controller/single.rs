@@ -2,15 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use kraft_bridge_harness::controllers::Program;
 use kraft_bridge_harness::now;
+use kraft_bridge_harness::rpc::connection::Connection;
+use kraft_bridge_harness::rpc::topics::{check_created, create};
 use kraft_bridge_protocol::rpc::AnyRequest;
 use rustix::event::{PollFd, PollFlags, poll};
 
 use crate::cluster::Cluster;
 use crate::results::Results;
-use crate::shared::connection::Connection;
-use crate::shared::controllers::Program;
-use crate::shared::topics::{check_created, create};
 
 /// Durations of the measurement and of the warm-up before it.
 const MEASURE_DURATION: Duration = Duration::from_secs(5);

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::thread::spawn;
 
 use anyhow::bail;
+use kraft_bridge_harness::rpc::brokers::{register, registration};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
@@ -14,7 +15,6 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::wire::Reader;
 
 use crate::controllers::CLUSTER_ID;
-use crate::shared::brokers::{register, registration};
 
 /// Number of brokers in the synthetic cluster.
 const BROKERS: i32 = 5;

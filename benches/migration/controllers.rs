@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use kraft_bridge_harness::controllers::{Program, format, memory, wait_until_listening};
 use kraft_bridge_harness::{Process, Properties, free_port, wait_for};
 use kraft_bridge_migration::online::driver::event;
 
-use crate::shared::controllers::{Program, format, memory, wait_until_listening};
+use crate::KRAFT_BRIDGE;
 
 /// Id of the synthetic cluster.
 pub(crate) const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
@@ -35,7 +36,7 @@ impl Controllers {
             )
             .with("zookeeper.metadata.migration.enable", true)
             .with("zookeeper.connect", zookeeper);
-        let configs = format(dir, &ports, CLUSTER_ID, "3.9", &settings)?;
+        let configs = format(KRAFT_BRIDGE, dir, &ports, CLUSTER_ID, "3.9", &settings)?;
         let processes = configs.iter().map(|config| {
             let mut command = program.command(config)?;
             command.env("RUST_LOG", "info");

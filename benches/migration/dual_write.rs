@@ -5,6 +5,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use kraft_bridge_harness::rpc::connection::Connection;
+use kraft_bridge_harness::rpc::leader::send_to_leader;
+use kraft_bridge_harness::rpc::topics::{check_created, create};
 use kraft_bridge_harness::{now, pause};
 use kraft_bridge_protocol::rpc::{
     AlterableConfig, AlterableResource, AnyRequest, AnyResponse, ErrorCode, IncrementalAlterConfigsRequest,
@@ -12,9 +15,6 @@ use kraft_bridge_protocol::rpc::{
 
 use crate::clients::run_concurrently;
 use crate::ensemble::Ensemble;
-use crate::shared::connection::Connection;
-use crate::shared::leader::send_to_leader;
-use crate::shared::topics::{check_created, create};
 
 /// Number of topics to alter, and the interval between requests.
 const CHANGED_TOPICS: usize = 1_000;

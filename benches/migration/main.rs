@@ -3,9 +3,9 @@
 //! ```text
 //! cargo bench --bench migration                   1k, 10k and 100k partitions
 //! cargo bench --bench migration -- 1000000 …      other sizes
-//! cargo bench --bench migration -- --ours …       kraft-bridge only
+//! cargo bench --bench migration -- --kraft-bridge-only …  kraft-bridge only
 //! cargo bench --bench migration -- --runs N …     runs per size (default 3)
-//! cargo bench --bench migration -- --below DIR …  data directory (default: below target/)
+//! cargo bench --bench migration -- --dir DIR …    data directory (default: below target/)
 //! ```
 //!
 //! Three controllers migrate a cluster from a real ZooKeeper. Simulated brokers register and acknowledge
@@ -18,7 +18,7 @@
 //! burst of znodes, both from the first request and as an already committed backlog. kraft-bridge is measured
 //! between two parity checks, which take up to a sixth of the time and slow dual write down. The first rows
 //! are the baseline of an otherwise idle ZooKeeper. Four servers share one disk here, unlike in a real
-//! cluster; `--below /dev/shm` takes the disk out of the measurement.
+//! cluster; `--dir /dev/shm` takes the disk out of the measurement.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
@@ -28,8 +28,6 @@ mod clients;
 mod controllers;
 mod dual_write;
 mod ensemble;
-#[path = "../shared/mod.rs"]
-mod shared;
 mod warmup;
 
 use std::fmt::Debug;
@@ -41,11 +39,12 @@ use anyhow::Context;
 use controllers::Controllers;
 use dual_write::DualWrite;
 use ensemble::Ensemble;
+use kraft_bridge_harness::controllers::Program;
 use kraft_bridge_harness::timed;
-use shared::controllers::Program;
 
 /// Last Kafka release that supports migration.
 const KAFKA: &str = "3.9.2";
+const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
 /// Command-line options.
 struct Options {
@@ -82,7 +81,7 @@ fn main() -> anyhow::Result<()> {
 
 fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
     let mut options = Options {
-        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge],
+        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge(KRAFT_BRIDGE)],
         sizes: Vec::new(),
         runs: 3,
         // Use a real disk: /tmp may be a tmpfs.
@@ -97,9 +96,9 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
         match argument.as_str() {
             // `cargo bench` passes this to every benchmark.
             "--bench" => {}
-            "--ours" => options.programs = vec![Program::KraftBridge],
+            "--kraft-bridge-only" => options.programs = vec![Program::KraftBridge(KRAFT_BRIDGE)],
             "--runs" => options.runs = value()?.parse::<NonZeroUsize>().context("--runs")?.get(),
-            "--below" => options.data_dir = value()?.into(),
+            "--dir" => options.data_dir = value()?.into(),
             size => {
                 let partitions = size
                     .parse()
@@ -138,7 +137,7 @@ fn migrate(program: Program, partitions: u32, data_dir: &Path) -> anyhow::Result
     };
     let ((migrated, waited), client_p99) = ensemble.with_concurrent_writer(|| Ok(timed(begin)))?;
     let downtime = migrated?;
-    if program == Program::KraftBridge {
+    if program == Program::KraftBridge(KRAFT_BRIDGE) {
         controllers.wait_for_parity()?;
     }
     let run = Run {

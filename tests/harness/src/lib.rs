@@ -11,6 +11,7 @@
 pub mod brokers;
 pub mod churn;
 pub mod clock;
+pub mod controllers;
 pub mod describe;
 pub mod dual_write;
 pub mod fill;
@@ -26,6 +27,7 @@ pub mod observation;
 pub mod process;
 pub mod properties;
 pub mod proxy;
+pub mod rpc;
 pub mod secured;
 pub mod stopped;
 pub mod tools;

@@ -1,0 +1,25 @@
+//! End-to-end tests of the command line that need no JVM, root or network.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod acl_store;
+mod bench;
+mod canaries;
+mod captures;
+mod combined_voters;
+mod crash;
+mod crash_capture;
+mod dump;
+mod finalize;
+mod format;
+mod full_disk;
+mod kafka_logs;
+mod migrate;
+mod preflight;
+mod prepare_broker;
+mod private_files;
+mod record_offsets;
+mod serve;
+mod support;
+mod verify;
+mod verify_report;

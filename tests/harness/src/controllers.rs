@@ -1,0 +1,115 @@
+//! Local controllers: configuration files, formatting and processes.
+
+use std::fmt;
+use std::net::{Ipv4Addr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+
+use crate::{Process, Properties, kafka};
+
+/// Node id of the first controller. Ids are consecutive and do not overlap with broker ids.
+const FIRST_ID: usize = 3000;
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Writes a configuration file with the extra `settings` for each port and formats each log directory.
+pub fn format(
+    kraft_bridge: &str,
+    dir: &Path,
+    ports: &[u16],
+    cluster_id: &str,
+    release: &str,
+    settings: &Properties,
+) -> anyhow::Result<Vec<PathBuf>> {
+    let ids = FIRST_ID..;
+    let voters = ids.clone().zip(ports);
+    let voters: Vec<String> = voters
+        .map(|(id, port)| format!("{id}@127.0.0.1:{port}"))
+        .collect();
+    let voters = voters.join(",");
+    let configs = ids.zip(ports).map(|(id, port)| {
+        let config = dir.join(format!("{id}.properties"));
+        Properties::new()
+            .with("process.roles", "controller")
+            .with("node.id", id)
+            .with("controller.listener.names", "CONTROLLER")
+            .with("listeners", format!("CONTROLLER://127.0.0.1:{port}"))
+            .with("controller.quorum.voters", &voters)
+            .with("log.dirs", dir.join(format!("node-{id}")).display())
+            .with("broker.session.timeout.ms", 600_000)
+            .and(settings.clone())
+            .write(&config)?;
+        let mut format = Command::new(kraft_bridge);
+        format.args(["format", "--cluster-id", cluster_id, "--release-version", release]);
+        let formatted = format.arg("--config").arg(&config).output()?;
+        let stderr = String::from_utf8_lossy(&formatted.stderr);
+        ensure!(formatted.status.success(), "{stderr}");
+        Ok(config)
+    });
+    configs.collect()
+}
+
+/// A controller implementation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Program {
+    /// The kraft-bridge binary at this path.
+    KraftBridge(&'static str),
+    /// Apache Kafka of this version.
+    Kafka(&'static str),
+}
+
+impl fmt::Display for Program {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Program::KraftBridge(_) => f.write_str("kraft-bridge"),
+            Program::Kafka(version) => write!(f, "Kafka {version}"),
+        }
+    }
+}
+
+impl Program {
+    /// Returns the command that runs a controller with this configuration file.
+    pub fn command(self, config: &Path) -> anyhow::Result<Command> {
+        match self {
+            Program::KraftBridge(kraft_bridge) => {
+                let mut command = Command::new(kraft_bridge);
+                command.arg("serve").arg("--config").arg(config);
+                Ok(command)
+            }
+            Program::Kafka(version) => kafka::command(version, config, &production_jvm_options()),
+        }
+    }
+}
+
+/// Returns Kafka's default JVM options with a heap for 1M partitions. The tests' options favor startup time.
+fn production_jvm_options() -> Vec<String> {
+    let arguments = [
+        "-Xmx6g",
+        "-XX:-UseSerialGC",
+        "-XX:+UseG1GC",
+        "-XX:MaxGCPauseMillis=20",
+        "-XX:InitiatingHeapOccupancyPercent=35",
+        "-XX:TieredStopAtLevel=4",
+    ];
+    arguments.map(str::to_owned).to_vec()
+}
+
+/// Waits until `process` accepts connections on `port`.
+pub fn wait_until_listening(process: &mut Process, port: u16) -> anyhow::Result<()> {
+    process.wait_until(START_TIMEOUT, |_| {
+        Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok())
+    })
+}
+
+/// Returns a field of `/proc/PID/status` in bytes: `VmRSS` is resident memory, `VmHWM` its peak.
+pub fn memory(process: &Process, name: &str) -> anyhow::Result<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", process.id()))?;
+    let line = status.lines().find(|line| line.starts_with(name));
+    let kibibytes = line.and_then(|line| line.split_whitespace().nth(1));
+    Ok(kibibytes
+        .with_context(|| format!("no {name} in the process status"))?
+        .parse::<u64>()?
+        * 1024)
+}

@@ -1,0 +1,50 @@
+//! Runs the cases in `fixtures/cases` through the command line, against a real ZooKeeper.
+
+mod expect;
+mod runner;
+mod zookeeper;
+
+use std::collections::BTreeSet;
+use std::fs;
+
+/// Defines one test per case. A case's directory has the test's name, with dashes for underscores.
+macro_rules! cases {
+    ($($name:ident,)*) => {
+        const CASES: &[&str] = &[$(stringify!($name)),*];
+        $(
+            #[test]
+            fn $name() {
+                runner::run(&stringify!($name).replace('_', "-"));
+            }
+        )*
+    };
+}
+
+cases! {
+    broker_file_authorizer,
+    cleanup_delete_unmigrated,
+    cleanup_offsets_in_use,
+    confluent_observers,
+    confluent_tiered_topic,
+    empty_migration_znode,
+    hortonworks_listener_name,
+    jaas_client_by_plain_module,
+    old_config_with_stores_elsewhere,
+    quota_under_unescaped_name,
+    registration_restored_from_backup,
+    topic_id_dropped_by_tool,
+    topic_id_given_anew,
+    topic_made_anew_over_its_messages,
+    zookeeper_log_dir_without_logs,
+}
+
+#[test]
+fn every_case_directory_has_a_test() {
+    let entries = fs::read_dir(runner::CASES_DIR).unwrap().map(Result::unwrap);
+    let directories: BTreeSet<String> = entries
+        .filter(|entry| entry.path().is_dir())
+        .map(|entry| entry.file_name().into_string().unwrap())
+        .collect();
+    let tests = CASES.iter().map(|name| name.replace('_', "-")).collect();
+    assert_eq!(directories, tests);
+}

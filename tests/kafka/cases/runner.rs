@@ -1,0 +1,194 @@
+//! Sets up one case in a temporary directory and executes its steps.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use kraft_bridge_harness::rpc::connection::Connection;
+use kraft_bridge_harness::{Process, free_port, wait_for};
+use kraft_bridge_protocol::rpc::{
+    AnyRequest, AnyResponse, BrokerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
+};
+use kraft_bridge_protocol::{NodeId, Uuid};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::expect::{Actual, Case, Step};
+use super::zookeeper::Chroot;
+
+pub(crate) const CASES_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/cases");
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Runs the case in the directory `name`, and panics at the first step that fails.
+pub(crate) fn run(name: &str) {
+    let source = Path::new(CASES_DIR).join(name);
+    let case: Case = read_json(&source.join("expect.json")).unwrap();
+    let steps = case.steps().unwrap();
+    let fixture = Fixture {
+        dir: tempfile::tempdir().unwrap(),
+        chroot: Chroot::create(name),
+        port: free_port().unwrap(),
+    };
+    let znodes: BTreeMap<String, Value> = read_json(&source.join("znodes.json")).unwrap_or_default();
+    fixture.chroot.set(&znodes);
+    case.login.iter().for_each(|path| fixture.chroot.protect(path));
+    fixture.create_files(&source);
+
+    let mut controllers = Vec::new();
+    for step in steps {
+        match step {
+            Step::Run { command, expected } => {
+                let actual = fixture.execute(&command);
+                if let Err(error) = expected.check(&actual) {
+                    panic!("`{command}`: {error}\nexit code {}\n{}", actual.exit, actual.text);
+                }
+            }
+            Step::Serve { serve, broker } => {
+                let mut command = fixture.program();
+                command.args(["serve", "--config", &serve]);
+                let log = fixture.dir.path().join("serve.log");
+                controllers.push(Process::start("serve", command, &log).unwrap());
+                let cluster_id = znodes["/cluster/id"]["id"].as_str().unwrap();
+                register_broker(fixture.port, NodeId(broker), cluster_id);
+            }
+            Step::Set { set } => fixture.chroot.set(&set),
+            Step::Stays { stays } => {
+                for path in stays {
+                    assert!(fixture.chroot.exists(&path), "{path} was deleted");
+                }
+            }
+            Step::Gone { gone } => {
+                for path in gone {
+                    assert!(!fixture.chroot.exists(&path), "{path} still exists");
+                }
+            }
+        }
+    }
+}
+
+struct Fixture {
+    /// The working directory of every command.
+    dir: TempDir,
+    chroot: Chroot,
+    port: u16,
+}
+
+impl Fixture {
+    fn create_files(&self, source: &Path) {
+        let write = |path: &Path, content: &[u8]| {
+            let target = self.dir.path().join(path);
+            fs::create_dir_all(target.parent().unwrap()).unwrap();
+            fs::write(target, content).unwrap();
+        };
+        for file in files_below(source) {
+            let content = match file.extension() {
+                Some(extension) if extension == "properties" => {
+                    self.substitute(&fs::read_to_string(&file).unwrap()).into_bytes()
+                }
+                _ => fs::read(&file).unwrap(),
+            };
+            write(file.strip_prefix(source).unwrap(), &content);
+        }
+        let listed: BTreeMap<PathBuf, String> = read_json(&source.join("files.json")).unwrap_or_default();
+        for (path, content) in listed {
+            write(&path, content.as_bytes());
+        }
+    }
+
+    fn substitute(&self, text: &str) -> String {
+        text.replace("@ZK@", &self.chroot.connect)
+            .replace("@PORT@", &self.port.to_string())
+    }
+
+    fn program(&self) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+        command.current_dir(self.dir.path());
+        command
+    }
+
+    fn execute(&self, command: &str) -> Actual {
+        let command = self.substitute(command);
+        let arguments: Vec<&str> = command.split_whitespace().collect();
+        let output = self.program().args(&arguments).arg("--json").output().unwrap();
+        // A command that fails prints no JSON.
+        let json: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        let written = arguments.iter().skip_while(|word| **word != "--output").nth(1);
+        Actual {
+            exit: output.status.code().unwrap(),
+            text: String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+            findings: json["findings"].as_array().cloned().unwrap_or_default(),
+            records: written.map(|dir| self.records(dir)).unwrap_or_default(),
+        }
+    }
+
+    /// Returns the records of the snapshots below `output`, or none if that is not a directory.
+    fn records(&self, output: &str) -> Vec<Value> {
+        let mut records = Vec::new();
+        for file in files_below(&self.dir.path().join(output)) {
+            if file
+                .extension()
+                .is_some_and(|extension| extension == "checkpoint")
+            {
+                let dump = self
+                    .program()
+                    .args(["dump", "--json"])
+                    .arg(&file)
+                    .output()
+                    .unwrap();
+                assert!(dump.status.success(), "{dump:?}");
+                let lines = serde_json::Deserializer::from_slice(&dump.stdout).into_iter::<Value>();
+                records.extend(lines.map(Result::unwrap));
+            }
+        }
+        records
+    }
+}
+
+/// Registers a broker, as soon as the controller is active.
+fn register_broker(port: u16, broker_id: NodeId, cluster_id: &str) {
+    let request = AnyRequest::BrokerRegistration(BrokerRegistrationRequest {
+        broker_id,
+        cluster_id: cluster_id.to_owned(),
+        incarnation_id: Uuid::from_u128(0x1000),
+        listeners: vec![RegisteredListener {
+            name: "PLAINTEXT".to_owned(),
+            host: "localhost".to_owned(),
+            port: 9092,
+            ..Default::default()
+        }],
+        features: vec![SupportedFeature::new("metadata.version", 1, i16::MAX)],
+        log_dirs: vec![Uuid::from_u128(0x2000)],
+        ..Default::default()
+    });
+    let register = || match Connection::open(port).and_then(|mut connection| connection.call(&request)) {
+        Ok(AnyResponse::BrokerRegistration(response)) if response.error_code == ErrorCode::None => Ok(()),
+        other => Err(format!("the broker is not registered: {other:?}")),
+    };
+    wait_for(START_TIMEOUT, register).unwrap();
+}
+
+/// Parses a JSON file. Returns `None` if the file does not exist.
+fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
+    path.exists()
+        .then(|| serde_json::from_slice(&fs::read(path).unwrap()).unwrap())
+}
+
+/// Lists the files below `dir` recursively, or none if it is not a directory.
+fn files_below(dir: &Path) -> Vec<PathBuf> {
+    if !dir.is_dir() {
+        return Vec::new();
+    }
+    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    paths
+        .flat_map(|path| {
+            if path.is_dir() {
+                files_below(&path)
+            } else {
+                vec![path]
+            }
+        })
+        .collect()
+}

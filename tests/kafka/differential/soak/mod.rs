@@ -1,0 +1,59 @@
+//! The `differential` tests with more requests and seeds, plus request size limits. Slow, so run separately:
+//!
+//! ```text
+//! ./test soak differential
+//! DIFFERENTIAL_SEED=7 ./test soak differential    one seed
+//! ```
+
+mod limits;
+
+use crate::differential::{authorization, comparison, side};
+
+const REQUESTS: u32 = 2500;
+
+fn seeds() -> Vec<u64> {
+    let variable = std::env::var("DIFFERENTIAL_SEED");
+    variable.map_or_else(|_| (10..14).collect(), |seed| vec![seed.parse().unwrap()])
+}
+
+#[test]
+#[ignore = "soak test"]
+fn responses_and_metadata_match_kafka_3_9() {
+    for seed in seeds() {
+        comparison::compare(&side::V3_9, seed, REQUESTS);
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn responses_and_metadata_match_kafka_4_3() {
+    for seed in seeds() {
+        comparison::compare(&side::V4_3, seed, REQUESTS);
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn authorization_errors_match_kafka() {
+    for release in [&side::V3_9, &side::V4_3] {
+        authorization::compare(release);
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn size_limits_match_kafka_3_9() {
+    limits::compare(&side::V3_9);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn size_limits_match_kafka_4_3() {
+    limits::compare(&side::V4_3);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn size_limits_match_kafka_4_4() {
+    limits::compare(&limits::V4_4);
+}

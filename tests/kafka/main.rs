@@ -1,0 +1,45 @@
+//! Tests that need external programs: Apache Kafka and ZooKeeper, Chromium, or OpenSSL.
+//!
+//! Plain `cargo test` skips this binary. Tests in a `soak` module take many minutes each and are ignored by
+//! default.
+//!
+//! ```text
+//! ./test kafka [FILTER]    all tests but the soak tests
+//! ./test soak [FILTER]     the soak tests
+//! ```
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(
+    clippy::print_stdout,
+    reason = "progress and measurements are shown with --nocapture"
+)]
+
+mod admin;
+mod authorizer;
+mod cases;
+mod differential;
+mod fencing;
+mod formats;
+mod mixed_quorum;
+mod offline;
+mod online;
+mod pages;
+mod verify;
+
+use std::path::{Path, PathBuf};
+
+/// Path of the binary.
+const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
+
+/// Returns a path in the target directory, after removing anything that exists there.
+///
+/// Tests that can run at the same time must use different names.
+fn fresh_dir(name: &str) -> PathBuf {
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("kafka");
+    std::fs::create_dir_all(&dir).unwrap();
+    let dir = dir.join(name);
+    if dir.exists() {
+        std::fs::remove_dir_all(&dir).unwrap();
+    }
+    dir
+}

@@ -1,0 +1,119 @@
+//! The `mixed_quorum` tests for both releases, both kinds of quorum, and one or two kraft-bridge nodes. Also
+//! covers followers behind the log start offset, auto-join, the upgrade to dynamic voters, mutual TLS, and
+//! failover under load. Slow, so run separately:
+//!
+//! ```text
+//! ./test soak mixed_quorum
+//! ```
+
+mod auto_join;
+mod certificates;
+mod failover;
+mod lagging_follower;
+
+use crate::mixed_quorum::member::Implementation;
+use crate::mixed_quorum::quorum::{Case, Release, V3_9, V4_3, Voters};
+use crate::mixed_quorum::{exchange, faults, leaders, membership, security, snapshots, stable_leader};
+
+/// Runs a scenario for both releases and both kinds of quorum.
+fn for_each_quorum(name: &str, scenario: impl Fn(Release, Voters)) {
+    for release in [V3_9, V4_3] {
+        for voters in [Voters::Static, Voters::Dynamic] {
+            scenario(release, voters);
+            println!("{name}: {} {voters:?}", release.version);
+        }
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn every_node_survives_every_fault() {
+    for bridge_nodes in [1, 2] {
+        for_each_quorum(
+            &format!("faults, {bridge_nodes} kraft-bridge nodes"),
+            |release, voters| {
+                faults::every_node_survives_every_fault(Case::new(release, voters, bridge_nodes));
+            },
+        );
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn every_node_survives_faults_with_two_kafka_releases() {
+    for voters in [Voters::Static, Voters::Dynamic] {
+        let mut case = Case::new(V3_9, voters, 1);
+        case.kinds[2] = Implementation::Kafka(V4_3.version);
+        faults::every_node_survives_every_fault(case);
+        println!("faults, one node each of kraft-bridge, 3.9.2 and 4.3.1: {voters:?}");
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn every_voter_can_lead() {
+    for bridge_nodes in [1, 2] {
+        for_each_quorum(
+            &format!("leadership, {bridge_nodes} kraft-bridge nodes"),
+            |release, voters| {
+                leaders::every_voter_can_lead(release, voters, bridge_nodes);
+            },
+        );
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_follows_bridge_leader() {
+    for_each_quorum("kraft-bridge leader", stable_leader::kafka_follows_bridge_leader);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn log_directories_are_interchangeable() {
+    for_each_quorum("directories", exchange::swap_directories);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn wiped_node_fetches_snapshot() {
+    for_each_quorum("checkpoints", snapshots::wiped_node_fetches_snapshot);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn lagging_follower_fetches_snapshot() {
+    for_each_quorum(
+        "lagging follower",
+        lagging_follower::lagging_follower_fetches_snapshot,
+    );
+}
+
+#[test]
+#[ignore = "soak test"]
+fn voters_are_added_and_removed() {
+    for release in [V3_9, V4_3] {
+        membership::add_and_remove_voters(release);
+    }
+    auto_join::voters_auto_join();
+    for leader in [1, 2] {
+        auto_join::static_voters_become_dynamic(leader);
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn controllers_authenticate_to_each_other() {
+    for_each_quorum("certificates", certificates::mutual_tls_works);
+    for_each_quorum("passwords", security::switch_to_scram);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn failover_under_load_loses_nothing() {
+    for bridge_nodes in [1, 2] {
+        for release in [V3_9, V4_3] {
+            failover::failover_under_load(release, Voters::Dynamic, bridge_nodes);
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Runs an offline migration like an operator: stop, `migrate`, `prepare-broker`, start.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use kraft_bridge_harness::kraft::Voters;
+use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster};
+
+use crate::fresh_dir;
+
+/// Source release, target release and controller setup of a migration.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Case {
+    pub(crate) from: &'static str,
+    pub(crate) shutdown: Shutdown,
+    pub(crate) to: &'static str,
+    pub(crate) controllers: i32,
+    pub(crate) voters: Voters,
+    /// Whether the controllers run kraft-bridge instead of Apache Kafka.
+    pub(crate) use_bridge: bool,
+}
+
+impl Case {
+    /// Creates a case with one static voter and brokers that stopped simultaneously.
+    pub(crate) fn new(from: &'static str, to: &'static str) -> Case {
+        Case {
+            from,
+            shutdown: Shutdown::Abrupt,
+            to,
+            controllers: 1,
+            voters: Voters::Static,
+            use_bridge: false,
+        }
+    }
+
+    /// Returns true if the target is Kafka 4.
+    pub(crate) fn is_to_kafka_4(&self) -> bool {
+        self.to.starts_with("4.")
+    }
+
+    /// Starts the controllers.
+    pub(crate) fn start_controllers(&self, cluster: &mut KraftCluster) {
+        if self.use_bridge {
+            cluster.start_controllers_with(serve, "serving").unwrap();
+        } else {
+            cluster.start_controllers().unwrap();
+        }
+    }
+
+    fn release(&self) -> &'static str {
+        if self.is_to_kafka_4() { "4.3" } else { "3.9" }
+    }
+}
+
+/// Returns the command that runs a kraft-bridge controller with this configuration file.
+pub(crate) fn serve(config: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    command.args(["serve", "--config"]).arg(config);
+    command.env("RUST_LOG", "info");
+    command
+}
+
+/// Cache of source clusters by release and kind of shutdown. Holding it serializes the cases.
+pub(crate) struct Clusters(MutexGuard<'static, BTreeMap<String, StoppedCluster>>);
+
+impl Clusters {
+    /// Waits until no other case is running.
+    pub(crate) fn lock() -> Clusters {
+        static CLUSTERS: Mutex<BTreeMap<String, StoppedCluster>> = Mutex::new(BTreeMap::new());
+        // A failed case cannot corrupt the cache, since each case works on a copy.
+        Clusters(CLUSTERS.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Returns a copy of the stopped cluster of a release, creating the original on first use.
+    pub(crate) fn copy(&mut self, from: &str, shutdown: Shutdown) -> StoppedCluster {
+        let name = format!("{from}-{shutdown:?}");
+        let stopped = self.0.entry(name.clone()).or_insert_with(|| {
+            StoppedCluster::create(from, &fresh_dir(&name), shutdown)
+                .expect("the source cluster can be created")
+        });
+        stopped.copy(&fresh_dir(&format!("{name}-copy"))).unwrap()
+    }
+}
+
+/// Runs kraft-bridge, which must succeed, and returns its stdout.
+pub(crate) fn kraft_bridge<S: AsRef<std::ffi::OsStr>>(arguments: impl IntoIterator<Item = S>) -> String {
+    let assert = assert_cmd::Command::cargo_bin("kraft-bridge")
+        .unwrap()
+        .args(arguments)
+        .assert()
+        .success();
+    String::from_utf8(assert.get_output().stdout.clone()).unwrap()
+}
+
+/// Returns the source arguments: ZooKeeper's data directory and a broker's old configuration file.
+pub(crate) fn source(stopped: &StoppedCluster) -> [String; 4] {
+    [
+        "--from".to_owned(),
+        stopped.zookeeper_data_dir().display().to_string(),
+        "--old-config".to_owned(),
+        stopped
+            .old_config(&stopped.brokers.members[0])
+            .display()
+            .to_string(),
+    ]
+}
+
+/// Runs `migrate` and `prepare-broker` from ZooKeeper's data directory, without starting any node.
+pub(crate) fn migrate(case: &Case, stopped: &StoppedCluster) -> KraftCluster {
+    let cluster = KraftCluster::configure(case.to, &stopped.brokers, case.controllers, case.voters).unwrap();
+    let path = |path: &Path| path.display().to_string();
+    let source = source(stopped);
+    let mut arguments = vec![
+        "migrate".to_owned(),
+        "--release-version".to_owned(),
+        case.release().to_owned(),
+    ];
+    arguments.extend(source.iter().cloned());
+    for controller in &cluster.controllers {
+        arguments.extend(["--config".to_owned(), path(&controller.config_file)]);
+    }
+    kraft_bridge(&arguments);
+    for broker in &stopped.brokers.members {
+        let mut arguments = vec!["prepare-broker".to_owned(), "--apply".to_owned()];
+        arguments.extend(source.iter().cloned());
+        arguments.extend(["--config".to_owned(), path(&cluster.config_file(broker))]);
+        kraft_bridge(&arguments);
+    }
+    cluster
+}

@@ -1,0 +1,102 @@
+//! Offline migration for every supported pair of releases and kind of quorum. Slow, so run separately:
+//!
+//! ```text
+//! ./test soak matrix
+//! ```
+
+use kraft_bridge_harness::Shutdown;
+use kraft_bridge_harness::kraft::Voters;
+
+use crate::offline::migration::Case;
+use crate::offline::scenarios;
+
+/// Returns a case with controlled shutdown, which leaves only the last broker in each ISR.
+fn controlled_shutdown(from: &'static str, to: &'static str) -> Case {
+    Case {
+        shutdown: Shutdown::Controlled,
+        ..Case::new(from, to)
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_3_9_with_one_controller() {
+    scenarios::migrate_and_check(&Case::new("3.9.2", "3.9.2"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_3_9_with_three_controllers() {
+    scenarios::migrate_and_check(&Case {
+        controllers: 3,
+        ..Case::new("3.9.2", "3.9.2")
+    });
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_3_9_with_three_bridge_controllers() {
+    scenarios::migrate_and_check(&Case {
+        controllers: 3,
+        use_bridge: true,
+        ..Case::new("3.9.2", "3.9.2")
+    });
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_4_3_with_one_controller() {
+    scenarios::migrate_and_check(&Case::new("3.9.2", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_4_3_with_three_dynamic_voters() {
+    scenarios::migrate_and_check(&Case {
+        controllers: 3,
+        voters: Voters::Dynamic,
+        ..Case::new("3.9.2", "4.3.1")
+    });
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_4_3_after_controlled_shutdown() {
+    scenarios::migrate_and_check(&controlled_shutdown("3.9.2", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_2_8_to_4_3() {
+    scenarios::migrate_and_check(&controlled_shutdown("2.8.2", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_1_1_to_4_3() {
+    scenarios::migrate_and_check(&controlled_shutdown("1.1.1", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_0_11_to_4_3() {
+    scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_9_to_3_9_with_a_late_broker() {
+    scenarios::migrate_with_late_broker(&Case::new("3.9.2", "3.9.2"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_2_8_to_4_3_with_a_late_broker() {
+    scenarios::migrate_with_late_broker(&Case::new("2.8.2", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn all_sources_of_kafka_1_1_give_the_same_records() {
+    scenarios::compare_sources("1.1.1");
+}

@@ -1,0 +1,5 @@
+//! Soak tests of the offline migration.
+
+mod broker_dirs;
+mod matrix;
+mod native_quorum;

@@ -1,0 +1,49 @@
+//! Ten-minute soak test of a migrated cluster with three kraft-bridge controllers. Kafka's client and
+//! librdkafka (kcat) produce with acks=all and all kinds of metadata change, while each controller is killed
+//! (SIGKILL) and each broker restarted in turn. Nothing acknowledged may be lost, and only stopped brokers
+//! may be fenced.
+//!
+//! ```text
+//! ./test soak native_quorum
+//! NATIVE_QUORUM_MINUTES=3 ./test soak native_quorum
+//! ```
+
+mod load;
+
+use std::time::Duration;
+
+use crate::offline::migration::Case;
+
+fn duration() -> Duration {
+    let minutes = std::env::var("NATIVE_QUORUM_MINUTES");
+    let minutes = minutes.map_or(10, |minutes| {
+        minutes.parse().expect("NATIVE_QUORUM_MINUTES is a number")
+    });
+    Duration::from_mins(minutes)
+}
+
+#[test]
+#[ignore = "soak test"]
+fn no_acknowledged_data_is_lost_with_kafka_3_9() {
+    load::run_soak(
+        &Case {
+            controllers: 3,
+            use_bridge: true,
+            ..Case::new("3.9.2", "3.9.2")
+        },
+        duration(),
+    );
+}
+
+#[test]
+#[ignore = "soak test"]
+fn no_acknowledged_data_is_lost_with_kafka_4_3() {
+    load::run_soak(
+        &Case {
+            controllers: 3,
+            use_bridge: true,
+            ..Case::new("3.9.2", "4.3.1")
+        },
+        duration(),
+    );
+}

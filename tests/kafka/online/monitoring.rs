@@ -1,0 +1,100 @@
+//! Checks how a migration is reported: `status`, `/status`, `/metrics` and log events.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use kraft_bridge_harness::{DualWrite, Migrator, free_port, wait_for};
+use serde_json::{Value, json};
+
+use super::bridge::{BRIDGE, run_json, serve};
+
+/// kraft-bridge controllers with JSON logs and an HTTP endpoint.
+pub(crate) const MONITORED: Migrator = Migrator {
+    program: Some((serve_with_http, "serving")),
+    ..BRIDGE
+};
+
+/// Timeout for the status to reflect the expected state.
+const STATUS_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Returns the command for a controller that logs JSON and serves HTTP.
+pub(crate) fn serve_with_http(config: &Path) -> Command {
+    let address = format!("127.0.0.1:{}", free_port().unwrap());
+    let mut command = serve(config);
+    command.args(["--json", "--metrics", &address]);
+    command
+}
+
+/// Waits until all three sources report no ZooKeeper lag, the brokers' modes, and whether rollback is
+/// possible.
+pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i32], kraft_mode: &[i32]) {
+    let expected = [
+        ("state", json!("Migration")),
+        ("brokersInZookeeperMode", json!(zookeeper_mode)),
+        ("brokersInKraftMode", json!(kraft_mode)),
+        ("zookeeperLag", json!(0)),
+    ];
+    let is_expected = |actual: &Value| {
+        actual["cleanSecondsAgo"].is_number() && expected.iter().all(|(key, value)| actual[key] == *value)
+    };
+    let samples = [
+        ("zkmigrationstate", 1),
+        ("migratingzkbrokercount", zookeeper_mode.len()),
+        ("zkwritebehindlag", 0),
+    ];
+    let samples = samples.map(|(name, value)| format!("_kafkacontroller_{name} {value}\n"));
+    let shown = wait_for(STATUS_TIMEOUT, || {
+        let (_, status) = run_json(cluster, "status", &[]);
+        let mut controllers = cluster.kraft.controllers.iter();
+        let leader = controllers
+            .find(|controller| status["leaderId"] == controller.id)
+            .unwrap();
+        let page: Value = serde_json::from_str(&get(&leader.config_file, "/status")).unwrap();
+        let metrics = get(&leader.config_file, "/metrics");
+        let is_shown = is_expected(&status["migration"])
+            && is_expected(&page["finalize"])
+            && status["migration"]["canGoBack"] == kraft_mode.is_empty()
+            && page["canGoBack"] == kraft_mode.is_empty()
+            && samples.iter().all(|sample| metrics.contains(sample));
+        is_shown
+            .then_some(())
+            .ok_or_else(|| format!("{status:#}\n{page:#}\n{metrics}"))
+    });
+    shown.unwrap();
+}
+
+/// Asserts that some controller has logged each of these events since its last start.
+pub(crate) fn assert_events_logged(cluster: &DualWrite, events: &[&str]) {
+    let controllers = cluster.kraft.controllers.iter();
+    let lines: Vec<Value> = controllers
+        .flat_map(|controller| logged(&controller.config_file))
+        .collect();
+    for event in events {
+        assert!(
+            lines.iter().any(|line| line["event"] == *event),
+            "event {event} was not logged"
+        );
+    }
+}
+
+/// Parses a controller's JSON log, skipping an incomplete line.
+fn logged(config: &Path) -> Vec<Value> {
+    let output = std::fs::read_to_string(config.with_extension("out")).unwrap();
+    output.lines().flat_map(serde_json::from_str).collect()
+}
+
+/// Sends an HTTP GET to a controller and returns the response body.
+fn get(config: &Path, path: &str) -> String {
+    let mut lines = logged(config).into_iter();
+    let listening = lines.find(|line| line["message"] == "Serving metrics").unwrap();
+    let address = listening["address"].as_str().unwrap();
+    let mut stream = TcpStream::connect(address).unwrap();
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    response.split_once("\r\n\r\n").unwrap().1.to_owned()
+}

@@ -1,0 +1,144 @@
+//! A complete online migration under client load, from the first controller to the last broker upgrade.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use kraft_bridge_harness::{
+    Brokers, DualWrite, KraftCluster, LegacyCluster, Migrator, Shutdown, Tool, Tools, fill, release, witness,
+};
+
+use super::traffic::Traffic;
+use crate::fencing::assert_no_spurious_fencing;
+use crate::fresh_dir;
+use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize, serve};
+use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, verify};
+use crate::verify::watching::VerifyWatch;
+
+/// Versions and security settings of a migration.
+pub(crate) struct Case {
+    /// Initial version of the brokers.
+    pub(crate) from: &'static str,
+    /// Version to upgrade to first, if `from` is too old for an online migration.
+    pub(crate) via: Option<&'static str>,
+    /// Version to upgrade to after the migration, if any.
+    pub(crate) to: Option<&'static str>,
+    /// Whether ZooKeeper requires TLS and SASL.
+    pub(crate) is_secured: bool,
+}
+
+impl Case {
+    /// Creates a case without upgrades and with an unsecured ZooKeeper.
+    pub(crate) fn new(from: &'static str) -> Case {
+        Case {
+            from,
+            via: None,
+            to: None,
+            is_secured: false,
+        }
+    }
+
+    /// Creates a case whose brokers are upgraded before the migration.
+    pub(crate) fn upgraded(from: &'static str) -> Case {
+        Case {
+            via: Some("3.9.2"),
+            ..Case::new(from)
+        }
+    }
+
+    /// Adds an upgrade to `version` after the migration.
+    pub(crate) fn up_to(self, version: &'static str) -> Case {
+        Case {
+            to: Some(version),
+            ..self
+        }
+    }
+}
+
+/// Controllers that authenticate to ZooKeeper with the brokers' JAAS file.
+const AUTHENTICATED: Migrator = Migrator {
+    program: Some((serve_with_jaas, "serving")),
+    ..BRIDGE
+};
+
+fn serve_with_jaas(config: &Path) -> Command {
+    let mut command = serve(config);
+    command
+        .arg("--zookeeper-jaas")
+        .arg(config.with_file_name("jaas.conf"));
+    command
+}
+
+/// Restarts each broker in migration mode, in KRaft mode and optionally upgraded, and each controller once.
+pub(crate) fn migrate_under_load(case: &Case) {
+    let (start, migrator): (fn(_, &_, _) -> _, _) = match case.is_secured {
+        true => (LegacyCluster::start_secured, AUTHENTICATED),
+        false => (LegacyCluster::start, BRIDGE),
+    };
+    let mut legacy = start(case.from, &fresh_dir("under-load"), Shutdown::Controlled).unwrap();
+    fill(&legacy).unwrap();
+    let brokers = legacy.brokers.clone();
+    let traffic = Traffic::start(&brokers);
+    if let Some(version) = case.via {
+        legacy.upgrade(version, wait_for_replicas).unwrap();
+    }
+
+    let mut cluster = DualWrite::prepare(legacy, migrator).unwrap();
+    assert_shadow_is_equal(&mut cluster);
+    for broker in &brokers.members {
+        cluster.enable_migration(broker).unwrap();
+        wait_for_replicas(&brokers);
+    }
+    cluster.wait_for_dual_write().unwrap();
+    assert_verify_equal(&cluster, DUAL_WRITE);
+    let mut watch = VerifyWatch::start(&mut verify(&cluster, &ensemble(&cluster), &quorum(&cluster)));
+    assert_equal(&mut watch);
+    for broker in &brokers.members {
+        cluster.move_broker(broker).unwrap();
+        wait_for_replicas(&brokers);
+        assert_equal(&mut watch);
+    }
+    drop(watch);
+    finalize(&cluster);
+
+    let mut cluster = cluster.without_zookeeper().unwrap();
+    for controller in 0..cluster.controllers.len() {
+        let downtime = Duration::ZERO;
+        cluster
+            .kill_and_restart_controller(controller, downtime, serve, "serving")
+            .unwrap();
+    }
+    if let Some(version) = case.to {
+        upgrade(&mut cluster, version);
+    }
+    traffic.stop_and_verify();
+    // One stop in migration mode, and one for the optional upgrade.
+    assert_no_spurious_fencing(cluster, 1 + usize::from(case.to.is_some()));
+}
+
+/// Asserts that the next full pass is equal, and that no pass since the last call was different.
+fn assert_equal(watch: &mut VerifyWatch) {
+    let pass = watch.next_full_pass_with(|pass, report| {
+        assert_ne!(pass["verdict"], "different", "{pass:#}\n{report:#}");
+    });
+    assert_eq!(pass["verdict"], "equal", "{pass:#}\n{:#}", watch.report);
+}
+
+/// Waits, like an operator before the next restart, until all replicas are in sync except the throttled ones.
+pub(crate) fn wait_for_replicas(brokers: &Brokers) {
+    witness(brokers, "admin", "await 3 120 isr moving-0 moving-1").unwrap();
+}
+
+/// Upgrades the brokers one by one, then the feature levels.
+fn upgrade(cluster: &mut KraftCluster, version: &str) {
+    version.clone_into(&mut cluster.version);
+    for index in 0..cluster.brokers.members.len() {
+        cluster.restart_broker(index).unwrap();
+        wait_for_replicas(&cluster.brokers);
+    }
+    let connection = cluster.brokers.connection();
+    let upgrade = format!("{connection} upgrade --release-version {}", release(version));
+    let tools = Tools::new(version).unwrap();
+    let output = tools.call(Tool::Features, &upgrade).unwrap();
+    assert!(output.contains("metadata.version was upgraded"), "{output}");
+}

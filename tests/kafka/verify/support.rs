@@ -1,0 +1,65 @@
+//! Shared helpers for running `verify` and parsing its reports.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use kraft_bridge_harness::DualWrite;
+use serde_json::Value;
+
+/// The report's `relation` during dual write.
+pub(crate) const DUAL_WRITE: &str = "dual-write";
+
+/// Returns the `zk://…` URI of the cluster.
+pub(crate) fn ensemble(cluster: &DualWrite) -> String {
+    format!("zk://{}", cluster.legacy.connect())
+}
+
+/// Returns the `kafka://…` URI of the controllers.
+pub(crate) fn quorum(cluster: &DualWrite) -> String {
+    format!("kafka://{}", cluster.kraft.controller_addresses())
+}
+
+/// Returns a broker's configuration file, needed mainly for the password encoder secret.
+pub(crate) fn old_config(cluster: &DualWrite) -> PathBuf {
+    cluster.old_config(&cluster.legacy.brokers.members[0])
+}
+
+/// Builds a `verify --json` command for these two sides.
+pub(crate) fn verify(cluster: &DualWrite, from: &str, target: &str) -> Command {
+    verify_with_settle("2s", cluster, from, target)
+}
+
+/// Like [`verify`], but reports only differences that persist for `settle`.
+pub(crate) fn verify_with_settle(settle: &str, cluster: &DualWrite, from: &str, target: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    command.args([
+        "verify", "--json", "--settle", settle, "--from", from, "--with", target,
+    ]);
+    if !Path::new(from).exists() {
+        command.arg("--old-config").arg(old_config(cluster));
+    }
+    if cluster.legacy.brokers.zk_sasl {
+        command
+            .arg("--zookeeper-jaas")
+            .arg(cluster.legacy.brokers.jaas_file());
+    }
+    command
+}
+
+/// Runs `verify` once against ZooKeeper and the live quorum, and asserts that they are equal.
+pub(crate) fn assert_verify_equal(cluster: &DualWrite, relation: &str) {
+    let output = verify(cluster, &ensemble(cluster), &quorum(cluster))
+        .output()
+        .unwrap();
+    let report = report(&output);
+    assert_eq!(report["verdict"], "equal", "{report:#}");
+    assert_eq!(report["relation"], relation);
+    assert!(report["totals"]["partitions"]["zookeeper"].as_u64() >= Some(200));
+    assert_eq!(output.status.code(), Some(0));
+}
+
+/// Parses the JSON output of a command.
+pub(crate) fn report(output: &Output) -> Value {
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {stderr}"))
+}

@@ -1,8 +1,0 @@
-//! Online migrations of a single real broker: SCRAM users after a replay of the log, and the runbook's exit
-//! codes.
-
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod cluster;
-mod runbook;
-mod scram_users;
