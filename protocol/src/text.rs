@@ -60,8 +60,24 @@ pub fn grouped(count: u64) -> String {
 }
 
 /// Formats a count with its singular or plural noun: `1 difference`, `2 differences`.
-pub fn counted(count: u64, one: &str, many: &str) -> String {
-    format!("{} {}", grouped(count), if count == 1 { one } else { many })
+///
+/// Include the verb to make it agree too: `counted(n, "topic has", "topics have")`.
+pub fn counted(count: impl TryInto<u64> + Copy + fmt::Display, one: &str, many: &str) -> String {
+    match count.try_into() {
+        Ok(1) => format!("1 {one}"),
+        Ok(count) => format!("{} {many}", grouped(count)),
+        Err(_) => format!("{count} {many}"),
+    }
+}
+
+/// Formats the first five items and the number of the others: `a, b, c, d, e and 7 more`.
+pub fn short_list(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    let mut items = items.into_iter();
+    let first: Vec<String> = items.by_ref().take(5).map(|item| item.to_string()).collect();
+    match items.count() {
+        0 => first.join(", "),
+        more => format!("{} and {}", first.join(", "), counted(more, "more", "more")),
+    }
 }
 
 /// Formats a duration in milliseconds with a suitable unit.
@@ -96,6 +112,18 @@ mod tests {
     fn truncation_respects_character_boundaries() {
         assert_eq!(Escaped("ääää").truncated(3), "äää…");
         assert_eq!(Escaped("äää").truncated(3), "äää");
+    }
+
+    #[test]
+    fn nouns_agree_with_counts() {
+        let topics = [0, 1, 1200].map(|count: usize| counted(count, "topic", "topics"));
+        assert_eq!(topics, ["0 topics", "1 topic", "1,200 topics"]);
+    }
+
+    #[test]
+    fn long_lists_are_truncated() {
+        assert_eq!(short_list(1..=5), "1, 2, 3, 4, 5");
+        assert_eq!(short_list(1..=12), "1, 2, 3, 4, 5 and 7 more");
     }
 
     #[test]

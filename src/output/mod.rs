@@ -1,11 +1,25 @@
 //! Command output: text or JSON on stdout, and errors on stderr.
+//!
+//! Text is built from a [`Diagnostic`] and from the tables and paragraphs of a [`Terminal`], which escape
+//! untrusted text, wrap it and color it.
 
+mod diagnostic;
 pub(crate) mod progress;
+mod table;
+mod terminal;
+#[cfg(test)]
+mod tests;
 
 use std::fmt::Display;
 use std::io::{self, BufWriter, StdoutLock, Write};
 
 use serde::Serialize;
+
+#[allow(unused_imports)]
+pub(crate) use self::diagnostic::{Diagnostic, Level};
+#[allow(unused_imports)]
+pub(crate) use self::table::Column;
+pub(crate) use self::terminal::Terminal;
 
 /// Writes a command's results in the selected format.
 #[derive(Debug)]

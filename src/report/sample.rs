@@ -1,8 +1,6 @@
 //! Sample reports for tests: one with every field populated, and one of an empty cluster.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
 
 use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
 use kraft_bridge_migration::finding::Severity;
@@ -316,19 +314,7 @@ fn notice(severity: Severity, path: &str, code: &str, problem: &str, action: &st
     }
 }
 
-/// Compares `actual` with `fixtures/reports/NAME`. On a mismatch, writes `NAME.new` for review and panics.
+/// Compares `actual` with the snapshot `fixtures/reports/NAME`.
 pub(super) fn assert_fixture(name: &str, actual: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("fixtures/reports")
-        .join(name);
-    let new = path.with_file_name(format!("{name}.new"));
-    if fs::read_to_string(&path).is_ok_and(|expected| expected == actual) {
-        drop(fs::remove_file(new));
-        return;
-    }
-    fs::write(&new, actual).unwrap();
-    panic!(
-        "{name} has changed; review {} and rename it if it is correct",
-        new.display()
-    );
+    kraft_bridge_harness::assert_snapshot(&format!("fixtures/reports/{name}"), actual);
 }
