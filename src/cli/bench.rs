@@ -26,7 +26,7 @@ use crate::output::Output;
 #[derive(Debug, Args)]
 pub(crate) struct Bench {
     /// Directory to create, on the disk that will hold the metadata log; must not exist.
-    #[arg(long, value_name = "DIRECTORY", default_value = "kraft-bridge-bench")]
+    #[arg(long, value_name = "DIR", default_value = "kraft-bridge-bench")]
     dir: PathBuf,
     /// Number of sequential commits to time.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(10..))]

@@ -23,11 +23,11 @@ pub(crate) struct Capture {
     #[arg(long, value_name = "FILE")]
     output: PathBuf,
     /// Omit SCRAM credentials and passwords. Such a capture can be inspected but not migrated.
-    #[arg(long, conflicts_with = "seal_with")]
+    #[arg(long, conflicts_with = "encrypt_with")]
     without_secrets: bool,
     /// Encrypt the capture with the passphrase on the first line of this file.
-    #[arg(long, value_name = "FILE")]
-    seal_with: Option<PathBuf>,
+    #[arg(long, alias = "seal-with", value_name = "FILE")]
+    encrypt_with: Option<PathBuf>,
 }
 
 #[derive(Serialize)]
@@ -41,12 +41,12 @@ struct CaptureOutput {
 
 impl Capture {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let seal_with = self.seal_with.as_deref().map(passphrase).transpose()?;
-        let (secrets, secrets_label) = match &seal_with {
+        let encrypt_with = self.encrypt_with.as_deref().map(passphrase).transpose()?;
+        let (secrets, secrets_label) = match &encrypt_with {
             Some(passphrase) => {
                 let mut salt = [0; 16];
                 getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
-                (SecretsMode::Encrypted { passphrase, salt }, "sealed")
+                (SecretsMode::Encrypted { passphrase, salt }, "encrypted")
             }
             None if self.without_secrets => (SecretsMode::Redacted, "redacted"),
             None => (SecretsMode::Included, "included"),

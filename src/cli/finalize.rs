@@ -26,15 +26,16 @@ const SUCCESS: &str =
 #[command(mut_arg("apply", |apply| apply.requires("confirm")))]
 pub(crate) struct Finalize {
     #[command(flatten)]
-    order: MigrationArgs,
+    migration: MigrationArgs,
     /// Confirmation token, printed by this command without --apply. It changes after each election.
-    #[arg(long, value_name = "WORD", requires = "apply")]
+    #[arg(long, value_name = "TOKEN", requires = "apply")]
     confirm: Option<String>,
 }
 
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let status = MigrationStatus::for_finalize(self.order.send(MigrationAction::Finalize, self.confirm)?);
+        let status =
+            MigrationStatus::for_finalize(self.migration.send(MigrationAction::Finalize, self.confirm)?);
         out.print(&ActionOutput {
             result: (status.phase() == MigrationPhase::PostMigration).then_some(SUCCESS),
             standing: &status,

@@ -4,6 +4,8 @@
 //! success, 1 if blockers or differences were found, 2 if the command failed.
 
 mod accept;
+#[cfg(test)]
+mod alias_tests;
 mod bench;
 mod capture;
 mod cleanup;

@@ -43,10 +43,15 @@ pub(crate) struct Preflight {
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
     /// Controllers of an online migration: kafka://host:9093,host2:9093.
-    #[arg(long, value_name = "QUORUM", conflicts_with = "release_version")]
-    with: Option<QuorumUri>,
+    #[arg(
+        long,
+        alias = "with",
+        value_name = "QUORUM",
+        conflicts_with = "release_version"
+    )]
+    target: Option<QuorumUri>,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
-    #[arg(long, value_name = "FILE", requires = "with")]
+    #[arg(long, value_name = "FILE", requires = "target")]
     command_config: Option<PathBuf>,
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
     /// repeated.
@@ -108,7 +113,9 @@ impl Preflight {
     }
 
     fn shadow(&self, captured: &CapturedCluster) -> anyhow::Result<Option<ShadowStatus>> {
-        let Some(quorum) = &self.with else { return Ok(None) };
+        let Some(quorum) = &self.target else {
+            return Ok(None);
+        };
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
         ShadowStatus::query(quorum, &config, &captured.cluster).map(Some)
     }

@@ -23,12 +23,12 @@ const SUCCESS: &str = "The migration is rolled back: ZooKeeper is the source of 
 #[derive(Debug, Args)]
 pub(crate) struct Rollback {
     #[command(flatten)]
-    order: MigrationArgs,
+    migration: MigrationArgs,
 }
 
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let status = MigrationStatus::for_rollback(self.order.send(MigrationAction::Rollback, None)?);
+        let status = MigrationStatus::for_rollback(self.migration.send(MigrationAction::Rollback, None)?);
         out.print(&ActionOutput {
             result: (status.phase() == MigrationPhase::RolledBack).then_some(SUCCESS),
             standing: &status,

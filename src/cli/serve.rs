@@ -27,8 +27,8 @@ pub(crate) struct Serve {
     config: PathBuf,
     /// Resign whenever elected leader. The quorum then needs an Apache Kafka controller, or a node without
     /// this option.
-    #[arg(long)]
-    hand_over: bool,
+    #[arg(long, alias = "hand-over")]
+    resign_when_elected: bool,
     /// Serve a migration status page at / and Prometheus metrics at /metrics on this address.
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
@@ -41,8 +41,8 @@ pub(crate) struct Serve {
     decommissioned: Vec<i32>,
     /// Allow a newly active controller to delete more than 10% of the topics, ACLs or configs from ZooKeeper.
     /// Use it only if the metadata log is correct and the deletions are intended.
-    #[arg(long)]
-    allow_deleting: bool,
+    #[arg(long, alias = "allow-deleting")]
+    allow_mass_delete: bool,
 }
 
 impl Serve {
@@ -56,14 +56,14 @@ impl Serve {
             .transpose()?;
         let overrides = Overrides {
             decommissioned: self.decommissioned.iter().copied().map(NodeId).collect(),
-            allow_mass_delete: self.allow_deleting,
+            allow_mass_delete: self.allow_mass_delete,
         };
         let migration = OnlineMigrationConfig::from_config(&config, credentials)?;
         let migration = migration.map(|migration| OnlineMigrationConfig {
             overrides,
             ..migration
         });
-        kraft_bridge_server::serve(&config, !self.hand_over, migration, self.metrics)?;
+        kraft_bridge_server::serve(&config, !self.resign_when_elected, migration, self.metrics)?;
         Ok(Outcome::Done)
     }
 }

@@ -36,8 +36,8 @@ pub(crate) struct Verify {
     source: SourceArgs,
     /// The KRaft metadata: a live quorum (kafka://host:9093,host2:9093), a metadata log directory, a snapshot
     /// or segment file, a controller's configuration file, or a directory created by `migrate --output`.
-    #[arg(long, value_name = "TARGET")]
-    with: String,
+    #[arg(long, alias = "with", value_name = "TARGET")]
+    target: String,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
@@ -48,14 +48,14 @@ pub(crate) struct Verify {
     #[arg(long, value_name = "FILE")]
     ignore: Option<PathBuf>,
     /// How long a difference must persist to be confirmed, if ZooKeeper or KRaft is live.
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10s")]
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10s")]
     settle: Duration,
     /// Compare repeatedly and print the result of each pass.
     #[arg(long)]
     watch: bool,
     /// Time between passes.
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "30s", requires = "watch")]
-    every: Duration,
+    #[arg(long, alias = "every", value_name = "DURATION", value_parser = duration, default_value = "30s", requires = "watch")]
+    interval: Duration,
     /// Stop after this number of passes.
     #[arg(long, value_name = "N", requires = "watch", value_parser = clap::value_parser!(u64).range(1..))]
     passes: Option<u64>,
@@ -71,7 +71,7 @@ impl Verify {
         let writer = self.report.clone().prepare(out)?;
         if self.watch {
             return Watch {
-                interval: self.every,
+                interval: self.interval,
                 passes: self.passes,
             }
             .run(&self, options, &writer, out);
@@ -109,7 +109,7 @@ impl Verify {
     fn open(&self) -> anyhow::Result<Verification<KraftMetadata>> {
         let zookeeper = self.zookeeper()?;
         let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
-        let kraft = KraftMetadata::open(self.target(cluster_id.as_deref())?, cluster_id.as_deref())?;
+        let kraft = KraftMetadata::open(self.log_source(cluster_id.as_deref())?, cluster_id.as_deref())?;
         Ok(Verification::new(zookeeper, kraft, self.settle))
     }
 
@@ -147,11 +147,11 @@ impl Verify {
             || kind == Kind::Topics && self.only.iter().any(implies_topics)
     }
 
-    fn target(&self, cluster_id: Option<&str>) -> anyhow::Result<LogSource> {
-        if !self.with.starts_with(admin::SCHEME) {
-            return Ok(LogSource::Files(LogFiles::from_path(Path::new(&self.with))?));
+    fn log_source(&self, cluster_id: Option<&str>) -> anyhow::Result<LogSource> {
+        if !self.target.starts_with(admin::SCHEME) {
+            return Ok(LogSource::Files(LogFiles::from_path(Path::new(&self.target))?));
         }
-        let uri: QuorumUri = self.with.parse()?;
+        let uri: QuorumUri = self.target.parse()?;
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
         Ok(LogSource::quorum(&uri, &config, cluster_id)?)
     }

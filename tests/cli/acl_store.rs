@@ -61,7 +61,7 @@ fn capture_with_acl_store_migrates_and_verifies() {
 
     let (migrated, code) = run_json(&dir, "migrate", &capture, &["--output", out]);
     assert_eq!((&migrated["blockers"], code), (&Value::from(0), 0));
-    let (report, code) = run_json(&dir, "verify", &capture, &["--with", out]);
+    let (report, code) = run_json(&dir, "verify", &capture, &["--target", out]);
 
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));
     assert!(report["totals"]["acls"]["zookeeper"].as_u64() > Some(0));
@@ -79,10 +79,10 @@ fn capture_without_acl_store_is_inconclusive_for_acls() {
     let accept_args = ["--accept", "acls-elsewhere", "--output", out];
     assert_eq!(run_json(&dir, "migrate", &capture, &accept_args).1, 0);
 
-    let (report, code) = run_json(&dir, "verify", &capture, &["--with", out]);
+    let (report, code) = run_json(&dir, "verify", &capture, &["--target", out]);
     assert_eq!((report["verdict"].as_str(), code), (Some("not-established"), 2));
     assert_eq!(codes(&report["notCompared"]), ["acls-elsewhere"; 2]);
-    let topics = ["--with", out, "--only", "topics,partitions"];
+    let topics = ["--target", out, "--only", "topics,partitions"];
     let (report, code) = run_json(&dir, "verify", &capture, &topics);
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));
 }

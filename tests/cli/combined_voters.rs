@@ -75,7 +75,7 @@ impl Hosts {
                 "{log}"
             );
         }
-        self.run(&["verify", "--with", "data"]).success();
+        self.run(&["verify", "--target", "data"]).success();
     }
 }
 
@@ -138,7 +138,7 @@ fn other_directory_id_fails_prepare_broker_and_verify() {
 
     for assert in [
         hosts.prepare().code(1),
-        hosts.run(&["verify", "--with", "data"]).code(2),
+        hosts.run(&["verify", "--target", "data"]).code(2),
     ] {
         assert!(printed(&assert).contains(&listed), "{}", printed(&assert));
     }

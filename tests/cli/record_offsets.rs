@@ -135,7 +135,7 @@ fn verify_rejects_offsets_from_another_cluster() {
     };
     with_source(&["migrate", "--output=out"]).success();
 
-    let plain = with_source(&["verify", "--with=out"]).success();
+    let plain = with_source(&["verify", "--target=out"]).success();
     let text = String::from_utf8_lossy(&plain.get_output().stdout);
     assert!(
         text.starts_with("equal: metadata is equal; messages were not checked"),
@@ -156,7 +156,7 @@ fn verify_rejects_offsets_from_another_cluster() {
         let arguments = [
             &[
                 "verify",
-                "--with=out",
+                "--target=out",
                 "--bootstrap-server=127.0.0.1:1",
                 "--offsets",
             ],

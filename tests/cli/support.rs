@@ -62,7 +62,7 @@ pub(crate) fn encrypted_capture(dir: &Path) -> (PathBuf, PathBuf) {
         .arg(data_directory())
         .arg("--output")
         .arg(&capture)
-        .arg("--seal-with")
+        .arg("--encrypt-with")
         .arg(&passphrase)
         .assert()
         .success();

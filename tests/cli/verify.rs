@@ -38,7 +38,7 @@ fn migrated() -> TempDir {
 fn verify(release: &str, target: &Path) -> assert_cmd::Command {
     let mut command = with_source("verify", release);
     command.env("SOURCE_DATE_EPOCH", "1700000000");
-    command.arg("--with").arg(target);
+    command.arg("--target").arg(target);
     command
 }
 
@@ -98,12 +98,12 @@ fn migrated_directory_is_equal_and_report_is_complete() {
 fn watch_exits_when_stdout_is_closed() {
     let dir = migrated();
     let mut command = std::process::Command::new(PROGRAM);
-    command.args(["verify", "--watch", "--every", "1s", "--from"]);
+    command.args(["verify", "--watch", "--interval", "1s", "--from"]);
     command.arg(fixture("captures/kafka-3.9.2.capture"));
     command
         .arg("--old-config")
         .arg(fixture("captures/kafka-3.9.2.properties"));
-    command.arg("--with").arg(dir.path().join("out"));
+    command.arg("--target").arg(dir.path().join("out"));
     let output = run_with_closed_stdout(&mut command);
     assert_eq!((output.status.code(), output.stderr), (Some(0), Vec::new()));
 }
@@ -204,7 +204,7 @@ fn missing_chroot_is_an_error() {
     let mut command = kraft_bridge();
     command.args(["verify", "--chroot", "/nothing", "--from"]);
     command.arg(fixture("zookeeper/3.9.4"));
-    command.arg("--with").arg(dir.path().join("out"));
+    command.arg("--target").arg(dir.path().join("out"));
     let output = command.assert().code(2);
     let error = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
     assert!(error.contains("/nothing does not exist"), "{error}");

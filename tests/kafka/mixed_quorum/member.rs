@@ -81,7 +81,7 @@ impl Member {
                 let mut command = Command::new(PROGRAM);
                 command.arg("serve").arg("--config").arg(&self.config);
                 if !keeps_leadership {
-                    command.arg("--hand-over");
+                    command.arg("--resign-when-elected");
                 }
                 command.env("RUST_LOG", "info,kraft_bridge_raft=debug");
                 command

@@ -72,11 +72,11 @@ pub(crate) fn assert_watch_verifies(stopped: &StoppedCluster, cluster: &KraftClu
         "verify",
         "--json",
         "--watch",
-        "--every=1s",
+        "--interval=1s",
         "--passes=3",
         "--settle=2s",
         &format!("--from=zk://{}/kafka", zookeeper.address),
-        &format!("--with=kafka://{}", cluster.controller_addresses()),
+        &format!("--target=kafka://{}", cluster.controller_addresses()),
         &old_config,
         &path,
     ]);
@@ -93,7 +93,7 @@ pub(crate) fn assert_watch_verifies(stopped: &StoppedCluster, cluster: &KraftClu
 }
 
 fn assert_verifies(stopped: &StoppedCluster, target: &str) {
-    let arguments = ["verify", "--json", "--settle", "2s", "--with", target].map(str::to_owned);
+    let arguments = ["verify", "--json", "--settle", "2s", "--target", target].map(str::to_owned);
     let output = kraft_bridge(arguments.into_iter().chain(source(stopped)));
     let report: serde_json::Value = serde_json::from_str(&output).unwrap();
     assert_eq!(report["verdict"], "equal", "{output}");

@@ -30,7 +30,7 @@ pub(crate) fn verify(stopped: &StoppedCluster, cluster: &KraftCluster, user: &st
         .unwrap()
         .args(["verify", "--json", "--settle=1s"])
         .args(source(stopped))
-        .arg(format!("--with=kafka://{}", cluster.controller_addresses()))
+        .arg(format!("--target=kafka://{}", cluster.controller_addresses()))
         .args(["--bootstrap-server", &stopped.brokers.bootstrap_servers()])
         .arg("--broker-command-config")
         .arg(stopped.brokers.client_file(user))

@@ -120,7 +120,7 @@ fn assert_preflight_reports_shadow_status(cluster: &DualWrite) {
     const BAD: &str = "/config/ips/broker.example.com";
     let expect_report = |status: i32, expected: &str| {
         let result = wait_for(Duration::from_secs(20), || {
-            let (exit_code, report) = run_with_zk(cluster, "preflight", &["--with"]);
+            let (exit_code, report) = run_with_zk(cluster, "preflight", &["--target"]);
             let matches_expected =
                 exit_code == status && report["shadow"]["waitsFor"].to_string().contains(expected);
             let is_counted = report["blockers"] == status && report["release"] == "3.9";
@@ -156,7 +156,7 @@ fn assert_preflight_rejects_wrong_chroot(cluster: &mut DualWrite) {
                 .kill_and_restart_controller(2, Duration::ZERO, serve_with_http, "serving");
         restarted.unwrap();
         let reported = wait_for(Duration::from_mins(1), || {
-            let (status, report) = run_with_zk(cluster, "preflight", &["--with"]);
+            let (status, report) = run_with_zk(cluster, "preflight", &["--target"]);
             let names_chroot = report["shadow"]["waitsFor"]
                 .to_string()
                 .contains("has the chroot");

@@ -172,7 +172,7 @@ fn verify_through(cluster: &DualWrite, proxy: &Proxy) -> Command {
         .arg(format!("zk://{}/kafka", proxy.address))
         .arg("--old-config")
         .arg(short_timeout)
-        .args(["--with", &quorum(cluster)]);
+        .args(["--target", &quorum(cluster)]);
     command
 }
 

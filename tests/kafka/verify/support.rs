@@ -33,7 +33,7 @@ pub(crate) fn verify(cluster: &DualWrite, from: &str, target: &str) -> Command {
 pub(crate) fn verify_with_settle(settle: &str, cluster: &DualWrite, from: &str, target: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
     command.args([
-        "verify", "--json", "--settle", settle, "--from", from, "--with", target,
+        "verify", "--json", "--settle", settle, "--from", from, "--target", target,
     ]);
     if !Path::new(from).exists() {
         command.arg("--old-config").arg(old_config(cluster));

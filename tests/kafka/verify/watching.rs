@@ -18,7 +18,9 @@ pub(crate) struct VerifyWatch {
 impl VerifyWatch {
     /// Starts `verify` with one pass per second.
     pub(crate) fn start(verify: &mut Command) -> VerifyWatch {
-        verify.args(["--watch", "--every", "1s"]).stdout(Stdio::piped());
+        verify
+            .args(["--watch", "--interval", "1s"])
+            .stdout(Stdio::piped());
         let mut child = verify.spawn().unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
         VerifyWatch {

@@ -65,7 +65,7 @@ fn mass_delete_of_unknown_topics_requires_override() {
         }
         let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
         let mut blockers = (0..10).flat_map(|_| poll_once(driver.advance(Some(Epoch(6)))).blockers);
-        assert!(blockers.any(|blocker| blocker.contains("--allow-deleting")));
+        assert!(blockers.any(|blocker| blocker.contains("--allow-mass-delete")));
         assert!(cluster.text("/brokers/topics/doomed-0").is_some());
     }
 

@@ -195,7 +195,7 @@ impl Cluster {
 
     /// Runs `verify` with the data check, asserts its exit status, and returns its output.
     pub(crate) fn verify(&self, status: i32) -> String {
-        let (quorum, broker) = (format!("--with=kafka://{}", self.address(0)), self.address(1));
+        let (quorum, broker) = (format!("--target=kafka://{}", self.address(0)), self.address(1));
         self.run(
             &[
                 "verify",

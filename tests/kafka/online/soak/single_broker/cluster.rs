@@ -163,7 +163,7 @@ impl Cluster {
     /// Waits until `verify` finds ZooKeeper and the log equal.
     pub(crate) fn wait_until_equal(&self) {
         let verify = format!(
-            "verify --settle 1s --from zk://{} --with {}",
+            "verify --settle 1s --from zk://{} --target {}",
             self.connect("/kafka"),
             self.quorum()
         );

@@ -96,7 +96,7 @@ fn format_reads_the_cluster(cluster: &Cluster) {
 
 fn preflight_rejects_other_chroots(cluster: &mut Cluster) {
     let preflight = format!(
-        "preflight --from zk://{} --with {}",
+        "preflight --from zk://{} --target {}",
         cluster.connect("/kafka"),
         cluster.quorum()
     );
