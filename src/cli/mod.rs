@@ -9,10 +9,13 @@ mod alias_tests;
 mod bench;
 mod capture;
 mod cleanup;
+mod completions;
 mod dump;
 mod finalize;
 mod findings;
 mod format;
+mod help;
+mod man;
 mod migrate;
 mod migration_args;
 mod offsets;
@@ -32,16 +35,24 @@ mod verify_report;
 use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{FromArgMatches, Parser, Subcommand};
 
 use crate::output::Output;
 
+const AFTER_HELP: &str = "\
+Start with `kraft-bridge preflight`, which changes nothing. Run `kraft-bridge help COMMAND` for a command's \
+options and examples.
+
+Exit status: 0 on success, 1 if blockers or differences were found, 2 on error.
+
+Environment: RUST_LOG sets the log level (default: warn). NO_COLOR turns colors off.";
+
 /// Migrate an Apache Kafka cluster from ZooKeeper to KRaft without losing metadata.
 #[derive(Debug, Parser)]
-#[command(name = "kraft-bridge", version, max_term_width = 110)]
+#[command(name = "kraft-bridge", version, max_term_width = 100, after_help = AFTER_HELP)]
 struct Cli {
     /// Print results as JSON, and logs as one JSON object per line.
-    #[arg(long, global = true)]
+    #[arg(long, global = true, display_order = 100)]
     json: bool,
     #[command(subcommand)]
     command: Command,
@@ -52,9 +63,11 @@ enum Command {
     Bench(bench::Bench),
     Capture(capture::Capture),
     Cleanup(cleanup::Cleanup),
+    Completions(completions::Completions),
     Dump(dump::Dump),
     Finalize(finalize::Finalize),
     Format(format::Format),
+    Man(man::Man),
     Migrate(migrate::Migrate),
     Offsets(offsets::Offsets),
     Preflight(preflight::Preflight),
@@ -90,16 +103,18 @@ impl Outcome {
 
 /// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = match cli.command {
         Command::Bench(command) => command.run(&mut out),
         Command::Capture(command) => command.run(&mut out),
         Command::Cleanup(command) => command.run(&mut out),
+        Command::Completions(command) => command.run(&mut out),
         Command::Dump(command) => command.run(&mut out),
         Command::Finalize(command) => command.run(&mut out),
         Command::Format(command) => command.run(&mut out),
+        Command::Man(command) => command.run(),
         Command::Migrate(command) => command.run(&mut out),
         Command::Offsets(command) => command.run(&mut out),
         Command::Preflight(command) => command.run(&mut out),

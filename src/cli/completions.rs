@@ -1,0 +1,38 @@
+//! `kraft-bridge completions`
+
+use std::fmt;
+
+use clap::Args;
+use clap_complete::Shell;
+use serde::Serialize;
+
+use super::{Outcome, help};
+use crate::output::Output;
+
+/// Print a shell completion script.
+#[derive(Debug, Args)]
+pub(crate) struct Completions {
+    /// The shell that will load the script.
+    shell: Shell,
+}
+
+#[derive(Serialize)]
+struct CompletionsOutput {
+    script: String,
+}
+
+impl Completions {
+    pub(super) fn run(&self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let mut script = Vec::new();
+        clap_complete::generate(self.shell, &mut help::command(), "kraft-bridge", &mut script);
+        let script = String::from_utf8(script)?;
+        out.print(&CompletionsOutput { script })?;
+        Ok(Outcome::Done)
+    }
+}
+
+impl fmt::Display for CompletionsOutput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.script)
+    }
+}

@@ -1,0 +1,109 @@
+//! The commands, grouped by task, with their examples. Help, man pages and `docs/commands.md` use this table.
+
+/// A heading of the top-level help, and the commands below it in the order in which they are used.
+pub(super) struct CommandGroup {
+    pub(super) title: &'static str,
+    /// Each command's name and examples.
+    pub(super) commands: &'static [(&'static str, &'static [Example])],
+}
+
+/// The purpose of an invocation, and the arguments that follow the command's name.
+pub(super) type Example = (&'static str, &'static str);
+
+#[rustfmt::skip]
+pub(super) const GROUPS: &[CommandGroup] = &[
+    CommandGroup { title: "Prepare a migration", commands: &[
+        ("preflight", &[
+            ("Check a live cluster", "--from zk://zk1:2181/kafka"),
+            ("Take the connection settings and static configs from a broker", "--from server.properties"),
+            ("Check the controllers of an online migration before restarting brokers",
+             "--from server.properties --target kafka://c1:9093,c2:9093"),
+        ]),
+        ("capture", &[
+            ("Save an encrypted copy of the metadata",
+             "--from server.properties --output cluster.capture --encrypt-with passphrase.txt"),
+        ]),
+        ("prepare-broker", &[
+            ("Show what an offline migration changes on this broker",
+             "--from cluster.capture --config kraft-broker.properties"),
+            ("Make the changes; the broker must be stopped",
+             "--from cluster.capture --config kraft-broker.properties --apply"),
+            ("Revert them", "--config kraft-broker.properties --undo"),
+        ]),
+    ]},
+    CommandGroup { title: "Offline migration (brokers are stopped)", commands: &[
+        ("migrate", &[
+            ("Write the log directories of three controllers",
+             "--from server.properties --config c1.properties --config c2.properties --config c3.properties"),
+            ("Try it out: create one controller's data and configuration in ./kraft",
+             "--from cluster.capture --output kraft"),
+        ]),
+        ("record-offsets", &[
+            ("Record this broker's offsets in ./offsets", "--config server.properties --output offsets"),
+        ]),
+    ]},
+    CommandGroup { title: "Online migration (brokers keep running; start it with format and serve)", commands: &[
+        ("rehearse", &[
+            ("Check that a rollback would succeed", "kafka://c1:9093,c2:9093 --from server.properties"),
+        ]),
+        ("rollback", &[
+            ("Check whether rollback is possible", "kafka://c1:9093,c2:9093"),
+            ("Roll back", "kafka://c1:9093,c2:9093 --apply"),
+        ]),
+        ("finalize", &[
+            ("List the blockers, or get the confirmation token", "kafka://c1:9093,c2:9093"),
+            ("Finalize with that token", "kafka://c1:9093,c2:9093 --apply --confirm TOKEN"),
+        ]),
+    ]},
+    CommandGroup { title: "Verify and clean up", commands: &[
+        ("verify", &[
+            ("Compare ZooKeeper with a controller's log directory",
+             "--from server.properties --target c1.properties"),
+            ("Compare every minute during an online migration",
+             "--from server.properties --target kafka://c1:9093,c2:9093 --watch --interval 1m"),
+            ("After an offline migration, also check messages and write an HTML report",
+             "--from cluster.capture --target kafka://c1:9093 --offsets offsets --bootstrap-server b1:9092 \
+              --html report.html"),
+        ]),
+        ("verify-report", &[
+            ("Check that a report is unmodified and signed with this key", "report.html --key public.pem"),
+        ]),
+        ("cleanup", &[
+            ("List the znodes that would be deleted", "kafka://c1:9093 --from zk://zk1:2181/kafka"),
+            ("Delete them", "kafka://c1:9093 --from zk://zk1:2181/kafka --apply --confirm CLUSTER_ID"),
+        ]),
+    ]},
+    CommandGroup { title: "Run a controller", commands: &[
+        ("format", &[
+            ("Format a controller for an online migration", "--config controller.properties"),
+            ("Format the only controller of a new cluster",
+             "--config controller.properties --cluster-id CLUSTER_ID --standalone"),
+        ]),
+        ("serve", &[
+            ("Run a controller with its status page and metrics",
+             "--config controller.properties --metrics 127.0.0.1:9404"),
+        ]),
+        ("random-uuid", &[("Create a cluster id", "")]),
+        ("bench", &[("Measure the disk that will hold the metadata log", "--dir /var/lib/kafka/bench")]),
+    ]},
+    CommandGroup { title: "Inspect", commands: &[
+        ("status", &[
+            ("Show the quorum and the migration", "kafka://c1:9093,c2:9093"),
+            ("Connect with TLS or SASL, and print JSON",
+             "kafka://c1:9093 --command-config admin.properties --json"),
+        ]),
+        ("dump", &[
+            ("Print a log segment", "__cluster_metadata-0/00000000000000000000.log"),
+            ("Print metadata records as they are committed", "kafka://c1:9093 --follow"),
+        ]),
+        ("offsets", &[
+            ("Export one group's offsets", "--from server.properties --group billing > billing.csv"),
+        ]),
+    ]},
+    CommandGroup { title: "Set up your shell", commands: &[
+        ("completions", &[
+            ("Install completion for bash", "bash > /etc/bash_completion.d/kraft-bridge"),
+        ]),
+        ("man", &[("Install the man pages", "/usr/local/share/man/man1")]),
+    ]},
+];

@@ -1,0 +1,79 @@
+//! The layout of `--help`: colors, commands grouped by task, and examples.
+
+mod examples;
+#[cfg(test)]
+mod tests;
+
+use std::fmt::Write;
+
+use clap::builder::styling::{AnsiColor, Style, Styles};
+use clap::{Command, CommandFactory};
+
+use self::examples::{Example, GROUPS};
+use super::Cli;
+
+const HEADER: Style = AnsiColor::Green.on_default().bold();
+const LITERAL: Style = AnsiColor::Cyan.on_default().bold();
+const COMMENT: Style = Style::new().dimmed();
+/// Longest line of an example, in characters, so that it fits 80 columns with its indent and backslash.
+const EXAMPLE_WIDTH_MAX: usize = 72;
+
+/// Returns the definition of the command line, with its complete help.
+pub(super) fn command() -> Command {
+    let styles = Styles::styled().header(HEADER).usage(HEADER).literal(LITERAL);
+    let command = Cli::command().styles(styles.placeholder(AnsiColor::Cyan.on_default()));
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}{HEADER}Options:{HEADER:#}\n{{options}}\
+         {{after-help}}",
+        command_list(&command)
+    );
+    command.help_template(template).mut_subcommands(|subcommand| {
+        let examples = examples(subcommand.get_name());
+        let examples = examples.lines().map(|line| match line {
+            "" => String::new(),
+            comment if comment.starts_with('#') => format!("  {COMMENT}{comment}{COMMENT:#}"),
+            invocation => format!("  {invocation}"),
+        });
+        let examples = examples.collect::<Vec<_>>().join("\n");
+        subcommand.after_help(format!("{HEADER}Examples:{HEADER:#}\n{examples}"))
+    })
+}
+
+/// Lists the commands by task, each with its summary.
+fn command_list(command: &Command) -> String {
+    let mut list = String::new();
+    for group in GROUPS {
+        // Writing to a `String` cannot fail.
+        _ = writeln!(list, "{HEADER}{}:{HEADER:#}", group.title);
+        for (name, _) in group.commands {
+            let about = command.find_subcommand(name).and_then(Command::get_about);
+            let about = about.expect("GROUPS names only documented commands");
+            _ = writeln!(list, "  {LITERAL}{name:<16}{LITERAL:#}{about}");
+        }
+        list.push('\n');
+    }
+    list
+}
+
+/// Returns a command's examples as a shell script: each is a comment and an invocation.
+pub(super) fn examples(name: &str) -> String {
+    let commands = GROUPS.iter().flat_map(|group| group.commands);
+    let examples = commands.filter(|(command, _)| *command == name);
+    let examples = examples.flat_map(|(_, examples)| *examples);
+    let examples: Vec<String> = examples.map(|example| format_example(name, example)).collect();
+    examples.join("\n\n")
+}
+
+/// Formats one example, continuing long lines before an option.
+fn format_example(name: &str, (purpose, arguments): &Example) -> String {
+    let invocation = format!("kraft-bridge {name} {arguments}");
+    let mut lines: Vec<String> = Vec::new();
+    for part in invocation.trim_end().split(" --") {
+        match lines.last_mut() {
+            None => lines.push(part.to_owned()),
+            Some(line) if line.len() + part.len() < EXAMPLE_WIDTH_MAX => *line += &format!(" --{part}"),
+            Some(_) => lines.push(format!("    --{part}")),
+        }
+    }
+    format!("# {purpose}\n{}", lines.join(" \\\n"))
+}
