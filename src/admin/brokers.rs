@@ -13,10 +13,9 @@ use super::QuorumError;
 
 /// Connections to brokers, opened on first use. Must not be used inside an asynchronous runtime.
 pub(crate) struct BrokerClient {
-    // Declared before the runtime, so that they are dropped first.
     connections: BTreeMap<Endpoint, ClientConnection>,
     settings: ConnectionSettings,
-    runtime: Runtime,
+    runtime: &'static Runtime,
 }
 
 impl BrokerClient {
@@ -28,11 +27,10 @@ impl BrokerClient {
     pub(crate) fn new(config: &ClientConfig) -> Result<BrokerClient, QuorumError> {
         let mut settings = ConnectionSettings::new(config)?;
         settings.requires_controller = false;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         Ok(BrokerClient {
             connections: BTreeMap::new(),
             settings,
-            runtime: runtime.map_err(QuorumError::Runtime)?,
+            runtime: super::runtime()?,
         })
     }
 

@@ -12,7 +12,6 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, DescribableResource, DescribeConfigsRequest, ErrorCode,
 };
-use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -26,7 +25,7 @@ pub(crate) type ConfigValues = BTreeMap<NodeId, Result<String, String>>;
 /// Queries all `nodes` concurrently for the value of `key`. For a node without an endpoint, its error is
 /// returned unchanged.
 ///
-/// Must not be called from an async runtime: this function creates its own and calls `peers` on it.
+/// Must not be called from an async runtime. Calls `peers` inside the shared one.
 ///
 /// # Errors
 ///
@@ -36,8 +35,7 @@ pub(crate) fn config_values(
     nodes: impl Iterator<Item = (NodeId, Result<Endpoint, String>)>,
     peers: impl FnOnce() -> Result<PeerPool, TlsError>,
 ) -> Result<ConfigValues, QuorumError> {
-    let runtime = Builder::new_current_thread().enable_all().build();
-    runtime.map_err(QuorumError::Runtime)?.block_on(async {
+    super::runtime()?.block_on(async {
         let peers = Arc::new(peers()?);
         let mut requests = JoinSet::new();
         for (id, endpoint) in nodes {

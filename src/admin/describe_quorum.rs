@@ -59,18 +59,14 @@ enum ServerState {
 /// Queries the given and the discovered servers until one responds as the leader. Waits for at most the
 /// duration of an election or the configured timeout, whichever is shorter.
 ///
-/// Must not be called from an async runtime: this function creates its own.
+/// Must not be called from an async runtime.
 ///
 /// # Errors
 ///
 /// [`QuorumError`] if no leader is found, with a reason for each server, or if authorization fails.
 pub(crate) fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<QuorumStatus, QuorumError> {
     let settings = ConnectionSettings::new(config)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(QuorumError::Runtime)?;
-    runtime.block_on(async {
+    super::runtime()?.block_on(async {
         let mut search = LeaderSearch {
             settings,
             started: Instant::now(),

@@ -14,7 +14,7 @@ pub(crate) enum QuorumError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// The async runtime cannot be started.
-    #[error("failed to start a thread: {0}")]
+    #[error("cannot start the async runtime: {0}")]
     Runtime(#[source] io::Error),
     /// The controllers' authorizer denied the request.
     #[error(

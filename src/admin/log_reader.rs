@@ -21,7 +21,7 @@ use super::uri::QuorumUri;
 
 /// A read-only client of a live quorum that tracks its position in the metadata log.
 pub(crate) struct LiveQuorum {
-    runtime: Runtime,
+    runtime: &'static Runtime,
     settings: ConnectionSettings,
     principal: String,
     observer: Observer,
@@ -53,10 +53,7 @@ impl LiveQuorum {
         cluster_id: Option<&str>,
     ) -> Result<LiveQuorum, QuorumError> {
         let settings = ConnectionSettings::new(config)?;
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .map_err(QuorumError::Runtime)?;
+        let runtime = super::runtime()?;
         let options = ObserverOptions {
             servers: uri.servers.clone(),
             cluster_id: cluster_id.map(str::to_owned),
@@ -75,7 +72,7 @@ impl LiveQuorum {
     /// Reads the committed records that were not read yet: the latest snapshot, if the leader offers one,
     /// then the log. Passes each record to `on_entry` in order. A snapshot starts with its header.
     ///
-    /// Must not be called from an async runtime: the client has its own.
+    /// Must not be called from an async runtime.
     ///
     /// # Errors
     ///

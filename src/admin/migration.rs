@@ -88,11 +88,7 @@ pub(crate) fn send_to_leader(
     });
     let leader = endpoints.next().unwrap_or_else(|| uri.servers[0].clone());
     let settings = ConnectionSettings::new(config).map_err(QuorumError::Tls)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(QuorumError::Runtime)?;
-    let result = runtime.block_on(with_timeout(settings.request_timeout, async {
+    let result = super::runtime()?.block_on(with_timeout(settings.request_timeout, async {
         let mut connection = ClientConnection::open(&leader, &settings).await?;
         connection.send(request).await
     }));

@@ -9,6 +9,7 @@ mod jvm_tests;
 mod log_reader;
 mod migration;
 mod quorum_status;
+mod runtime;
 mod uri;
 
 pub(crate) use brokers::BrokerClient;
@@ -18,4 +19,5 @@ pub(crate) use error::QuorumError;
 pub(crate) use log_reader::{LiveQuorum, ReadOutcome};
 pub(crate) use migration::{MigrationRequestError, send_migration_request, send_to_leader};
 pub(crate) use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
+pub(crate) use runtime::runtime;
 pub(crate) use uri::{QuorumUri, SCHEME};

@@ -216,11 +216,7 @@ fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
 }
 
 fn remove(ensemble: ConnectOptions, transactions: &[ZkTransaction]) -> anyhow::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .context("cannot start the async runtime")?;
-    runtime.block_on(async {
+    crate::admin::runtime()?.block_on(async {
         let mut session = ControllerSession::new(EnsembleClient::open(ensemble, false).await?);
         let removed = session.remove(transactions).await;
         session.close().await;

@@ -2,7 +2,6 @@
 
 mod output;
 
-use anyhow::Context;
 use clap::Args;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::records::ZkMigrationState;
@@ -70,10 +69,7 @@ impl Rehearse {
             entropy: options.salt,
             now: options.now,
         };
-        let runtime = tokio::runtime::Builder::new_current_thread().build();
-        let rolled_back = runtime
-            .context("cannot start the async runtime")?
-            .block_on(rehearsal.run());
+        let rolled_back = crate::admin::runtime()?.block_on(rehearsal.run());
         let is_copied = image.features.migration_state == Some(ZkMigrationState::Migration);
         let compare = || parity::compare(rolled_back.observed(&summary), wanted, &options, None);
         Ok(SimulatedRollback {
