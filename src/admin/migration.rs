@@ -50,7 +50,7 @@ impl MigrationRequestError {
 
 /// Finds the quorum leader and sends it the request.
 ///
-/// Must not be called from an async runtime: this function creates its own.
+/// Must not be called from an async runtime.
 ///
 /// # Errors
 ///

@@ -9,9 +9,9 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 /// Prefix of a quorum URI.
 pub(crate) const SCHEME: &str = "kafka://";
 
-/// The addresses of some or all controllers of a quorum.
+/// The addresses of some or all controllers of a quorum, parsed from `kafka://host1:9093,host2:9093`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct QuorumUri {
+pub struct QuorumUri {
     /// At least one address, in the order given.
     pub(crate) servers: Vec<Endpoint>,
 }
@@ -22,7 +22,7 @@ pub(crate) struct QuorumUri {
     "invalid quorum URI {text:?}: {problem}; expected controller listeners, as in \
      kafka://host1:9093,host2:9093"
 )]
-pub(crate) struct QuorumUriError {
+pub struct QuorumUriError {
     text: String,
     problem: &'static str,
 }

@@ -10,9 +10,11 @@ use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use serde::Serialize;
 
 use super::Outcome;
-use super::source::{SourceArgs, passphrase};
+use super::source::SourceArgs;
+use crate::Source;
 use crate::output::Output;
 use crate::output::progress::Progress;
+use crate::workflows::source::passphrase;
 
 /// Save a ZooKeeper-mode cluster's metadata to a file that other commands can read on any host.
 #[derive(Debug, Args)]
@@ -51,7 +53,7 @@ impl Capture {
             None if self.without_secrets => (SecretsMode::Redacted, "redacted"),
             None => (SecretsMode::Included, "included"),
         };
-        let mut capture = self.source.open()?;
+        let mut capture = Source::from(&self.source).open()?;
         let mut writer = CaptureFileWriter::create(&self.output, secrets)?;
         let summary = Progress::new(&mut writer).read_all(capture.as_mut())?;
         writer.finish(&summary)?;

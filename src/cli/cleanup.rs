@@ -18,10 +18,12 @@ use serde::Serialize;
 
 use super::Outcome;
 use super::quorum::QuorumArgs;
-use super::source::{SourceArgs, SourceLocation};
+use super::source::SourceArgs;
+use crate::Source;
 use crate::output::Output;
 use crate::output::progress::Progress;
 use crate::verify::{KraftMetadata, LogSource};
+use crate::workflows::source::SourceLocation;
 
 const NO_CLUSTER: &str =
     "--from contains no Kafka znodes; check the chroot, unless an earlier cleanup has already deleted them";
@@ -86,7 +88,7 @@ impl Cleanup {
                 cluster: ensemble, ..
             },
             _,
-        ) = self.source.locate()?
+        ) = Source::from(&self.source).locate()?
         else {
             bail!(
                 "--from must be the live ensemble, not a copy; use zk://host:2181/chroot or a broker's \

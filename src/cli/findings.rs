@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::Finding;
 
 /// Maximum number of findings printed per code.
 const EXAMPLES_MAX: usize = 5;
@@ -34,16 +34,10 @@ impl fmt::Display for FindingsText<'_> {
     }
 }
 
-/// Returns the number of blockers.
-pub(crate) fn count_blockers(findings: &[Finding]) -> usize {
-    findings
-        .iter()
-        .filter(|finding| finding.severity == Severity::Blocker)
-        .count()
-}
-
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_migration::finding::Severity;
+
     use super::*;
 
     fn finding(severity: Severity, path: &str, code: &'static str) -> Finding {

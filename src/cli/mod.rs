@@ -3,7 +3,6 @@
 //! Results go to stdout (as JSON with `--json`); logs, progress and errors go to stderr. Exit status: 0 on
 //! success, 1 if blockers or differences were found, 2 if the command failed.
 
-mod accept;
 #[cfg(test)]
 mod alias_tests;
 mod bench;
@@ -92,6 +91,15 @@ pub(crate) enum Outcome {
 }
 
 impl Outcome {
+    /// Returns `Done` if `is_success`, and `ProblemsFound` otherwise.
+    fn from_success(is_success: bool) -> Outcome {
+        if is_success {
+            Outcome::Done
+        } else {
+            Outcome::ProblemsFound
+        }
+    }
+
     /// Returns `Done` if there are no blockers.
     fn from_blockers(blockers: &[String]) -> Outcome {
         match blockers.is_empty() {

@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::Outcome;
 use super::source::SourceArgs;
+use crate::Source;
 use crate::output::Output;
 
 /// Print the ZooKeeper-based consumer offsets (/consumers), which are not migrated.
@@ -33,7 +34,7 @@ struct OffsetsOutput {
 
 impl Offsets {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let captured = self.source.read()?;
+        let captured = Source::from(&self.source).read()?;
         let cluster = &captured.cluster;
         let is_selected =
             |offset: &&ConsumerOffset| self.group.is_empty() || self.group.contains(&offset.group);

@@ -1,30 +1,18 @@
 //! `kraft-bridge preflight`
 
-mod shadow;
-mod standbys;
-
-use std::cmp::Reverse;
 use std::fmt;
 use std::path::PathBuf;
 
 use clap::Args;
-use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::capture::CaptureSummary;
-use kraft_bridge_migration::preflight::{
-    ClusterTotals, NotMigratedCounts, Preflight as PreflightCheck, PreflightReport, RequiredBroker,
-};
-use kraft_bridge_migration::translate::target::Target;
-use serde::Serialize;
+use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
 
-use self::shadow::ShadowStatus;
 use super::Outcome;
-use super::accept::{Acceptance, accept};
 use super::capture::SummaryText;
-use super::findings::{FindingsText, count_blockers};
-use super::source::{CapturedCluster, SourceArgs};
-use crate::admin::QuorumUri;
+use super::findings::FindingsText;
+use super::source::SourceArgs;
 use crate::output::Output;
+use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, Source};
 
 /// Check a cluster for migration blockers.
 ///
@@ -59,81 +47,19 @@ pub(crate) struct Preflight {
     accept: Vec<Acceptance>,
 }
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct PreflightOutput {
-    source: CaptureSummary,
-    release: &'static str,
-    metadata_version: &'static str,
-    blockers: usize,
-    /// Blockers that `--accept` turned into warnings.
-    accepted: usize,
-    #[serde(flatten)]
-    report: PreflightReport,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    shadow: Option<ShadowStatus>,
-}
-
 impl Preflight {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let captured = self.source.read()?;
-        let shadow = self.shadow(&captured)?;
-        let target = Target {
-            release: shadow
-                .as_ref()
-                .map_or(self.release_version, |shadow| shadow.release),
-            min_insync_replicas: captured
-                .legacy_broker
-                .as_ref()
-                .map(|broker| broker.min_insync_replicas),
+        let method = match self.target {
+            Some(quorum) => MigrationMethod::Online {
+                quorum,
+                command_config: self.command_config,
+            },
+            None => MigrationMethod::Offline(self.release_version),
         };
-        let mut report = match shadow {
-            Some(_) => report(&captured, &target).for_online_migration(),
-            None => report(&captured, &target).before_stopping(),
-        };
-        let found = count_blockers(&report.findings);
-        accept(&mut report.findings, &self.accept);
-        report.findings.sort_by_key(|finding| Reverse(finding.severity));
-        let blockers = count_blockers(&report.findings);
-        let is_clear = blockers == 0 && shadow.as_ref().is_none_or(|shadow| shadow.is_ready);
-        out.print(&PreflightOutput {
-            source: captured.summary,
-            release: target.release.name(),
-            metadata_version: target.metadata_version().name(),
-            blockers,
-            accepted: found - blockers,
-            report,
-            shadow,
-        })?;
-        Ok(if is_clear {
-            Outcome::Done
-        } else {
-            Outcome::ProblemsFound
-        })
+        let output = crate::preflight(&Source::from(&self.source), &method, &self.accept)?;
+        out.print(&output)?;
+        Ok(Outcome::from_success(output.is_clear()))
     }
-
-    fn shadow(&self, captured: &CapturedCluster) -> anyhow::Result<Option<ShadowStatus>> {
-        let Some(quorum) = &self.target else {
-            return Ok(None);
-        };
-        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
-        ShadowStatus::query(quorum, &config, &captured.cluster).map(Some)
-    }
-}
-
-/// Runs the preflight checks of a captured cluster for `target`.
-pub(crate) fn report(captured: &CapturedCluster, target: &Target) -> PreflightReport {
-    let broker = captured.legacy_broker.as_ref();
-    let broker = broker.map(|broker| broker.facts(&captured.summary));
-    let check = PreflightCheck {
-        cluster: &captured.cluster,
-        summary: &captured.summary,
-        findings: &captured.findings,
-        target,
-        broker: broker.as_ref(),
-        last_modified: captured.last_modified,
-    };
-    check.report()
 }
 
 impl fmt::Display for PreflightOutput {

@@ -24,12 +24,14 @@ use serde::Serialize;
 
 use self::phase::{MIGRATION_UNDER_WAY, Phase};
 use super::Outcome;
-use super::accept::{Acceptance, accept};
-use super::source::{CapturedCluster, SourceArgs};
+use super::source::SourceArgs;
+use crate::Source;
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan};
 use crate::offline::weakened_security;
 use crate::output::Output;
+use crate::workflows::accept::{Acceptance, accept};
+use crate::workflows::source::CapturedCluster;
 
 /// Prepare a broker's log directories for KRaft mode.
 ///
@@ -105,7 +107,7 @@ impl PrepareBroker {
             .source
             .as_ref()
             .context("--from is required; specify the cluster that the broker belongs to")?;
-        let captured = source.read()?;
+        let captured = Source::from(source).read()?;
         if !self.check_offsets.is_empty() {
             probe_locks(&mut directories)?;
             scan(&mut directories)?;

@@ -11,13 +11,15 @@ use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 
 use self::output::{RehearseOutput, SimulatedRollback};
+use super::Outcome;
 use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
-use super::{Outcome, verify};
+use crate::Source;
 use crate::admin::send_migration_request;
 use crate::output::Output;
 use crate::output::progress::Progress;
 use crate::verify::{KraftMetadata, LogSource};
+use crate::workflows::default_compare_options;
 
 /// Simulate `rollback` on an in-memory copy of ZooKeeper.
 ///
@@ -53,19 +55,20 @@ impl Rehearse {
 
     /// Rolls back a copy of ZooKeeper. ZooKeeper is read first, so that the log is at least as recent.
     fn simulate_rollback(&self, config: &ClientConfig) -> anyhow::Result<SimulatedRollback> {
+        let source = Source::from(&self.source);
         let mut zookeeper = ZooKeeper::default();
-        let summary = Progress::new(&mut zookeeper).read_all(self.source.open()?.as_mut())?;
+        let summary = Progress::new(&mut zookeeper).read_all(source.open()?.as_mut())?;
         let cluster_id = zookeeper.cluster(None).cluster_id;
         let log = LogSource::quorum(&self.quorum.quorum, config, cluster_id.as_deref())?;
         let kraft = KraftMetadata::open(log, cluster_id.as_deref())?;
-        let (wanted, options) = (kraft.wanted(), verify::default_compare_options()?);
+        let (wanted, options) = (kraft.wanted(), default_compare_options()?);
         let image = wanted.replay.image();
         let rehearsal = Rehearsal {
             cluster_id: cluster_id.as_deref().unwrap_or_default(),
             zookeeper: &zookeeper,
             image,
             end: wanted.end,
-            password_encoder: self.source.password_encoder()?,
+            password_encoder: source.password_encoder()?,
             entropy: options.salt,
             now: options.now,
         };

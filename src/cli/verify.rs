@@ -2,28 +2,21 @@
 
 mod watch;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::Context;
 use clap::Args;
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::HostPort;
 use kraft_bridge_migration::diff::Kind;
-use kraft_bridge_migration::legacy::Decoder;
-use kraft_bridge_migration::parity::{
-    CompareOptions, IgnoreList, Notice, ParityReport, Verdict, Verification, ZkMetadata,
-};
+use kraft_bridge_migration::parity::{Notice, Verdict};
+use kraft_bridge_protocol::endpoint::Endpoint;
 use watch::Watch;
 
 use super::Outcome;
-use super::source::{SourceArgs, SourceLocation};
-use crate::admin::QuorumUri;
-use crate::data_check::{self, DataCheckArgs, DataChecker};
+use super::source::SourceArgs;
 use crate::output::Output;
-use crate::output::progress::Progress;
-use crate::report::ReportArgs;
-use crate::verify::{KraftMetadata, LogFiles, LogSource};
-use crate::{admin, clock};
+use crate::report::ReportWriter;
+use crate::{DataCheckOptions, Source, VerifyOptions};
 
 /// Compare the metadata in ZooKeeper and KRaft field by field; with --offsets, also check messages and
 /// groups.
@@ -65,127 +58,62 @@ pub(crate) struct Verify {
     data: DataCheckArgs,
 }
 
+/// Options for writing and signing a report, in addition to stdout.
+#[derive(Debug, Args)]
+struct ReportArgs {
+    /// Also write the report as a self-contained HTML page.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Sign the JSON and HTML reports with this Ed25519 private key (PKCS#8 PEM).
+    #[arg(long, value_name = "KEY")]
+    sign: Option<PathBuf>,
+}
+
+/// Options of `verify` for the data check.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Data check")]
+struct DataCheckArgs {
+    /// Also check messages and consumer group offsets against the files written by `record-offsets`, or a
+    /// directory of them.
+    #[arg(long, value_name = "PATH", num_args = 1.., requires = "bootstrap_server", conflicts_with = "watch")]
+    offsets: Vec<PathBuf>,
+    /// Brokers to connect to. The principal needs Describe on all topics and groups, and DescribeConfigs on
+    /// topics.
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = endpoint, requires = "offsets")]
+    bootstrap_server: Vec<Endpoint>,
+    /// Kafka client properties for the brokers [default: --command-config].
+    #[arg(long, value_name = "FILE", requires = "offsets")]
+    broker_command_config: Option<PathBuf>,
+}
+
 impl Verify {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let options = self.compare_options()?;
-        let writer = self.report.clone().prepare(out)?;
+        let writer = ReportWriter::new(self.report.html, self.report.sign.as_deref(), out)?;
+        let source = Source::from(&self.source);
+        let data_check = (!self.data.offsets.is_empty()).then(|| DataCheckOptions {
+            offsets: self.data.offsets,
+            bootstrap_servers: self.data.bootstrap_server,
+            command_config: self.data.broker_command_config.or(self.command_config.clone()),
+        });
+        let options = VerifyOptions {
+            target: self.target,
+            command_config: self.command_config,
+            only: self.only,
+            ignore: self.ignore,
+            settle: self.settle,
+            data_check,
+        };
         if self.watch {
-            return Watch {
+            let watch = Watch {
                 interval: self.interval,
                 passes: self.passes,
-            }
-            .run(&self, options, &writer, out);
+            };
+            return watch.run(&source, &options, &writer, out);
         }
-        let data = self.data.prepare(self.command_config.as_ref())?;
-        let mut verification = self.open()?;
-        let report = self.compare(&mut verification, &options, data);
-        verification.close();
-        let report = report?;
+        let report = crate::verify(&source, &options)?;
         writer.write(&report, out)?;
         outcome(report.verdict, &report.not_compared)
     }
-
-    /// Compares the metadata, and then the data if that was requested.
-    fn compare(
-        &self,
-        verification: &mut Verification<KraftMetadata>,
-        options: &CompareOptions,
-        data: Option<DataChecker>,
-    ) -> anyhow::Result<ParityReport> {
-        let confirmed = verification.pass(options)?;
-        let mut report = verification.report(options, &confirmed);
-        match data {
-            Some(data) => data.run(verification.source(), options, self.settle, &mut report)?,
-            None => report.notices.push(data_check::not_requested()),
-        }
-        Ok(report)
-    }
-
-    /// Reads ZooKeeper and the KRaft metadata.
-    ///
-    /// # Errors
-    ///
-    /// Fails if either cannot be fully read.
-    fn open(&self) -> anyhow::Result<Verification<KraftMetadata>> {
-        let zookeeper = self.zookeeper()?;
-        let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
-        let kraft = KraftMetadata::open(self.log_source(cluster_id.as_deref())?, cluster_id.as_deref())?;
-        Ok(Verification::new(zookeeper, kraft, self.settle))
-    }
-
-    fn zookeeper(&self) -> anyhow::Result<ZkMetadata> {
-        let (location, legacy_broker) = self.source.locate()?;
-        let encoder = legacy_broker
-            .as_ref()
-            .and_then(|broker| broker.password_encoder.clone());
-        let decoder = Decoder::new().with_password_encoder(encoder);
-        Ok(match location {
-            SourceLocation::Files(mut capture) => {
-                let loaded = ZkMetadata::from_files(decoder, clock::now()?, |sink| {
-                    Progress::new(sink).read_all(capture.as_mut())
-                })?;
-                let acl_broker =
-                    legacy_broker.filter(|_| self.compares(Kind::Acls) || self.compares(Kind::AclDecisions));
-                match acl_broker.and_then(|broker| broker.uncaptured_acl_store(loaded.observed().summary)) {
-                    Some(store) => loaded.without_acls(&store),
-                    None => loaded,
-                }
-            }
-            SourceLocation::Live { cluster, acls } => {
-                ZkMetadata::connect(decoder, *cluster, acls.map(|acls| *acls), |live, sink| {
-                    Progress::new(sink).read_all(live)
-                })?
-            }
-        })
-    }
-
-    fn compares(&self, kind: Kind) -> bool {
-        // A missing topic implies that its partitions and configs are missing too.
-        let implies_topics = |only: &Kind| matches!(only, Kind::Partitions | Kind::TopicConfigs);
-        self.only.is_empty()
-            || self.only.contains(&kind)
-            || kind == Kind::Topics && self.only.iter().any(implies_topics)
-    }
-
-    fn log_source(&self, cluster_id: Option<&str>) -> anyhow::Result<LogSource> {
-        if !self.target.starts_with(admin::SCHEME) {
-            return Ok(LogSource::Files(LogFiles::from_path(Path::new(&self.target))?));
-        }
-        let uri: QuorumUri = self.target.parse()?;
-        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
-        Ok(LogSource::quorum(&uri, &config, cluster_id)?)
-    }
-
-    fn compare_options(&self) -> anyhow::Result<CompareOptions> {
-        let kinds = Kind::ALL.iter().copied();
-        let kinds = kinds.filter(|kind| self.compares(*kind)).collect();
-        let ignore = match &self.ignore {
-            Some(path) => {
-                let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
-                IgnoreList::decode(path, &text)?
-            }
-            None => IgnoreList::default(),
-        };
-        let decisions = self.source.decision_options()?;
-        Ok(CompareOptions {
-            kinds,
-            ignore,
-            decisions,
-            min_insync_replicas: self.source.min_insync_replicas()?,
-            ..default_compare_options()?
-        })
-    }
-}
-
-/// Returns the options for a full comparison at the current time.
-///
-/// # Errors
-///
-/// Fails if the time or random bytes are unavailable.
-pub(super) fn default_compare_options() -> anyhow::Result<CompareOptions> {
-    let mut salt = [0; 32];
-    getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
-    Ok(CompareOptions::new(clock::report_time()?, salt))
 }
 
 /// Converts a verdict to the command's outcome.
@@ -213,4 +141,9 @@ fn duration(text: &str) -> Result<Duration, String> {
         .ok()
         .and_then(|duration| duration.try_into().ok())
         .ok_or_else(|| format!("invalid duration {text:?}; expected a value such as 30s, 5m or 1h30m"))
+}
+
+fn endpoint(text: &str) -> Result<Endpoint, &'static str> {
+    let HostPort { host, port } = text.trim().parse().map_err(|_| "expected host:port")?;
+    Ok(Endpoint { host, port })
 }

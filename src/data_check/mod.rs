@@ -28,8 +28,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 pub(crate) use baseline::{Baseline, PartitionBaseline};
-use clap::Args;
-use kraft_bridge_config::{ClientConfig, HostPort};
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -47,21 +46,15 @@ pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Options of `verify` for the data check.
-#[derive(Debug, Args)]
-#[command(next_help_heading = "Data check")]
-pub(crate) struct DataCheckArgs {
-    /// Also check messages and consumer group offsets against the files written by `record-offsets`, or a
-    /// directory of them.
-    #[arg(long, value_name = "PATH", num_args = 1.., requires = "bootstrap_server", conflicts_with = "watch")]
-    offsets: Vec<PathBuf>,
-    /// Brokers to connect to. The principal needs Describe on all topics and groups, and DescribeConfigs on
-    /// topics.
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', value_parser = endpoint, requires = "offsets")]
-    bootstrap_server: Vec<Endpoint>,
-    /// Kafka client properties for the brokers [default: --command-config].
-    #[arg(long, value_name = "FILE", requires = "offsets")]
-    broker_command_config: Option<PathBuf>,
+/// Inputs of the check of messages and consumer group offsets after an offline migration.
+#[derive(Clone, Debug)]
+pub struct DataCheckOptions {
+    /// The files written by `kraft-bridge record-offsets`, or directories of them.
+    pub offsets: Vec<PathBuf>,
+    /// Brokers of the migrated cluster.
+    pub bootstrap_servers: Vec<Endpoint>,
+    /// Kafka client properties file, for brokers that require TLS or SASL.
+    pub command_config: Option<PathBuf>,
 }
 
 /// A data check whose input files have been read.
@@ -71,23 +64,19 @@ pub(crate) struct DataChecker {
     client: BrokerClient,
 }
 
-impl DataCheckArgs {
-    /// Reads the recordings and the client configuration; returns `None` if no data check was requested.
+impl DataCheckOptions {
+    /// Reads the recordings and the client configuration.
     ///
     /// # Errors
     ///
     /// Fails if one of the files is missing or invalid.
-    pub(crate) fn prepare(&self, command_config: Option<&PathBuf>) -> anyhow::Result<Option<DataChecker>> {
-        if self.offsets.is_empty() {
-            return Ok(None);
-        }
-        let config = self.broker_command_config.as_ref().or(command_config);
-        let config = ClientConfig::load_or_default(config.map(PathBuf::as_path))?;
-        Ok(Some(DataChecker {
+    pub(crate) fn prepare(&self) -> anyhow::Result<DataChecker> {
+        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
+        Ok(DataChecker {
             recordings: Recordings::read(&self.offsets)?,
-            bootstrap: self.bootstrap_server.clone(),
+            bootstrap: self.bootstrap_servers.clone(),
             client: BrokerClient::new(&config)?,
-        }))
+        })
     }
 }
 
@@ -141,9 +130,4 @@ pub(crate) fn not_requested() -> Notice {
         problem: "messages were not checked".to_owned(),
         action: "this report covers metadata only".to_owned(),
     }
-}
-
-fn endpoint(text: &str) -> Result<Endpoint, &'static str> {
-    let HostPort { host, port } = text.trim().parse().map_err(|_| "expected host:port")?;
-    Ok(Endpoint { host, port })
 }

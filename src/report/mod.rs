@@ -20,7 +20,6 @@ mod text;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use clap::Args;
 pub(crate) use document::{ParsedReport, ReportDocument};
 pub(crate) use html::{embedded_json, is_page, page};
 use kraft_bridge_migration::parity::ParityReport;
@@ -30,17 +29,6 @@ pub(crate) use text::ReportSummary;
 
 use crate::output::Output;
 
-/// Options for writing and signing a report, in addition to stdout.
-#[derive(Clone, Debug, Default, Args)]
-pub(crate) struct ReportArgs {
-    /// Also write the report as a self-contained HTML page.
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
-    /// Sign the JSON and HTML reports with this Ed25519 private key (PKCS#8 PEM).
-    #[arg(long, value_name = "KEY")]
-    sign: Option<PathBuf>,
-}
-
 /// Signs reports and writes them to their destinations.
 #[derive(Debug)]
 pub(crate) struct ReportWriter {
@@ -48,22 +36,24 @@ pub(crate) struct ReportWriter {
     key: Option<PrivateKey>,
 }
 
-impl ReportArgs {
+impl ReportWriter {
     /// Reads the key up front, so that a long comparison does not fail at the end on an invalid key.
     ///
     /// # Errors
     ///
     /// Fails if the key is invalid, or if `--sign` is given without `--json` or `--html`.
-    pub(crate) fn prepare(self, out: &Output) -> anyhow::Result<ReportWriter> {
-        if self.sign.is_some() && self.html.is_none() && !out.is_json() {
+    pub(crate) fn new(
+        html: Option<PathBuf>,
+        sign: Option<&Path>,
+        out: &Output,
+    ) -> anyhow::Result<ReportWriter> {
+        if sign.is_some() && html.is_none() && !out.is_json() {
             anyhow::bail!("--sign requires --json or --html FILE, because the text output has no signature");
         }
-        let key = self.sign.as_deref().map(PrivateKey::read).transpose()?;
-        Ok(ReportWriter { html: self.html, key })
+        let key = sign.map(PrivateKey::read).transpose()?;
+        Ok(ReportWriter { html, key })
     }
-}
 
-impl ReportWriter {
     /// Signs the report, writes the HTML page and prints the report. Can be called repeatedly.
     ///
     /// # Errors

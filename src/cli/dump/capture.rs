@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::LineWriter;
 use super::payload::{Payload, ZnodeLine};
 use crate::cli::capture::SummaryText;
-use crate::cli::source::passphrase;
+use crate::workflows::source::passphrase;
 
 pub(super) fn dump(
     path: &Path,

@@ -20,7 +20,10 @@ fn every_command_is_in_one_group_and_has_an_example() {
 fn examples_parse_as_printed() {
     for subcommand in Cli::command().get_subcommands() {
         let script = examples(subcommand.get_name()).replace("\\\n", "");
-        for line in script.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        for line in script
+            .lines()
+            .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        {
             let words = line.split_whitespace().take_while(|word| *word != ">");
             if let Err(error) = Cli::try_parse_from(words) {
                 panic!("{line}\n{error}");

@@ -6,7 +6,8 @@ use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, 
 
 use super::{PrepareOutput, UndoOutput};
 use crate::broker_dir::{ASIDE_PREFIX, DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
-use crate::cli::findings::{FindingsText, count_blockers};
+use crate::cli::findings::FindingsText;
+use crate::workflows::accept::count_blockers;
 
 impl fmt::Display for PrepareOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -12,12 +12,12 @@ use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::Offset;
 use serde::Serialize;
 
-use super::{Verify, outcome};
+use super::outcome;
 use crate::cli::Outcome;
-use crate::clock;
 use crate::output::Output;
 use crate::report::ReportWriter;
 use crate::verify::KraftMetadata;
+use crate::{Source, VerifyOptions, clock};
 
 /// Schedule of the passes.
 pub(super) struct Watch {
@@ -67,19 +67,21 @@ impl Watch {
     /// Fails if the last pass fails, or if ZooKeeper or KRaft cannot be read initially.
     pub(super) fn run(
         self,
-        verify: &Verify,
-        mut options: CompareOptions,
+        source: &Source,
+        verify: &VerifyOptions,
         writer: &ReportWriter,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
+        let mut options = verify.compare_options(source)?;
+        let open = || verify.open(source);
         let mut state = WatchState::default();
-        let mut verification = Some(verify.open()?);
-        let must_reopen = verify.source.is_data_directory()?;
+        let mut verification = Some(open()?);
+        let must_reopen = source.is_data_directory()?;
         let mut pass = 0;
         loop {
             pass += 1;
             options.now = clock::report_time()?;
-            let result = state.pass(verify, &mut verification, &options, writer, out);
+            let result = state.pass(open, &mut verification, &options, writer, out);
             let is_last = self.passes == Some(pass);
             let has_reader = match &result {
                 Ok((line, _)) => print_line(out, line)?,
@@ -105,7 +107,7 @@ impl Watch {
 impl WatchState {
     fn pass(
         &mut self,
-        verify: &Verify,
+        open: impl FnOnce() -> anyhow::Result<Verification<KraftMetadata>>,
         verification: &mut Option<Verification<KraftMetadata>>,
         options: &CompareOptions,
         writer: &ReportWriter,
@@ -113,7 +115,7 @@ impl WatchState {
     ) -> anyhow::Result<(PassLine, ParitySummary)> {
         let verification = match verification {
             Some(verification) => verification,
-            None => verification.insert(verify.open()?),
+            None => verification.insert(open()?),
         };
         let confirmed = verification.pass(options)?;
         let summary = verification.summary(options, &confirmed);

@@ -20,13 +20,14 @@ use crate::verify::{KraftMetadata, LogSource};
 /// Status of the controllers in the shadow phase.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ShadowStatus {
+pub struct ShadowStatus {
     /// Release of their metadata log.
     #[serde(skip)]
-    pub(super) release: Release,
+    pub release: Release,
     /// True if the copy is in sync and the controllers wait only for the brokers.
-    pub(super) is_ready: bool,
-    waits_for: Vec<String>,
+    pub is_ready: bool,
+    /// What the controllers are waiting for.
+    pub waits_for: Vec<String>,
 }
 
 impl ShadowStatus {
@@ -68,7 +69,7 @@ impl ShadowStatus {
     }
 
     /// Writes what the controllers are waiting for, and the next step given the number of `blockers`.
-    pub(super) fn write_conclusion(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
+    pub(crate) fn write_conclusion(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
         for reason in &self.waits_for {
             writeln!(f, "controllers are waiting: {reason}")?;
         }

@@ -7,9 +7,9 @@ use std::str::FromStr;
 use codes::Policy;
 use kraft_bridge_migration::finding::{Finding, Severity};
 
-/// One `--accept` argument: `CODE` or `CODE@/znode`.
+/// An operator override for a blocker, parsed from `CODE` or `CODE@/znode` as for `--accept`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Acceptance {
+pub struct Acceptance {
     code: String,
     /// The znode; `None` for all znodes.
     path: Option<String>,
@@ -88,6 +88,14 @@ pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
             );
         }
     }
+}
+
+/// Returns the number of blockers.
+pub(crate) fn count_blockers(findings: &[Finding]) -> usize {
+    findings
+        .iter()
+        .filter(|finding| finding.severity == Severity::Blocker)
+        .count()
 }
 
 #[cfg(test)]

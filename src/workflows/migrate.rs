@@ -1,0 +1,254 @@
+//! The offline migration, from the checks to the verified log directories.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
+use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::parity::{CompareOptions, KraftInput, ZookeeperInput};
+use kraft_bridge_migration::translate::Translation;
+use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_raft::format::{self, NodeFormat, format_with_snapshot};
+use kraft_bridge_raft::storage::file_names;
+use kraft_bridge_raft::storage::log_dir::LogDir;
+use serde::Serialize;
+
+use super::accept::{Acceptance, accept, count_blockers};
+use super::preflight::report;
+use super::source::Source;
+use super::verify::default_compare_options;
+use crate::offline::{OutputDir, RecordTally, check_configs, controllers, read_back, verify_written};
+use crate::output::progress;
+
+/// Where [`migrate`] writes the metadata.
+#[derive(Clone, Debug)]
+pub enum Destination {
+    /// The log directories that these controller configuration files name; one file per controller.
+    Controllers(Vec<PathBuf>),
+    /// A new directory, which receives a single controller's data and its `controller.properties`.
+    Directory(PathBuf),
+}
+
+/// Options of [`migrate`]. The default targets the newest release and accepts no blockers.
+#[derive(Clone, Debug)]
+pub struct MigrateOptions {
+    /// The oldest Kafka release that will run in the new cluster.
+    pub release: Release,
+    /// Blockers to treat as warnings.
+    pub accepted: Vec<Acceptance>,
+    /// True to run all checks but write nothing.
+    pub dry_run: bool,
+}
+
+impl Default for MigrateOptions {
+    fn default() -> MigrateOptions {
+        MigrateOptions {
+            release: Release::NEWEST,
+            accepted: Vec::new(),
+            dry_run: false,
+        }
+    }
+}
+
+/// Result of [`migrate`]. Serializes as `kraft-bridge migrate --json`.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MigrateOutput {
+    /// Summary of the read.
+    pub source: CaptureSummary,
+    /// Findings about the cluster and the configuration files.
+    pub findings: Vec<Finding>,
+    /// Number of blockers that were not accepted.
+    pub blockers: usize,
+    /// The oldest Kafka release of the new cluster, such as `3.9`.
+    pub release: &'static str,
+    /// The `metadata.version` of that release.
+    pub metadata_version: &'static str,
+    /// `None` if there are blockers.
+    #[serde(flatten)]
+    pub records: Option<RecordSummary>,
+    /// True if writing was skipped on request.
+    pub dry_run: bool,
+    /// The controllers that were written; empty after a dry run or if there are blockers.
+    pub controllers: Vec<WrittenController>,
+}
+
+/// The metadata records that a cluster translates to.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RecordSummary {
+    /// The cluster id.
+    pub cluster_id: String,
+    /// Number of records per record type.
+    pub records: BTreeMap<&'static str, u64>,
+    /// Digest of the encoded records.
+    pub digest: String,
+    /// Ids of the voters.
+    pub voters: Vec<NodeId>,
+}
+
+/// A controller whose log directory was written and verified.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WrittenController {
+    /// Its `node.id`.
+    pub node_id: NodeId,
+    /// The configuration file to start it with.
+    pub config: PathBuf,
+    /// The snapshot file that was written.
+    pub checkpoint: PathBuf,
+    /// Number of entities that matched the source when the snapshot was read back.
+    pub verified: u64,
+}
+
+/// Migrates a stopped cluster: writes its metadata to the log directories of new KRaft controllers, reads each
+/// back and compares it with the source. Writes nothing if there are blockers. Never modifies the source.
+///
+/// # Errors
+///
+/// Fails if the source or a configuration file cannot be read, if a log directory is already formatted or
+/// cannot be written, or if the written metadata differs from the source. Blockers are part of the result.
+pub fn migrate(
+    source: &Source,
+    destination: &Destination,
+    options: &MigrateOptions,
+) -> anyhow::Result<MigrateOutput> {
+    let files = match destination {
+        Destination::Controllers(files) => {
+            ensure!(!files.is_empty(), "no controller configuration file was given");
+            files.as_slice()
+        }
+        Destination::Directory(_) => &[],
+    };
+    let configs = files.iter().map(|path| KafkaConfig::load(path));
+    let configs: Vec<KafkaConfig> = configs.collect::<Result<_, _>>()?;
+    configs
+        .iter()
+        .try_for_each(OnlineMigrationConfig::require_disabled)?;
+    let captured = source.read()?;
+    let broker = captured.legacy_broker.as_ref();
+    let target = Target {
+        release: options.release,
+        min_insync_replicas: min_insync_replicas(&configs, broker)?,
+    };
+    let mut findings = report(&captured, &target).findings;
+    findings.extend(check_configs(&configs, &captured.cluster, broker));
+    accept(&mut findings, &options.accepted);
+    let blockers = count_blockers(&findings);
+    let mut output = MigrateOutput {
+        source: captured.summary.clone(),
+        findings,
+        blockers,
+        release: target.release.name(),
+        metadata_version: target.metadata_version().name(),
+        records: None,
+        dry_run: options.dry_run,
+        controllers: Vec::new(),
+    };
+    if blockers == 0 {
+        let observed = ZookeeperInput {
+            findings: &output.findings,
+            ..captured.observed()
+        };
+        let (records, controllers) =
+            write_controllers(destination, options.dry_run, observed, broker, &target, configs)?;
+        output.records = Some(records);
+        output.controllers = controllers;
+    }
+    Ok(output)
+}
+
+/// Translates the cluster and, unless this is a dry run, writes each controller.
+fn write_controllers(
+    destination: &Destination,
+    dry_run: bool,
+    observed: ZookeeperInput<'_>,
+    broker: Option<&ZkBrokerConfig>,
+    target: &Target,
+    mut configs: Vec<KafkaConfig>,
+) -> anyhow::Result<(RecordSummary, Vec<WrittenController>)> {
+    let cluster = observed.cluster;
+    let cluster_id = cluster.cluster_id.clone().context("/cluster/id is missing")?;
+    let translation = Translation::new(cluster, &cluster_id, target).without_expired(observed.last_modified);
+    let tally = RecordTally::from_records(translation.records(), target.metadata_version());
+    let generated = match destination {
+        Destination::Directory(directory) if !dry_run => Some(OutputDir::create(directory, cluster, broker)?),
+        _ => None,
+    };
+    if let Some(generated) = &generated {
+        configs.push(generated.config()?);
+    }
+    let mut nodes = controllers(&configs, &cluster_id, observed.last_modified, target)?;
+    if let Some(generated) = &generated {
+        nodes.iter_mut().for_each(|node| generated.stage(node));
+    }
+    nodes.iter().try_for_each(format::check)?;
+    let mut written = Vec::new();
+    if !dry_run {
+        let options = default_compare_options()?;
+        for (node, config) in nodes.iter().zip(&configs) {
+            written.push(write(node, config, &translation, &tally, observed, &options)?);
+        }
+    }
+    if let Some(generated) = generated {
+        generated.finish()?;
+    }
+    let records = RecordSummary {
+        cluster_id,
+        digest: tally.digest(),
+        records: tally.kinds,
+        voters: nodes.first().map_or_else(Vec::new, |node| node.voters.ids()),
+    };
+    Ok((records, written))
+}
+
+/// Returns the static `min.insync.replicas`: the highest in the controllers' configurations, else the old
+/// broker's.
+fn min_insync_replicas(
+    configs: &[KafkaConfig],
+    broker: Option<&ZkBrokerConfig>,
+) -> anyhow::Result<Option<u32>> {
+    let given = configs.iter().map(KafkaConfig::min_insync_replicas);
+    let given: Vec<Option<u32>> = given.collect::<Result<_, _>>()?;
+    let from_broker = broker.map(|broker| broker.min_insync_replicas);
+    Ok(given.into_iter().flatten().max().or(from_broker))
+}
+
+/// Formats a node, reads its snapshot back and compares it with the source.
+fn write(
+    node: &NodeFormat,
+    config: &KafkaConfig,
+    translation: &Translation<'_>,
+    expected: &RecordTally,
+    observed: ZookeeperInput<'_>,
+    options: &CompareOptions,
+) -> anyhow::Result<WrittenController> {
+    let bar = progress::write_bar(expected.records());
+    let mut records = bar.wrap_iter(translation.encoded_records());
+    let snapshot = format_with_snapshot(node, &mut records)?;
+    bar.finish_and_clear();
+    let checkpoint = Path::new(file_names::METADATA_PARTITION).join(file_names::snapshot(snapshot.id));
+    let path = node.metadata_log_dir.join(&checkpoint);
+    let replay = read_back(&path, expected)?;
+    let identity = LogDir::open(&node.metadata_log_dir)?.identity;
+    let written = KraftInput {
+        replay: &replay,
+        target: &path.to_string_lossy(),
+        cluster_id: identity
+            .as_ref()
+            .and_then(|identity| identity.cluster_id.as_deref()),
+        end: snapshot.id,
+        is_live: false,
+    };
+    Ok(WrittenController {
+        node_id: node.node_id,
+        config: config.properties.path().to_owned(),
+        checkpoint: config.metadata_log_dir.join(checkpoint),
+        verified: verify_written(observed, written, options)?,
+    })
+}

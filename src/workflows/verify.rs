@@ -1,0 +1,173 @@
+//! The comparison of the metadata in ZooKeeper and in KRaft.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::diff::Kind;
+use kraft_bridge_migration::legacy::Decoder;
+use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
+
+use super::source::{Source, SourceLocation};
+use crate::admin::QuorumUri;
+use crate::data_check::{self, DataCheckOptions, DataChecker};
+use crate::output::progress::Progress;
+use crate::verify::{KraftMetadata, LogFiles, LogSource};
+use crate::{admin, clock};
+
+/// Options of [`verify`].
+#[derive(Clone, Debug)]
+pub struct VerifyOptions {
+    /// The KRaft metadata: `kafka://host:9093`, or the path of a metadata log directory, a snapshot, a
+    /// segment, a controller's configuration file or a [`Destination::Directory`](super::Destination).
+    pub target: String,
+    /// Kafka client properties file, for a quorum that requires TLS or SASL.
+    pub command_config: Option<PathBuf>,
+    /// The kinds of entities to compare; empty for all.
+    pub only: Vec<Kind>,
+    /// File of known differences to ignore.
+    pub ignore: Option<PathBuf>,
+    /// How long a difference must persist to be confirmed, if ZooKeeper or KRaft is live.
+    pub settle: Duration,
+    /// `None` to compare only the metadata.
+    pub data_check: Option<DataCheckOptions>,
+}
+
+/// Compares the metadata in ZooKeeper and KRaft field by field, then the data if requested. Changes nothing.
+///
+/// # Errors
+///
+/// Fails if either side cannot be fully read. Differences are part of the report, not an error.
+pub fn verify(source: &Source, options: &VerifyOptions) -> anyhow::Result<ParityReport> {
+    let compare_options = options.compare_options(source)?;
+    let data = options
+        .data_check
+        .as_ref()
+        .map(DataCheckOptions::prepare)
+        .transpose()?;
+    let mut verification = options.open(source)?;
+    let report = options.compare(&mut verification, &compare_options, data);
+    verification.close();
+    report
+}
+
+impl VerifyOptions {
+    /// Creates options that compare all metadata with `target`, and wait 10 s to confirm a difference.
+    pub fn new(target: impl Into<String>) -> VerifyOptions {
+        VerifyOptions {
+            target: target.into(),
+            command_config: None,
+            only: Vec::new(),
+            ignore: None,
+            settle: Duration::from_secs(10),
+            data_check: None,
+        }
+    }
+
+    fn compare(
+        &self,
+        verification: &mut Verification<KraftMetadata>,
+        options: &CompareOptions,
+        data: Option<DataChecker>,
+    ) -> anyhow::Result<ParityReport> {
+        let confirmed = verification.pass(options)?;
+        let mut report = verification.report(options, &confirmed);
+        match data {
+            Some(data) => data.run(verification.source(), options, self.settle, &mut report)?,
+            None => report.notices.push(data_check::not_requested()),
+        }
+        Ok(report)
+    }
+
+    /// Reads ZooKeeper and the KRaft metadata.
+    ///
+    /// # Errors
+    ///
+    /// Fails if either cannot be fully read.
+    pub(crate) fn open(&self, source: &Source) -> anyhow::Result<Verification<KraftMetadata>> {
+        let zookeeper = self.zookeeper(source)?;
+        let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
+        let kraft = KraftMetadata::open(self.log_source(cluster_id.as_deref())?, cluster_id.as_deref())?;
+        Ok(Verification::new(zookeeper, kraft, self.settle))
+    }
+
+    fn zookeeper(&self, source: &Source) -> anyhow::Result<ZkMetadata> {
+        let (location, legacy_broker) = source.locate()?;
+        let encoder = legacy_broker
+            .as_ref()
+            .and_then(|broker| broker.password_encoder.clone());
+        let decoder = Decoder::new().with_password_encoder(encoder);
+        Ok(match location {
+            SourceLocation::Files(mut capture) => {
+                let loaded = ZkMetadata::from_files(decoder, clock::now()?, |sink| {
+                    Progress::new(sink).read_all(capture.as_mut())
+                })?;
+                let acl_broker =
+                    legacy_broker.filter(|_| self.compares(Kind::Acls) || self.compares(Kind::AclDecisions));
+                match acl_broker.and_then(|broker| broker.uncaptured_acl_store(loaded.observed().summary)) {
+                    Some(store) => loaded.without_acls(&store),
+                    None => loaded,
+                }
+            }
+            SourceLocation::Live { cluster, acls } => {
+                ZkMetadata::connect(decoder, *cluster, acls.map(|acls| *acls), |live, sink| {
+                    Progress::new(sink).read_all(live)
+                })?
+            }
+        })
+    }
+
+    fn compares(&self, kind: Kind) -> bool {
+        // A missing topic implies that its partitions and configs are missing too.
+        let implies_topics = |only: &Kind| matches!(only, Kind::Partitions | Kind::TopicConfigs);
+        self.only.is_empty()
+            || self.only.contains(&kind)
+            || kind == Kind::Topics && self.only.iter().any(implies_topics)
+    }
+
+    fn log_source(&self, cluster_id: Option<&str>) -> anyhow::Result<LogSource> {
+        if !self.target.starts_with(admin::SCHEME) {
+            return Ok(LogSource::Files(LogFiles::from_path(Path::new(&self.target))?));
+        }
+        let uri: QuorumUri = self.target.parse()?;
+        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
+        Ok(LogSource::quorum(&uri, &config, cluster_id)?)
+    }
+
+    /// Reads the ignore file and the old broker's settings.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one of the files is unreadable or invalid.
+    pub(crate) fn compare_options(&self, source: &Source) -> anyhow::Result<CompareOptions> {
+        let kinds = Kind::ALL.iter().copied();
+        let kinds = kinds.filter(|kind| self.compares(*kind)).collect();
+        let ignore = match &self.ignore {
+            Some(path) => {
+                let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
+                IgnoreList::decode(path, &text)?
+            }
+            None => IgnoreList::default(),
+        };
+        let decisions = source.decision_options()?;
+        Ok(CompareOptions {
+            kinds,
+            ignore,
+            decisions,
+            min_insync_replicas: source.min_insync_replicas()?,
+            ..default_compare_options()?
+        })
+    }
+}
+
+/// Returns the options for a full comparison at the current time.
+///
+/// # Errors
+///
+/// Fails if the time or random bytes are unavailable.
+pub(crate) fn default_compare_options() -> anyhow::Result<CompareOptions> {
+    let mut salt = [0; 32];
+    getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
+    Ok(CompareOptions::new(clock::report_time()?, salt))
+}
