@@ -22,18 +22,18 @@ import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.quota.ClientQuotaFilter;
 
-/** What a cluster has acknowledged to a client, whether it still says so, and whether it has more than was asked for. */
+/** Tracks the changes that a cluster has acknowledged, and detects lost or unrequested ones. */
 class Acknowledged {
-    /** What is said of a thing that has no value of its own. */
-    static final String THERE = "there";
+    /** The value of an entity that only exists or does not, such as a topic. */
+    static final String PRESENT = "present";
     private static final int ATTEMPTS = 60;
     private static final long PAUSE_MILLIS = 500;
 
-    /** The value of each thing, null if it is gone. Left out is what may be either way. */
+    /** The expected value of each entity; null if it was deleted. Entities with an unknown outcome are absent. */
     private final Map<String, String> values = new TreeMap<>();
     private final Map<String, ConfigResource> resources = new HashMap<>();
-    /** Every thing that was ever asked for, whatever came of it. */
-    private final Set<String> asked = new TreeSet<>();
+    /** Every entity that a request has tried to create or change, regardless of the outcome. */
+    private final Set<String> requested = new TreeSet<>();
 
     static String quota(ClientQuotaEntity entity, String key) {
         return "quota " + new TreeMap<>(entity.entries()) + " " + key;
@@ -48,88 +48,88 @@ class Acknowledged {
         return "config " + resource + " " + key;
     }
 
-    void ask(String thing) {
-        asked.add(thing);
+    void markRequested(String entity) {
+        requested.add(entity);
     }
 
-    /** Learns from the file what runs before this one have asked for, and leaves all of it there for the next. */
-    void shareAsked(Path file) throws IOException {
+    /** Merges the entities that earlier runs requested from the file, and writes the union back for the next run. */
+    void mergeRequested(Path file) throws IOException {
         if (Files.exists(file)) {
-            asked.addAll(Files.readAllLines(file));
+            requested.addAll(Files.readAllLines(file));
         }
-        Files.write(file, asked);
+        Files.write(file, requested);
     }
 
-    void take(String thing, String value) {
-        values.put(thing, value);
+    void expect(String entity, String value) {
+        values.put(entity, value);
     }
 
-    /** Whether this is so is not known any more. */
-    void doubt(String thing) {
-        values.remove(thing);
+    /** Stops checking an entity, because the outcome of its last change is unknown. */
+    void markUnknown(String entity) {
+        values.remove(entity);
     }
 
-    /** The configs of a topic go with it. */
+    /** Stops checking the configs of a deleted topic. */
     void forgetConfigs(String topic) {
         var resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
         resources.remove(resource.toString());
-        values.keySet().removeIf(thing -> thing.startsWith(nameOf(resource, "")));
+        values.keySet().removeIf(entity -> entity.startsWith(nameOf(resource, "")));
     }
 
-    /** Where the cluster says otherwise, once it had the time to tell each of its brokers. */
-    List<String> contradictions(Admin admin) throws InterruptedException {
+    /** Returns the mismatches that remain after the changes have had time to reach every broker. */
+    List<String> mismatches(Admin admin) throws InterruptedException {
         for (int attempt = 1; ; attempt++) {
-            List<String> contradictions;
+            List<String> mismatches;
             try {
-                contradictions = compare(said(admin));
+                mismatches = compare(describe(admin));
             } catch (ExecutionException e) {
-                contradictions = List.of("no answer: " + e.getMessage());
+                mismatches = List.of("request failed: " + e.getMessage());
             }
-            if (contradictions.isEmpty() || attempt == ATTEMPTS) {
-                return contradictions;
+            if (mismatches.isEmpty() || attempt == ATTEMPTS) {
+                return mismatches;
             }
             Thread.sleep(PAUSE_MILLIS);
         }
     }
 
-    private List<String> compare(Map<String, String> said) {
-        var contradictions = new ArrayList<String>();
-        values.forEach((thing, value) -> {
-            if (!Objects.equals(value, said.get(thing))) {
-                contradictions.add(thing + ": " + value + " was acknowledged, and it is " + said.get(thing));
+    private List<String> compare(Map<String, String> actual) {
+        var mismatches = new ArrayList<String>();
+        values.forEach((entity, value) -> {
+            if (!Objects.equals(value, actual.get(entity))) {
+                mismatches.add(entity + ": " + value + " was acknowledged, but the value is " + actual.get(entity));
             }
         });
-        said.forEach((thing, value) -> {
-            if (thing.contains("churn") && !asked.contains(thing)) {
-                contradictions.add(thing + ": nobody asked for it, and it is " + value);
+        actual.forEach((entity, value) -> {
+            if (entity.contains("churn") && !requested.contains(entity)) {
+                mismatches.add(entity + ": never requested, but the value is " + value);
             }
         });
-        return contradictions;
+        return mismatches;
     }
 
-    private Map<String, String> said(Admin admin) throws ExecutionException, InterruptedException {
-        var said = new HashMap<String, String>();
-        admin.listTopics().names().get().forEach(name -> said.put("topic " + name, THERE));
-        admin.describeAcls(AclBindingFilter.ANY).values().get().forEach(acl -> said.put("acl " + acl, THERE));
+    private Map<String, String> describe(Admin admin) throws ExecutionException, InterruptedException {
+        var actual = new HashMap<String, String>();
+        admin.listTopics().names().get().forEach(name -> actual.put("topic " + name, PRESENT));
+        admin.describeAcls(AclBindingFilter.ANY).values().get().forEach(acl -> actual.put("acl " + acl, PRESENT));
         admin.describeUserScramCredentials().all().get().forEach((user, description) -> description.credentialInfos().stream()
                 .filter(info -> info.mechanism() == ScramMechanism.SCRAM_SHA_256)
-                .forEach(info -> said.put("user " + user, String.valueOf(info.iterations()))));
+                .forEach(info -> actual.put("user " + user, String.valueOf(info.iterations()))));
         admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get().forEach((entity, quotas) ->
-                quotas.forEach((key, value) -> said.put(quota(entity, key), value.toString())));
-        // Clients without a login are not told.
-        if (values.keySet().stream().anyMatch(thing -> thing.startsWith("token "))) {
-            admin.describeDelegationToken().delegationTokens().get().forEach(token -> said.put("token " + token.tokenInfo().tokenId(), THERE));
+                quotas.forEach((key, value) -> actual.put(quota(entity, key), value.toString())));
+        // Unauthenticated clients cannot describe tokens.
+        if (values.keySet().stream().anyMatch(entity -> entity.startsWith("token "))) {
+            admin.describeDelegationToken().delegationTokens().get().forEach(token -> actual.put("token " + token.tokenInfo().tokenId(), PRESENT));
         }
         for (var described : admin.describeConfigs(resources.values()).values().entrySet()) {
             ConfigResource resource = described.getKey();
             entries(described.getValue()).stream()
                     .filter(entry -> entry.source() == sourceOf(resource))
-                    .forEach(entry -> said.put(nameOf(resource, entry.name()), entry.value()));
+                    .forEach(entry -> actual.put(nameOf(resource, entry.name()), entry.value()));
         }
-        return said;
+        return actual;
     }
 
-    /** None of a topic that is gone, as one may be whose deletion had no answer. */
+    /** Returns no entries for a missing topic: a deletion without a response may have succeeded. */
     private static Collection<ConfigEntry> entries(Future<Config> described) throws ExecutionException, InterruptedException {
         try {
             return described.get().entries();
@@ -141,7 +141,7 @@ class Acknowledged {
         }
     }
 
-    /** Of values that were set at the resource itself. */
+    /** Returns the source of values that are set on the resource itself. */
     private static ConfigEntry.ConfigSource sourceOf(ConfigResource resource) {
         return switch (resource.type()) {
             case TOPIC -> ConfigEntry.ConfigSource.DYNAMIC_TOPIC_CONFIG;

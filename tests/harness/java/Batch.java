@@ -7,38 +7,38 @@ import java.util.Arrays;
 import org.apache.kafka.common.utils.Exit;
 
 /**
- * Runs many programs in one JVM, because starting one costs more than most of Kafka's tools do.
+ * Runs many programs in one JVM, because JVM startup takes longer than most of Kafka's tools.
  *
- * A line of standard input names a main class and its arguments, separated by tabs. What the program prints goes to
- * standard output, followed by a line of U+0001 and the exit status.
+ * Each line of standard input is a main class and its arguments, separated by tabs. The program's output goes to standard
+ * output, followed by a line with U+0001 and the exit status.
  */
 public class Batch {
-    /** Takes the place of the end of the process. Some tools catch it like any failure, and ask for another end. */
+    /** Thrown instead of exiting. Some tools catch it and exit again with another status. */
     private static final class Exited extends RuntimeException {
     }
 
-    /** What the running program first asked for. */
+    /** The first exit status of the running program; null until it exits. */
     private static Integer status;
 
     public static void main(String[] arguments) throws Exception {
-        Exit.Procedure trap = (wanted, message) -> {
-            status = status == null ? wanted : status;
+        Exit.Procedure trap = (requested, message) -> {
+            status = status == null ? requested : status;
             throw new Exited();
         };
         Exit.setExitProcedure(trap);
         Exit.setHaltProcedure(trap);
-        // A test that fails does not wait for its tools.
+        // Exit with the test process, which does not wait for its tools after a failure.
         ProcessHandle.current().parent().ifPresent(test -> test.onExit().thenRun(() -> Runtime.getRuntime().halt(1)));
         PrintStream out = System.out;
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-            String[] words = line.split("\t", -1);
-            int ended = run(words[0], Arrays.copyOfRange(words, 1, words.length));
+            String[] fields = line.split("\t", -1);
+            int exitStatus = run(fields[0], Arrays.copyOfRange(fields, 1, fields.length));
             out.println();
-            out.println("\u0001" + ended);
+            out.println("\u0001" + exitStatus);
             out.flush();
         }
-        // Threads that a tool left behind must not keep the process.
+        // Threads that a tool left running must not keep the JVM alive.
         System.exit(0);
     }
 

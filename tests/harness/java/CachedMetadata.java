@@ -11,10 +11,10 @@ import org.apache.kafka.server.common.MetadataVersion;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * What a broker in ZooKeeper mode, that is migrated, tells clients after it was told this: {@code CachedMetadata FILE}.
+ * Replays UpdateMetadata requests into the metadata cache of a broker in migration mode: {@code CachedMetadata FILE}.
  *
- * A line of the file is a word and what belongs to it: {@code start} begins with a new broker, {@code request HEX} is an
- * UpdateMetadata with its header, {@code show} prints the cluster as the broker knows it.
+ * Each line of the file is a command: {@code start} creates an empty cache, {@code request HEX} applies an UpdateMetadata
+ * request with its header, and {@code show} prints the cache.
  */
 public class CachedMetadata {
     private static final int PARTITIONS_MAX = 10;
@@ -22,11 +22,11 @@ public class CachedMetadata {
     public static void main(String[] arguments) throws Exception {
         ZkMetadataCache cache = null;
         for (String line : Files.readAllLines(Path.of(arguments[0]))) {
-            String[] words = line.split(" ");
-            switch (words[0]) {
+            String[] fields = line.split(" ");
+            switch (fields[0]) {
                 case "start" -> cache = new ZkMetadataCache(1, MetadataVersion.IBP_3_9_IV0, BrokerFeatures.createEmpty(), true);
                 case "request" -> {
-                    var buffer = ByteBuffer.wrap(HexFormat.of().parseHex(words[1]));
+                    var buffer = ByteBuffer.wrap(HexFormat.of().parseHex(fields[1]));
                     RequestHeader header = RequestHeader.parse(buffer);
                     cache.updateMetadata(header.correlationId(), UpdateMetadataRequest.parse(buffer, header.apiVersion()));
                 }

@@ -42,16 +42,19 @@ import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.security.token.delegation.DelegationToken;
 
 /**
- * Changes everything that a cluster's metadata holds, one change after the other:
- * {@code Churn CLIENT_PROPERTIES MILLISECONDS CHANGES SEED BROKER,BROKER… [faults]}, for so long and at least so many.
+ * Changes every kind of cluster metadata, one change at a time:
+ * {@code Churn CLIENT_PROPERTIES MILLISECONDS CHANGES SEED BROKER,BROKER… [faults]}.
  *
- * With {@code faults}, a change whose outcome is not known, because nodes die, is told as {@code uncertain THING}, and the next
- * is made; else it ends the run. What the cluster no longer says in the end, although it acknowledged it, is told as
- * {@code wrong THING} then; so is what has "churn" in its name though no run has asked for it, as {@code CLIENT_PROPERTIES.asked} lists.
+ * Runs for at least MILLISECONDS and at least CHANGES changes, and prints each acknowledged change. The seed determines
+ * the sequence of changes, but not their number.
  *
- * Prints each change that was acknowledged. The seed decides which changes come in which order, not how many. Only
- * what it made itself is changed, under names that begin with "churn"; no name of a topic is used twice, so that two
- * runs need two seeds. No entity but a user loses its last quota, since Kafka's own dual write loses such a change.
+ * A failed request ends the run, unless {@code faults} is given. In that case it is printed as {@code uncertain ENTITY}.
+ * At the end, {@code wrong ENTITY} is printed for each acknowledged change that was lost, and for each entity with "churn"
+ * in its name that no run has requested. Runs share their requests through {@code CLIENT_PROPERTIES.requested}.
+ *
+ * Apart from broker configs and quotas, only entities with "churn" in their name and the run's own tokens are changed.
+ * Topic names are never reused, so two runs need different seeds. Only users lose their last quota, because Apache Kafka's
+ * dual write drops that change for other entities.
  */
 public class Churn {
     private static final long PAUSE_MILLIS = 30;
@@ -64,10 +67,10 @@ public class Churn {
     private final List<Integer> brokers;
     private final String prefix;
 
-    /** Partitions of each topic. */
+    /** The partition count of each topic. */
     private final TreeMap<String, Integer> topics = new TreeMap<>();
     private int topicsCreated;
-    /** What is being changed, and the value that it gets; null if it goes. */
+    /** The entity that is being changed and its new value, which is null for a deletion. */
     private String touched = "";
     private String value;
     private final Acknowledged acknowledged = new Acknowledged();
@@ -99,14 +102,14 @@ public class Churn {
                 try {
                     change = churn.pick(changes).call();
                     if (change != null) {
-                        churn.acknowledged.take(churn.touched, churn.value);
+                        churn.acknowledged.expect(churn.touched, churn.value);
                     }
-                } catch (ExecutionException outcome) {
+                } catch (ExecutionException failure) {
                     if (!hasFaults) {
-                        throw outcome;
+                        throw failure;
                     }
-                    churn.acknowledged.doubt(churn.touched);
-                    change = "uncertain " + churn.touched + " " + outcome.getMessage();
+                    churn.acknowledged.markUnknown(churn.touched);
+                    change = "uncertain " + churn.touched + " " + failure.getMessage();
                 }
                 if (change != null) {
                     made++;
@@ -114,25 +117,25 @@ public class Churn {
                     Thread.sleep(PAUSE_MILLIS);
                 }
             }
-            churn.acknowledged.shareAsked(Path.of(arguments[0] + ".asked"));
+            churn.acknowledged.mergeRequested(Path.of(arguments[0] + ".requested"));
             if (hasFaults) {
-                churn.acknowledged.contradictions(admin).forEach(thing -> System.out.println("wrong " + thing));
+                churn.acknowledged.mismatches(admin).forEach(entity -> System.out.println("wrong " + entity));
             }
         }
     }
 
-    /** Each returns what it changed, or null if there is nothing to change. */
+    /** Returns the possible changes. Each returns its description, or null if it does not apply. */
     private List<Callable<String>> changes() {
         return List.of(this::createTopic, this::deleteTopic, this::addPartition, this::reassign, this::topicConfig,
                 this::brokerConfig, this::setQuota, this::removeQuota, this::setUser, this::removeUser, this::addAcl,
                 this::removeAcl, this::createToken, this::renewToken, this::expireToken);
     }
 
-    private void touch(String thing, String value) {
-        touched = thing;
+    private void touch(String entity, String value) {
+        touched = entity;
         this.value = value;
         if (value != null) {
-            acknowledged.ask(thing);
+            acknowledged.markRequested(entity);
         }
     }
 
@@ -158,10 +161,10 @@ public class Churn {
         var topic = new NewTopic(name, Optional.of(partitions), Optional.of((short) (1 + random.nextInt(brokers.size()))));
         if (random.nextBoolean()) {
             String key = pick(TOPIC_CONFIGS);
-            acknowledged.ask(acknowledged.config(new ConfigResource(ConfigResource.Type.TOPIC, name), key));
+            acknowledged.markRequested(acknowledged.config(new ConfigResource(ConfigResource.Type.TOPIC, name), key));
             topic.configs(Map.of(key, String.valueOf(100_000 + random.nextInt(1_000_000))));
         }
-        touch("topic " + name, Acknowledged.THERE);
+        touch("topic " + name, Acknowledged.PRESENT);
         admin.createTopics(List.of(topic)).all().get();
         topics.put(name, partitions);
         return "create " + topic;
@@ -185,7 +188,7 @@ public class Churn {
         }
         String name = pick(topics.keySet());
         int partitions = topics.merge(name, 1, Integer::sum);
-        touch("topic " + name, Acknowledged.THERE);
+        touch("topic " + name, Acknowledged.PRESENT);
         admin.createPartitions(Map.of(name, NewPartitions.increaseTo(partitions))).all().get();
         return "topic " + name + ": " + partitions + " partitions";
     }
@@ -197,7 +200,7 @@ public class Churn {
         String name = pick(topics.keySet());
         var partition = new TopicPartition(name, random.nextInt(topics.get(name)));
         var replicas = replicas();
-        touch("topic " + name, Acknowledged.THERE);
+        touch("topic " + name, Acknowledged.PRESENT);
         admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(replicas)))).all().get();
         return "reassign " + partition + " to " + replicas;
     }
@@ -207,7 +210,7 @@ public class Churn {
     }
 
     private String brokerConfig() throws Exception {
-        // The empty name stands for the defaults of all brokers.
+        // The empty name selects the cluster-wide defaults.
         int at = random.nextInt(brokers.size() + 1);
         String broker = at == 0 ? "" : String.valueOf(brokers.get(at - 1));
         return config(new ConfigResource(ConfigResource.Type.BROKER, broker), BROKER_CONFIGS);
@@ -249,7 +252,7 @@ public class Churn {
     }
 
     private String removeQuota() throws Exception {
-        var removable = quotas.keySet().stream().filter(this::mayLoseAQuota).sorted((a, b) -> a.toString().compareTo(b.toString())).toList();
+        var removable = quotas.keySet().stream().filter(this::hasRemovableQuota).sorted((a, b) -> a.toString().compareTo(b.toString())).toList();
         if (removable.isEmpty()) {
             return null;
         }
@@ -260,9 +263,9 @@ public class Churn {
         return "quota " + entity + ": no " + key;
     }
 
-    private boolean mayLoseAQuota(ClientQuotaEntity entity) {
-        boolean userAlone = entity.entries().keySet().equals(Set.of(ClientQuotaEntity.USER));
-        return quotas.get(entity).size() > (userAlone ? 0 : 1);
+    private boolean hasRemovableQuota(ClientQuotaEntity entity) {
+        boolean isUserOnly = entity.entries().keySet().equals(Set.of(ClientQuotaEntity.USER));
+        return quotas.get(entity).size() > (isUserOnly ? 0 : 1);
     }
 
     private void alter(ClientQuotaEntity entity, String key, Double value) throws Exception {
@@ -300,7 +303,7 @@ public class Churn {
         var permission = pick(List.of(AclPermissionType.ALLOW, AclPermissionType.DENY));
         var entry = new AccessControlEntry("User:churn " + random.nextInt(4), pick(List.of("*", "10.0.0.7")), AclOperation.DESCRIBE, permission);
         var acl = new AclBinding(pattern, entry);
-        touch("acl " + acl, Acknowledged.THERE);
+        touch("acl " + acl, Acknowledged.PRESENT);
         admin.createAcls(List.of(acl)).all().get();
         if (!acls.contains(acl)) {
             acls.add(acl);
@@ -325,7 +328,7 @@ public class Churn {
         }
         touch("token", null);
         var token = admin.createDelegationToken(new CreateDelegationTokenOptions()).delegationToken().get();
-        touch("token " + token.tokenInfo().tokenId(), Acknowledged.THERE);
+        touch("token " + token.tokenInfo().tokenId(), Acknowledged.PRESENT);
         tokens.add(token);
         return "create token " + token.tokenInfo().tokenId();
     }
@@ -336,9 +339,9 @@ public class Churn {
         }
         var token = pick(tokens);
         long period = 3_600_000 + random.nextInt(3_600_000);
-        touch("token " + token.tokenInfo().tokenId(), Acknowledged.THERE);
+        touch("token " + token.tokenInfo().tokenId(), Acknowledged.PRESENT);
         var options = new RenewDelegationTokenOptions().renewTimePeriodMs(period);
-        untilKnown(() -> admin.renewDelegationToken(token.hmac(), options).expiryTimestamp().get());
+        retryUntilTokenFound(() -> admin.renewDelegationToken(token.hmac(), options).expiryTimestamp().get());
         return "renew token " + token.tokenInfo().tokenId();
     }
 
@@ -349,13 +352,13 @@ public class Churn {
         var token = pick(tokens);
         touch("token " + token.tokenInfo().tokenId(), null);
         var options = new ExpireDelegationTokenOptions().expiryTimePeriodMs(-1);
-        untilKnown(() -> admin.expireDelegationToken(token.hmac(), options).expiryTimestamp().get());
+        retryUntilTokenFound(() -> admin.expireDelegationToken(token.hmac(), options).expiryTimestamp().get());
         tokens.remove(token);
         return "expire token " + token.tokenInfo().tokenId();
     }
 
-    /** A controller knows a token only a moment after it acknowledged its creation. */
-    private static void untilKnown(Callable<Long> request) throws Exception {
+    /** Retries a request: a controller finds a token only a moment after it has acknowledged its creation. */
+    private static void retryUntilTokenFound(Callable<Long> request) throws Exception {
         for (int attempt = 1; ; attempt++) {
             try {
                 request.call();

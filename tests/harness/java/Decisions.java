@@ -30,15 +30,15 @@ import org.apache.kafka.server.authorizer.Authorizer;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * What Kafka's own authorizers decide: {@code Decisions zookeeper|kraft FILE}.
+ * Runs authorization requests against Kafka's authorizers: {@code Decisions zookeeper|kraft FILE}.
  *
- * The lines of the file, separated by tabs, with Kafka's numbers for types, operations and permissions:
- * {@code authorizer SUPER_USERS ALLOW_EVERYONE} begins a new one, {@code acl TYPE PATTERN NAME PRINCIPAL HOST OPERATION
- * PERMISSION} gives it an ACL, {@code ask PRINCIPAL HOST OPERATION TYPE NAME} has it decide. Prints {@code allowed} or
- * {@code denied} for each question.
+ * Each line of the file is a command with tab-separated fields. Types, operations and permissions are Kafka's codes.
+ * {@code authorizer SUPER_USERS ALLOW_EVERYONE} starts a new authorizer, {@code acl TYPE PATTERN NAME PRINCIPAL HOST
+ * OPERATION PERMISSION} adds an ACL, and {@code ask PRINCIPAL HOST OPERATION TYPE NAME} authorizes a request and prints
+ * {@code allowed} or {@code denied}.
  */
 public class Decisions {
-    /** Makes an authorizer that holds these ACLs. */
+    /** Creates an authorizer with the given ACLs. */
     private interface Mode {
         Authorizer authorizer(String superUsers, boolean allowEveryone, List<AclBinding> acls) throws Exception;
     }
@@ -50,19 +50,19 @@ public class Decisions {
         Authorizer authorizer = null;
         var acls = new ArrayList<AclBinding>();
         for (String line : Files.readAllLines(Path.of(arguments[1]))) {
-            String[] words = line.split("\t", -1);
-            switch (words[0]) {
+            String[] fields = line.split("\t", -1);
+            switch (fields[0]) {
                 case "authorizer" -> {
-                    settings = words;
+                    settings = fields;
                     authorizer = null;
                     acls.clear();
                 }
-                case "acl" -> acls.add(acl(words));
+                case "acl" -> acls.add(acl(fields));
                 case "ask" -> {
                     if (authorizer == null) {
                         authorizer = mode.authorizer(settings[1], Boolean.parseBoolean(settings[2]), acls);
                     }
-                    out.append(ask(authorizer, words) ? "allowed\n" : "denied\n");
+                    out.append(authorize(authorizer, fields) ? "allowed\n" : "denied\n");
                 }
                 default -> throw new IllegalArgumentException(line);
             }
@@ -70,26 +70,26 @@ public class Decisions {
         System.out.print(out);
     }
 
-    private static AclBinding acl(String[] words) {
-        var pattern = new ResourcePattern(ResourceType.fromCode(Byte.parseByte(words[1])), words[3],
-                PatternType.fromCode(Byte.parseByte(words[2])));
-        var entry = new AccessControlEntry(words[4], words[5], AclOperation.fromCode(Byte.parseByte(words[6])),
-                AclPermissionType.fromCode(Byte.parseByte(words[7])));
+    private static AclBinding acl(String[] fields) {
+        var pattern = new ResourcePattern(ResourceType.fromCode(Byte.parseByte(fields[1])), fields[3],
+                PatternType.fromCode(Byte.parseByte(fields[2])));
+        var entry = new AccessControlEntry(fields[4], fields[5], AclOperation.fromCode(Byte.parseByte(fields[6])),
+                AclPermissionType.fromCode(Byte.parseByte(fields[7])));
         return new AclBinding(pattern, entry);
     }
 
-    private static boolean ask(Authorizer authorizer, String[] words) throws Exception {
-        var resource = new ResourcePattern(ResourceType.fromCode(Byte.parseByte(words[4])), words[5], PatternType.LITERAL);
-        var action = new Action(AclOperation.fromCode(Byte.parseByte(words[3])), resource, 1, false, false);
-        var asker = new Asker(SecurityUtils.parseKafkaPrincipal(words[1]), InetAddress.getByName(words[2]));
-        return authorizer.authorize(asker, List.of(action)).get(0) == AuthorizationResult.ALLOWED;
+    private static boolean authorize(Authorizer authorizer, String[] fields) throws Exception {
+        var resource = new ResourcePattern(ResourceType.fromCode(Byte.parseByte(fields[4])), fields[5], PatternType.LITERAL);
+        var action = new Action(AclOperation.fromCode(Byte.parseByte(fields[3])), resource, 1, false, false);
+        var context = new RequestContext(SecurityUtils.parseKafkaPrincipal(fields[1]), InetAddress.getByName(fields[2]));
+        return authorizer.authorize(context, List.of(action)).get(0) == AuthorizationResult.ALLOWED;
     }
 
     private static Map<String, String> settings(String superUsers, boolean allowEveryone) {
         return Map.of("super.users", superUsers, "allow.everyone.if.no.acl.found", Boolean.toString(allowEveryone));
     }
 
-    private record Asker(KafkaPrincipal principal, InetAddress clientAddress) implements AuthorizableRequestContext {
+    private record RequestContext(KafkaPrincipal principal, InetAddress clientAddress) implements AuthorizableRequestContext {
         @Override
         public String listenerName() {
             return "PLAINTEXT";
@@ -125,7 +125,7 @@ public class Decisions {
         @Override
         public Authorizer authorizer(String superUsers, boolean allowEveryone, List<AclBinding> acls) throws Exception {
             var authorizer = new StandardAuthorizer();
-            measure(authorizer);
+            registerMetrics(authorizer);
             authorizer.configure(settings(superUsers, allowEveryone));
             authorizer.completeInitialLoad();
             for (AclBinding acl : new HashSet<>(acls)) {
@@ -134,8 +134,8 @@ public class Decisions {
             return authorizer;
         }
 
-        /** From 4.1 on it counts what it decides and cannot do without the counters. */
-        private static void measure(StandardAuthorizer authorizer) throws Exception {
+        /** Registers the metrics that the authorizer requires from Kafka 4.1 on. */
+        private static void registerMetrics(StandardAuthorizer authorizer) throws Exception {
             for (var method : authorizer.getClass().getMethods()) {
                 if (method.getName().equals("withPluginMetrics")) {
                     var metrics = Class.forName("org.apache.kafka.common.metrics.internals.PluginMetricsImpl");
@@ -146,7 +146,7 @@ public class Decisions {
         }
     }
 
-    /** Its settings and ACLs are put where it would put them itself after asking ZooKeeper. */
+    /** Injects the settings and ACLs into the authorizer's fields, so that no ZooKeeper is needed. */
     private static final class ZooKeeperMode implements Mode {
         @Override
         public Authorizer authorizer(String superUsers, boolean allowEveryone, List<AclBinding> acls) throws Exception {

@@ -29,9 +29,9 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Kafka's own clients as the witness of what a cluster holds: {@code Witness CLIENT_PROPERTIES COMMAND …}.
+ * Writes and reads a cluster's data with Kafka's Java clients: {@code Witness CLIENT_PROPERTIES COMMAND …}.
  *
- * Every line that it prints is sorted and free of anything that differs between two runs over the same data.
+ * The output is sorted and deterministic, so that two runs over the same data can be compared.
  */
 public class Witness {
     private static final Duration POLL = Duration.ofMillis(200);
@@ -48,38 +48,38 @@ public class Witness {
         witness.run(arguments[1], List.of(arguments).subList(2, arguments.length));
     }
 
-    private void run(String command, List<String> words) throws Exception {
+    private void run(String command, List<String> arguments) throws Exception {
         switch (command) {
             // create NAME PARTITIONS REPLICATION [KEY=VALUE …]
-            case "create" -> create(newTopic(words.get(0), number(words, 1), number(words, 2)), words.subList(3, words.size()));
+            case "create" -> create(newTopic(arguments.get(0), number(arguments, 1), number(arguments, 2)), arguments.subList(3, arguments.size()));
             // assign NAME 1,2;2,3 [KEY=VALUE …]: each partition's replicas
-            case "assign" -> create(new NewTopic(words.get(0), assignment(words.get(1))), words.subList(2, words.size()));
-            // produce TOPIC RECORDS VALUE_BYTES DISTINCT_KEYS: so many records to each partition
-            case "produce" -> produce(words.get(0), number(words, 1), number(words, 2), number(words, 3));
-            // backdate TOPIC MILLIS: one record to partition 0, with a timestamp so far in the past
-            case "backdate" -> backdate(words.get(0), number(words, 1));
+            case "assign" -> create(new NewTopic(arguments.get(0), assignment(arguments.get(1))), arguments.subList(2, arguments.size()));
+            // produce TOPIC RECORDS VALUE_BYTES DISTINCT_KEYS: writes RECORDS records to each partition
+            case "produce" -> produce(arguments.get(0), number(arguments, 1), number(arguments, 2), number(arguments, 3));
+            // backdate TOPIC MILLIS: writes one record to partition 0, with a timestamp MILLIS in the past
+            case "backdate" -> backdate(arguments.get(0), number(arguments, 1));
             // transactions TOPIC RECORDS: a committed and an aborted transaction over all partitions
-            case "transactions" -> transactions(words.get(0), number(words, 1));
-            // consume GROUP TOPIC RECORDS: reads so many as a member of the group and commits half of each partition
-            case "consume" -> consume(words.get(0), words.get(1), number(words, 2));
-            // remaining GROUP TOPIC: what lies behind the group's offsets, read without joining the group
-            case "remaining" -> remaining(words.get(0), words.get(1));
-            // resume GROUP TOPIC: the same, read as a member that starts where the group left off
-            case "resume" -> resume(words.get(0), words.get(1));
+            case "transactions" -> transactions(arguments.get(0), number(arguments, 1));
+            // consume GROUP TOPIC RECORDS: reads RECORDS records as a group member, then commits half of each position
+            case "consume" -> consume(arguments.get(0), arguments.get(1), number(arguments, 2));
+            // remaining GROUP TOPIC: reads the records after the committed offsets, without joining the group
+            case "remaining" -> remaining(arguments.get(0), arguments.get(1));
+            // resume GROUP TOPIC: reads the records after the committed offsets as a group member
+            case "resume" -> resume(arguments.get(0), arguments.get(1));
             // contents: every record of every topic
-            case "contents" -> contents(words);
+            case "contents" -> contents(arguments);
             // partitions: id of each topic, leader epoch and end offset of each partition
             case "partitions" -> partitions();
-            // await BROKERS SECONDS leaders|isr [TOPIC-PARTITION …]: until all but the named have a leader or a whole ISR
-            case "await" -> await(number(words, 0), number(words, 1), words.get(2), words.subList(3, words.size()));
-            // ping: authenticates and asks for the brokers
+            // await BROKERS SECONDS leaders|isr [TOPIC-PARTITION …]: waits until all other partitions have a leader or a full ISR
+            case "await" -> await(number(arguments, 0), number(arguments, 1), arguments.get(2), arguments.subList(3, arguments.size()));
+            // ping: authenticates and prints the number of brokers
             case "ping" -> ping();
-            default -> throw new IllegalArgumentException("no such command: " + command);
+            default -> throw new IllegalArgumentException("unknown command: " + command);
         }
     }
 
-    private static int number(List<String> words, int index) {
-        return Integer.parseInt(words.get(index));
+    private static int number(List<String> arguments, int index) {
+        return Integer.parseInt(arguments.get(index));
     }
 
     private static NewTopic newTopic(String name, int partitions, int replication) {
@@ -124,13 +124,13 @@ public class Witness {
         }
     }
 
-    private static void send(KafkaProducer<byte[], byte[]> producer, String topic, String what, int records, int valueBytes,
+    private static void send(KafkaProducer<byte[], byte[]> producer, String topic, String label, int records, int valueBytes,
                              int distinctKeys) {
         int partitions = producer.partitionsFor(topic).size();
         for (int i = 0; i < records; i++) {
             for (int partition = 0; partition < partitions; partition++) {
                 String key = topic + "-" + partition + "-" + i % distinctKeys;
-                StringBuilder value = new StringBuilder(what + " " + i + " of " + key);
+                StringBuilder value = new StringBuilder(label + " " + i + " of " + key);
                 while (value.length() < valueBytes) {
                     value.append('.');
                 }
@@ -194,7 +194,7 @@ public class Witness {
         try (var consumer = consumer(group)) {
             consumer.subscribe(List.of(topic));
             var partitions = partitionsOf(consumer, List.of(topic));
-            // Joining takes several polls; what they return must be counted too.
+            // Joining takes several polls, whose records must be counted too.
             var digests = new TreeMap<TopicPartition, Digest>(ORDER);
             while (!consumer.assignment().containsAll(partitions)) {
                 consumer.poll(POLL).forEach(record -> digest(digests, record));
@@ -291,15 +291,15 @@ public class Witness {
         }
     }
 
-    private void await(int brokers, int seconds, String what, List<String> except) throws Exception {
+    private void await(int brokers, int seconds, String condition, List<String> except) throws Exception {
         long start = System.nanoTime();
         try (Admin admin = Admin.create(properties)) {
             for (String missing = "brokers"; !missing.isEmpty(); Thread.sleep(100)) {
                 long millis = (System.nanoTime() - start) / 1_000_000;
                 if (millis > seconds * 1000L) {
-                    throw new IllegalStateException("after " + seconds + " s still without " + what + ": " + missing);
+                    throw new IllegalStateException("timed out after " + seconds + " s waiting for " + condition + ": " + missing);
                 }
-                missing = missing(admin, brokers, what, except);
+                missing = missing(admin, brokers, condition, except);
                 if (missing.isEmpty()) {
                     System.out.println(millis);
                 }
@@ -307,8 +307,8 @@ public class Witness {
         }
     }
 
-    /** What is not yet as awaited; empty when all is. */
-    private static String missing(Admin admin, int brokers, String what, List<String> except) throws Exception {
+    /** Describes the brokers or partitions that are not ready; returns an empty string if all are. */
+    private static String missing(Admin admin, int brokers, String condition, List<String> except) throws Exception {
         try {
             int alive = admin.describeCluster().nodes().get().size();
             if (alive < brokers) {
@@ -316,17 +316,17 @@ public class Witness {
             }
             return describe(admin).values().stream().flatMap(topic -> topic.partitions().stream()
                     .filter(partition -> !except.contains(topic.name() + "-" + partition.partition()))
-                    .filter(partition -> !isReady(partition, what))
+                    .filter(partition -> !isReady(partition, condition))
                     .map(partition -> topic.name() + "-" + partition)).collect(Collectors.joining(" "));
         } catch (ExecutionException e) {
-            // Brokers come up one by one: an answer that fails now may succeed in a moment.
+            // Brokers start one by one, so a request that fails now may succeed later.
             return e.toString();
         }
     }
 
-    private static boolean isReady(TopicPartitionInfo partition, String what) {
+    private static boolean isReady(TopicPartitionInfo partition, String condition) {
         return partition.leader() != null && partition.leader().id() >= 0
-                && (what.equals("leaders") || partition.isr().size() == partition.replicas().size());
+                && (condition.equals("leaders") || partition.isr().size() == partition.replicas().size());
     }
 
     private void ping() throws Exception {

@@ -9,12 +9,12 @@ import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 
 /**
- * What Kafka's tools cannot see or do: {@code Znodes CONNECT_STRING COMMAND …}.
+ * Reads and changes znodes directly: {@code Znodes CONNECT_STRING COMMAND …}.
  *
  * {@code states} prints topic, partition, leader, leader epoch and ISR of each partition;
  * {@code create PATH [TEXT]} creates a persistent znode, and its parents;
- * {@code get PATH} prints a znode's text, {@code children PATH} the names of its children, one a line;
- * {@code set PATH TEXT} writes over it; {@code delete PATH} takes it away with all below it.
+ * {@code get PATH} prints a znode's payload; {@code children PATH} prints the names of its children, one per line;
+ * {@code set PATH TEXT} replaces the payload; {@code delete PATH} deletes the znode recursively.
  */
 public class Znodes {
     public static void main(String[] arguments) throws Exception {
@@ -32,7 +32,7 @@ public class Znodes {
                 case "children" -> zookeeper.getChildren(arguments[2], false).stream().sorted().forEach(System.out::println);
                 case "set" -> zookeeper.setData(arguments[2], arguments[3].getBytes(), -1);
                 case "delete" -> ZKUtil.deleteRecursive(zookeeper, arguments[2]);
-                default -> throw new IllegalArgumentException("no such command: " + arguments[1]);
+                default -> throw new IllegalArgumentException("unknown command: " + arguments[1]);
             }
         }
     }

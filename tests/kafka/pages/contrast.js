@@ -1,4 +1,4 @@
-// Texts whose colour stands out less than 4.5 to 1 from what is behind them (WCAG 2.2, 1.4.3).
+// Returns the elements whose text has a contrast ratio below 4.5:1 against its background (WCAG 2.2, 1.4.3).
 (() => {
   const canvas = document.createElement("canvas").getContext("2d", { willReadFrequently: true });
   const channels = (color) => {
@@ -11,7 +11,7 @@
     const [r, g, b] = rgb.slice(0, 3).map((c) => c / 255).map((c) => (c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4));
     return 0.2126 * r + 0.7152 * g + 0.0722 * b;
   };
-  const behind = (element) => {
+  const backgroundOf = (element) => {
     for (let it = element; it; it = it.parentElement) {
       const color = channels(getComputedStyle(it).backgroundColor);
       if (color[3] === 255) return color;
@@ -19,20 +19,20 @@
     return [255, 255, 255, 255];
   };
   const opacity = (element) => {
-    let all = 1;
-    for (let it = element; it; it = it.parentElement) all *= Number(getComputedStyle(it).opacity);
-    return all;
+    let product = 1;
+    for (let it = element; it; it = it.parentElement) product *= Number(getComputedStyle(it).opacity);
+    return product;
   };
-  const faint = new Set();
+  const lowContrast = new Set();
   for (const element of document.querySelectorAll("body *")) {
-    const speaks = [...element.childNodes].some((it) => it.nodeType === Node.TEXT_NODE && it.data.trim());
-    if (!speaks || !element.checkVisibility()) continue;
-    const ground = behind(element);
-    const share = opacity(element);
-    const ink = channels(getComputedStyle(element).color).map((c, at) => c * share + ground[at] * (1 - share));
-    const [light, dark] = [luminance(ink), luminance(ground)].sort((a, b) => b - a);
+    const hasText = [...element.childNodes].some((it) => it.nodeType === Node.TEXT_NODE && it.data.trim());
+    if (!hasText || !element.checkVisibility()) continue;
+    const background = backgroundOf(element);
+    const alpha = opacity(element);
+    const foreground = channels(getComputedStyle(element).color).map((c, at) => c * alpha + background[at] * (1 - alpha));
+    const [light, dark] = [luminance(foreground), luminance(background)].sort((a, b) => b - a);
     const ratio = (light + 0.05) / (dark + 0.05);
-    if (ratio < 4.5) faint.add(`${element.tagName}.${element.className} ${ratio.toFixed(2)}`);
+    if (ratio < 4.5) lowContrast.add(`${element.tagName}.${element.className} ${ratio.toFixed(2)}`);
   }
-  return [...faint];
+  return [...lowContrast];
 })()
