@@ -33,8 +33,8 @@ cases! {
     quota_under_unescaped_name,
     registration_restored_from_backup,
     topic_id_dropped_by_tool,
-    topic_id_given_anew,
-    topic_made_anew_over_its_messages,
+    topic_id_reassigned,
+    topic_recreated_over_its_log,
     zookeeper_log_dir_without_logs,
 }
 
