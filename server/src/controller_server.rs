@@ -219,7 +219,7 @@ impl ControllerServer {
             servers.push(SocketServer::bind(listener, Arc::clone(&handler)).await?);
         }
         let addresses: Vec<_> = servers.iter().map(SocketServer::address).collect();
-        tracing::info!(node = %config.node_id, cluster = identity.cluster_id, ?addresses, "serving");
+        tracing::info!(node = %config.node_id, cluster = identity.cluster_id, ?addresses, "Controller started");
         Ok(ControllerServer {
             node_id: config.node_id,
             raft,

@@ -35,7 +35,7 @@ pub(crate) async fn measure(dir: &Path, voters: u16, commits: u32) -> anyhow::Re
             .await??;
         latencies.push(clock.elapsed());
     }
-    let singly = throughput(&appender, epoch, RECORD_WRITERS, commits.div_ceil(10), 1).await?;
+    let unbatched = throughput(&appender, epoch, RECORD_WRITERS, commits.div_ceil(10), 1).await?;
     let batched = throughput(
         &appender,
         epoch,
@@ -48,7 +48,7 @@ pub(crate) async fn measure(dir: &Path, voters: u16, commits: u32) -> anyhow::Re
     Ok(CommitStats {
         disk: Percentiles::from_samples(disk),
         latency: Percentiles::from_samples(latencies),
-        singly,
+        unbatched,
         batched,
     })
 }

@@ -24,15 +24,15 @@ pub(crate) fn measure(
         .worker_threads(2)
         .enable_all()
         .build()?;
-    let one = runtime.block_on(commits::measure(&dir.join("one"), 1, commits))?;
-    let three = runtime.block_on(commits::measure(&dir.join("three"), 3, commits))?;
+    let one_node = runtime.block_on(commits::measure(&dir.join("one"), 1, commits))?;
+    let three_nodes = runtime.block_on(commits::measure(&dir.join("three"), 3, commits))?;
     let failover = failover::measure(&dir.join("failover"), kills)?;
     let formatted = nodes::format(&dir.join("replay"), 1)?;
     let (replay, checkpoint) = replay::measure(&formatted.log_dirs[0], records)?;
     let snapshots = runtime.block_on(snapshots::measure(&formatted, checkpoint, observers))?;
     Ok(BenchReport {
-        one,
-        three,
+        one_node,
+        three_nodes,
         failover,
         replay,
         snapshots,

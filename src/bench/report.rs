@@ -10,9 +10,9 @@ use serde::Serialize;
 #[serde(rename_all = "camelCase")]
 pub(crate) struct BenchReport {
     /// Commits on one node.
-    pub(super) one: CommitStats,
+    pub(super) one_node: CommitStats,
     /// Commits on three nodes on loopback.
-    pub(super) three: CommitStats,
+    pub(super) three_nodes: CommitStats,
     /// From SIGKILL of the leader to the next commit; `None` if none was killed.
     pub(super) failover: Option<Percentiles>,
     /// Replay of a large log.
@@ -42,7 +42,7 @@ pub(super) struct CommitStats {
     /// Latency of sequential single-record commits.
     pub(super) latency: Percentiles,
     /// Records per second with many concurrent single-record writers.
-    pub(super) singly: f64,
+    pub(super) unbatched: f64,
     /// Records per second with a few writers of 1,000-record batches.
     pub(super) batched: f64,
 }
@@ -106,17 +106,17 @@ impl fmt::Display for Percentiles {
 
 impl fmt::Display for BenchReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (name, commits) in [("one node", &self.one), ("three nodes", &self.three)] {
+        for (name, commits) in [("one node", &self.one_node), ("three nodes", &self.three_nodes)] {
             let times = |times: u64, disk: u64| to_f64(times) / to_f64(disk).max(1.0);
             let p50 = times(commits.latency.p50, commits.disk.p50);
             let p99 = times(commits.latency.p99, commits.disk.p99);
             writeln!(f, "{name:11}: commit latency    {}", commits.latency)?;
             writeln!(f, "             fdatasync, 4 KiB  {}", commits.disk)?;
             writeln!(f, "             commit/fdatasync  p50 {p50:.2}x, p99 {p99:.2}x")?;
-            let (singly, batched) = (commits.singly, commits.batched);
+            let (unbatched, batched) = (commits.unbatched, commits.batched);
             writeln!(
                 f,
-                "             records/s         {singly:.0} single, {batched:.0} batched"
+                "             records/s         {unbatched:.0} single, {batched:.0} batched"
             )?;
         }
         if let Some(failover) = &self.failover {

@@ -334,7 +334,7 @@ fn undo_fails_once_the_controller_log_has_records() {
     };
     let broker = prepared();
     broker.write("a/__cluster_metadata-0/00000000000000000042.log", "");
-    let left = UndoPlan::new(node, &broker.scan()).unwrap().left;
+    let left = UndoPlan::new(node, &broker.scan()).unwrap().kept;
     assert_eq!(left, [broker.root.path().join("a/__cluster_metadata-0")]);
 
     broker.write("a/__cluster_metadata-0/00000000000000000042.log", "records");

@@ -19,7 +19,7 @@ pub(crate) struct UndoPlan {
     /// The log directories that have something to restore.
     pub(crate) directories: Vec<UndoDirectory>,
     /// Metadata logs written by `migrate`. Undo leaves them in place.
-    pub(crate) left: Vec<PathBuf>,
+    pub(crate) kept: Vec<PathBuf>,
 }
 
 /// The steps that restore one log directory.
@@ -43,7 +43,7 @@ pub(crate) enum UndoStep {
     /// Removes a file that `--apply` created.
     Remove { file: String },
     /// Removes the journal.
-    Forget { file: String },
+    RemoveJournal { file: String },
 }
 
 /// Reason why undo is impossible or unnecessary.
@@ -83,7 +83,7 @@ impl UndoPlan {
     pub(crate) fn new(node: BrokerNode, directories: &[LogDir]) -> Result<UndoPlan, UndoError> {
         let mut undo = UndoPlan {
             directories: Vec::new(),
-            left: Vec::new(),
+            kept: Vec::new(),
         };
         for directory in directories {
             if ran_in_kraft_mode(directory, node) {
@@ -92,7 +92,7 @@ impl UndoPlan {
                 });
             }
             if node.is_controller && directory.is_metadata && directory.metadata_partition.is_some() {
-                undo.left.push(directory.path.join(METADATA_PARTITION));
+                undo.kept.push(directory.path.join(METADATA_PARTITION));
             }
             let steps = steps(directory)?;
             if !steps.is_empty() {
@@ -147,7 +147,7 @@ fn execute(log_dir: &Path, steps: &[UndoStep], files: &mut dyn FileOps) -> Resul
             let removed = steps.iter().filter_map(UndoStep::removed);
             files.remove(&removed.map(|file| log_dir.join(file)).collect::<Vec<_>>())
         }
-        UndoStep::Forget { file } => files.remove(&[log_dir.join(file)]),
+        UndoStep::RemoveJournal { file } => files.remove(&[log_dir.join(file)]),
     }
 }
 
@@ -163,7 +163,7 @@ fn steps(directory: &LogDir) -> Result<Vec<UndoStep>, UndoError> {
     }
     for file in [format!("{JOURNAL}{TEMPORARY_SUFFIX}"), JOURNAL.to_owned()] {
         if directory.files.contains(&file) {
-            steps.push(UndoStep::Forget { file });
+            steps.push(UndoStep::RemoveJournal { file });
         }
     }
     Ok(steps)

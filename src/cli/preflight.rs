@@ -66,9 +66,9 @@ impl fmt::Display for PreflightOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let PreflightReport {
             findings,
-            must_return: required_brokers,
+            required_brokers,
             totals,
-            not_carried: not_migrated,
+            not_migrated,
         } = &self.report;
         writeln!(f, "{}", SummaryText(&self.source))?;
         write!(f, "{}", FindingsText(findings))?;

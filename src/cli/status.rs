@@ -267,7 +267,7 @@ ZooKeeper lag          3
 rollback possible      no: brokers 1 are running in KRaft mode; restart them";
         assert!(output.to_string().contains(lines), "{output}");
         let json = serde_json::to_value(output).unwrap();
-        assert_eq!(json["migration"]["cleanSecondsAgo"], 40);
+        assert_eq!(json["migration"]["parityAgeSeconds"], 40);
         assert_eq!(json["migration"]["state"], "Migration");
         assert_eq!(json["migration"]["brokersInKraftMode"][0], 1);
         assert_eq!(json["migration"]["zookeeperLag"], 3);

@@ -125,7 +125,7 @@ fn outcome(verdict: Verdict, not_compared: &[Notice]) -> anyhow::Result<Outcome>
     match verdict {
         Verdict::Equal => Ok(Outcome::Done),
         Verdict::Different => Ok(Outcome::ProblemsFound),
-        Verdict::NotEstablished => {
+        Verdict::Inconclusive => {
             anyhow::bail!(
                 "the result is inconclusive: {} items could not be compared",
                 not_compared.len()

@@ -39,7 +39,7 @@ enum SignatureStatus {
     /// There is no signature.
     NotSigned,
     /// The signature is invalid.
-    Broken { problem: String },
+    Invalid { problem: String },
 }
 
 /// Result of comparing an HTML page with its embedded report data.
@@ -51,7 +51,7 @@ enum PageStatus {
     /// Rendering the data gives a different page.
     Differs,
     /// Another version rendered the page, so it cannot be compared.
-    OfAnotherVersion,
+    OtherVersion,
 }
 
 #[derive(Serialize)]
@@ -76,7 +76,7 @@ impl VerifyReport {
             .transpose()?;
         let is_valid = !matches!(
             signature,
-            SignatureStatus::Broken { .. } | SignatureStatus::OtherKey { .. }
+            SignatureStatus::Invalid { .. } | SignatureStatus::OtherKey { .. }
         ) && page != Some(PageStatus::Differs);
         if let Some(path) = self.html.as_deref().filter(|_| is_valid) {
             write_page(path, &parsed.document())?;
@@ -107,7 +107,7 @@ fn parse(text: &str) -> anyhow::Result<ParsedReport> {
 impl SignatureStatus {
     fn check(parsed: &ParsedReport, expected: Option<PublicKey>) -> SignatureStatus {
         match (parsed.signer(), expected) {
-            (Err(error), _) => SignatureStatus::Broken {
+            (Err(error), _) => SignatureStatus::Invalid {
                 problem: error.to_string(),
             },
             (Ok(None), _) => SignatureStatus::NotSigned,
@@ -128,10 +128,12 @@ impl SignatureStatus {
 impl PageStatus {
     fn check(text: &str, parsed: &ParsedReport) -> anyhow::Result<PageStatus> {
         if parsed.report.tool_version != env!("CARGO_PKG_VERSION") {
-            return Ok(PageStatus::OfAnotherVersion);
+            return Ok(PageStatus::OtherVersion);
         }
         Ok(if page(&parsed.document())? == text {
             PageStatus::Matches
+        } else if parsed.earlier.is_some() {
+            PageStatus::OtherVersion
         } else {
             PageStatus::Differs
         })
@@ -148,7 +150,7 @@ impl fmt::Display for VerifyReportOutput<'_> {
                 f,
                 "page: DOES NOT match its embedded data; the displayed content was modified"
             )?,
-            Some(PageStatus::OfAnotherVersion) => writeln!(
+            Some(PageStatus::OtherVersion) => writeln!(
                 f,
                 "page: created by kraft-bridge {}; its embedded data was checked, but not the displayed \
                  content",
@@ -179,7 +181,7 @@ impl fmt::Display for SignatureStatus {
                  {expected}"
             ),
             SignatureStatus::NotSigned => write!(f, "not signed: the report's integrity cannot be verified"),
-            SignatureStatus::Broken { problem } => write!(f, "NOT VALID: {problem}"),
+            SignatureStatus::Invalid { problem } => write!(f, "NOT VALID: {problem}"),
         }
     }
 }

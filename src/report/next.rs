@@ -85,7 +85,7 @@ const fn consequence(kind: Kind) -> Consequence {
 }
 
 /// Returns the advice for one difference of `report`.
-pub(super) fn step(report: &ParityReport, kind: Kind, what: DifferenceKind) -> String {
+pub(super) fn step(report: &ParityReport, kind: Kind, change: DifferenceKind) -> String {
     if kind == Kind::ClusterId {
         return "These are different clusters: specify a source and a target of the same cluster.".to_owned();
     }
@@ -100,7 +100,7 @@ pub(super) fn step(report: &ParityReport, kind: Kind, what: DifferenceKind) -> S
             "Do not finalize the migration: {impact}. Repeat the change with {tool}, which updates both \
              ZooKeeper and KRaft, and verify again."
         ),
-        (Relation::Copied, KraftProgress::BrokersStarted) => after_brokers_started(kind, what),
+        (Relation::Copied, KraftProgress::BrokersStarted) => after_brokers_started(kind, change),
         (Relation::Copied, progress) => before_brokers_start(kind, progress),
     }
 }
@@ -124,9 +124,9 @@ fn before_brokers_start(kind: Kind, progress: KraftProgress) -> String {
     }
 }
 
-fn after_brokers_started(kind: Kind, what: DifferenceKind) -> String {
+fn after_brokers_started(kind: Kind, change: DifferenceKind) -> String {
     let Consequence { impact, tool, .. } = consequence(kind);
-    let fix = match (kind, what) {
+    let fix = match (kind, change) {
         (Kind::Topics | Kind::Partitions, DifferenceKind::MissingInKraft) => {
             "keep the topic's -stray directories on every broker: they contain its messages".to_owned()
         }
@@ -172,7 +172,7 @@ pub(super) fn next(report: &ParityReport) -> String {
     }
     match (report.verdict, first, report.not_compared.first()) {
         (Verdict::Different, Some(first), _) => for_difference(report, first),
-        (Verdict::NotEstablished, _, Some(gap)) => {
+        (Verdict::Inconclusive, _, Some(gap)) => {
             let gaps = counted(report.not_compared.len() as u64, "item was", "items were");
             format!(
                 "{gaps} not compared, so the result is inconclusive. {}",
@@ -188,7 +188,7 @@ fn for_difference(report: &ParityReport, first: &Difference) -> String {
     if first.rule.is_some() {
         return NOT_REPRESENTABLE.to_owned();
     }
-    let step = step(report, first.kind, first.what);
+    let step = step(report, first.kind, first.change);
     let can_wait =
         report.relation == Relation::Copied && report.kraft.progress != KraftProgress::BrokersStarted;
     let mut differences = report.differences.iter();
@@ -207,7 +207,7 @@ fn for_equal(report: &ParityReport) -> &'static str {
         .migration
         .is_some_and(|znode| znode.log_end().is_some());
     match (report.relation, report.kraft.progress, &report.data) {
-        _ if !report.left_out.is_empty() => "Verify without --only before the next step of the migration.",
+        _ if !report.excluded.is_empty() => "Verify without --only before the next step of the migration.",
         (Relation::Shadow, ..) => {
             "The copy equals ZooKeeper now, but verify does not check that the controllers keep it in sync. \
              `kraft-bridge preflight --target` must exit with 0 before any broker is restarted in migration \
@@ -270,7 +270,7 @@ mod tests {
                 let report = in_state(sample::empty(), relation, progress);
                 for step in Kind::ALL
                     .iter()
-                    .flat_map(|&kind| DIFFERENCE_KINDS.map(|what| step(&report, kind, what)))
+                    .flat_map(|&kind| DIFFERENCE_KINDS.map(|change| step(&report, kind, change)))
                 {
                     assert!(
                         step.ends_with('.') && step.starts_with(char::is_uppercase),
@@ -297,7 +297,7 @@ mod tests {
         let report = in_state(sample::empty(), Relation::Copied, KraftProgress::BrokersStarted);
         for step in Kind::ALL
             .iter()
-            .flat_map(|&kind| DIFFERENCE_KINDS.map(|what| step(&report, kind, what)))
+            .flat_map(|&kind| DIFFERENCE_KINDS.map(|change| step(&report, kind, change)))
         {
             assert!(
                 !step.contains("migrate again") && !step.contains("start brokers"),
@@ -317,7 +317,7 @@ mod tests {
             assert!(next.contains(expected), "{next}");
         }
         let mut partial = sample::empty();
-        partial.left_out = vec![Kind::Acls];
+        partial.excluded = vec![Kind::Acls];
         assert!(next(&partial).starts_with("Verify without --only"));
     }
 
@@ -362,7 +362,7 @@ mod tests {
     #[test]
     fn inconclusive_report_advises_on_its_first_gap() {
         let mut report = different();
-        report.verdict = Verdict::NotEstablished;
+        report.verdict = Verdict::Inconclusive;
         report.differences.clear();
         let next = next(&report);
         assert!(

@@ -29,7 +29,7 @@ pub(super) fn empty() -> ParityReport {
             first_zxid: Zxid(0),
             last_zxid: Zxid(0),
             znodes: 0,
-            youngest: None,
+            last_modified: None,
             migration: None,
             digest: "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".to_owned(),
         },
@@ -45,7 +45,7 @@ pub(super) fn empty() -> ParityReport {
             digest: "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".to_owned(),
         },
         totals: BTreeMap::new(),
-        left_out: Vec::new(),
+        excluded: Vec::new(),
         differences: Vec::new(),
         explained: Vec::new(),
         ignored: Vec::new(),
@@ -67,7 +67,7 @@ pub(super) fn small() -> ParityReport {
         first_zxid: Zxid(0x1_0000_0041),
         last_zxid: Zxid(0x1_0000_0052),
         znodes: 20_481,
-        youngest: Some("2026-03-01T11:58:12Z".to_owned()),
+        last_modified: Some("2026-03-01T11:58:12Z".to_owned()),
         migration: Some(MigrationZnode {
             kraft_controller: Some(NodeId(3000)),
             kraft_controller_epoch: 4,
@@ -89,7 +89,7 @@ pub(super) fn small() -> ParityReport {
     };
     report.data = Some(data_check());
     report.totals = totals();
-    report.left_out = vec![Kind::Features, Kind::OtherConfigs];
+    report.excluded = vec![Kind::Features, Kind::OtherConfigs];
     report.differences = differences();
     report.explained = vec![
         leader_epoch("orders-0", "7", "9"),
@@ -111,7 +111,7 @@ pub(super) fn small() -> ParityReport {
         text: rule.to_owned(),
         differences: 2,
     };
-    report.rules = BTreeMap::from([("leader-epoch-moved-on".to_owned(), rule)]);
+    report.rules = BTreeMap::from([("leadership-advanced".to_owned(), rule)]);
     report.not_compared = vec![notice(
         Severity::Blocker,
         "/config/users/bob",
@@ -188,7 +188,7 @@ fn differences() -> Vec<Difference> {
             kind: Kind::Topics,
             entity: "orders".to_owned(),
             path: "/brokers/topics/orders".to_owned(),
-            what: DifferenceKind::MissingInKraft,
+            change: DifferenceKind::MissingInKraft,
             field: None,
             zookeeper: Some("10 partitions".to_owned()),
             kraft: None,
@@ -230,7 +230,7 @@ fn differences() -> Vec<Difference> {
             kind: Kind::Topics,
             entity: HOSTILE.to_owned(),
             path: format!("/brokers/topics/{HOSTILE}"),
-            what: DifferenceKind::OnlyInKraft,
+            change: DifferenceKind::OnlyInKraft,
             field: None,
             zookeeper: None,
             kraft: Some("1 partition".to_owned()),
@@ -251,7 +251,7 @@ fn field(
         kind,
         entity: entity.to_owned(),
         path: path.to_owned(),
-        what: DifferenceKind::Different,
+        change: DifferenceKind::Different,
         field: Some(field.to_owned()),
         zookeeper: zookeeper.map(str::to_owned),
         kraft: kraft.map(str::to_owned),
@@ -261,7 +261,7 @@ fn field(
 
 fn leader_epoch(entity: &str, zookeeper: &str, kraft: &str) -> Difference {
     Difference {
-        rule: Some("leader-epoch-moved-on".to_owned()),
+        rule: Some("leadership-advanced".to_owned()),
         ..field(
             Kind::Partitions,
             entity,

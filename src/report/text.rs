@@ -72,7 +72,7 @@ fn write_zookeeper(f: &mut fmt::Formatter<'_>, side: &ZookeeperSide, time: &str)
     writeln!(f, "ZooKeeper: {}", Escaped(&side.source))?;
     let znodes = counted(side.znodes, "znode", "znodes");
     write!(f, "    zxid {} to {}, {znodes}", side.first_zxid, side.last_zxid)?;
-    if let Some(last_modified) = &side.youngest {
+    if let Some(last_modified) = &side.last_modified {
         write!(f, ", last modified {}", Escaped(last_modified))?;
         age(last_modified, time).map_or(Ok(()), |age| write!(f, " ({age})"))?;
     }
@@ -144,8 +144,8 @@ fn write_totals(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Resul
         }
         writeln!(f)?;
     }
-    if !report.left_out.is_empty() {
-        let titles: Vec<_> = report.left_out.iter().copied().map(Kind::title).collect();
+    if !report.excluded.is_empty() {
+        let titles: Vec<_> = report.excluded.iter().copied().map(Kind::title).collect();
         writeln!(f, "excluded: {}", titles.join(", "))?;
     }
     Ok(())

@@ -80,7 +80,7 @@ fn capture_without_acl_store_is_inconclusive_for_acls() {
     assert_eq!(run_json(&dir, "migrate", &capture, &accept_args).1, 0);
 
     let (report, code) = run_json(&dir, "verify", &capture, &["--target", out]);
-    assert_eq!((report["verdict"].as_str(), code), (Some("not-established"), 2));
+    assert_eq!((report["verdict"].as_str(), code), (Some("inconclusive"), 2));
     assert_eq!(codes(&report["notCompared"]), ["acls-elsewhere"; 2]);
     let topics = ["--target", out, "--only", "topics,partitions"];
     let (report, code) = run_json(&dir, "verify", &capture, &topics);

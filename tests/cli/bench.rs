@@ -13,7 +13,7 @@ fn bench_reports_every_row_and_cleans_up() {
         .assert()
         .success();
     let report: serde_json::Value = serde_json::from_slice(&output.get_output().stdout).unwrap();
-    for row in ["one", "three", "failover", "replay", "snapshots"] {
+    for row in ["oneNode", "threeNodes", "failover", "replay", "snapshots"] {
         assert!(report[row].is_object(), "{row}: {report}");
     }
     assert!(!work.exists());

@@ -51,8 +51,8 @@ fn json_lists_all_findings_and_required_brokers() {
     let json: Value = serde_json::from_str(&text).unwrap();
     assert_eq!(code, Some(1));
     assert_eq!(json["blockers"], 1);
-    assert_eq!(json["mustReturn"][0]["broker"], 2);
-    assert_eq!(json["mustReturn"][0]["partitions"], 8);
+    assert_eq!(json["requiredBrokers"][0]["broker"], 2);
+    assert_eq!(json["requiredBrokers"][0]["partitions"], 8);
     assert_eq!(json["totals"]["topics"], 11);
     let without_id = json["findings"].as_array().unwrap().iter();
     let without_id = without_id.filter(|finding| finding["code"] == "topic-without-id");

@@ -81,13 +81,13 @@ fn migrated_directory_is_equal_and_report_is_complete() {
     let out = dir.path().join("out");
     let (report, code) = report(verify("3.9.2", &out));
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));
-    assert_eq!(report["schemaVersion"], 1);
+    assert_eq!(report["schemaVersion"], 2);
     assert_eq!(report["relation"], "copied");
     assert_eq!(report["differences"], Value::Array(Vec::new()));
     assert_eq!(report["zookeeper"]["clusterId"], report["kraft"]["clusterId"]);
     assert!(report["kraft"]["endOffset"].as_i64().unwrap() > 0);
     // The last modification time identifies an outdated capture.
-    assert!(report["zookeeper"]["youngest"].is_string());
+    assert!(report["zookeeper"]["lastModified"].is_string());
     for side in ["zookeeper", "kraft"] {
         assert_eq!(report[side]["digest"].as_str().unwrap().len(), 64);
     }

@@ -16,9 +16,9 @@ impl Diff<'_> {
             wanted.to_mut().retain(|pattern, _| is_znode_name(&pattern.name));
         }
         let comparison = compare_decisions(observed, &wanted, self.decisions);
-        sink.count(Kind::AclDecisions, comparison.asked, comparison.asked);
+        sink.count(Kind::AclDecisions, comparison.evaluated, comparison.evaluated);
         // With identical ACLs, any difference comes from the authorizer implementations.
-        let rule = (observed == wanted.as_ref()).then_some(Rule::AuthorizerOfMode);
+        let rule = (observed == wanted.as_ref()).then_some(Rule::AuthorizerDifference);
         for difference in &comparison.differences {
             sink.item(item(difference).with_rule(rule));
         }

@@ -48,7 +48,8 @@ pub struct Difference {
     /// Path of the entity's znode, whether or not it exists.
     pub path: String,
     /// Type of the difference.
-    pub what: DifferenceKind,
+    #[serde(rename = "type", alias = "what")]
+    pub change: DifferenceKind,
     /// The differing field; `None` if the entity exists on only one side.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
@@ -73,7 +74,7 @@ impl fmt::Display for Difference {
         if let Some(field) = &self.field {
             write!(f, ", {field}")?;
         }
-        match self.what {
+        match self.change {
             DifferenceKind::MissingInKraft => write!(f, ": missing in KRaft; ZooKeeper has {zookeeper}")?,
             DifferenceKind::OnlyInKraft => write!(f, ": only in KRaft, which has {kraft}")?,
             DifferenceKind::Different => write!(f, ": ZooKeeper has {zookeeper}, KRaft has {kraft}")?,

@@ -129,7 +129,7 @@ impl From<&DiffItem> for Difference {
             kind: item.entity.kind(),
             entity: item.entity.to_string(),
             path: item.entity.path(),
-            what: item.change,
+            change: item.change,
             field: item.field.map(str::to_owned),
             zookeeper: item.zookeeper.as_ref().map(DiffValue::to_string),
             kraft: item.kraft.as_ref().map(DiffValue::to_string),

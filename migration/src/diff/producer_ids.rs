@@ -28,7 +28,7 @@ impl Diff<'_> {
 
     fn producer_ids_rule(&self, zookeeper: Option<i64>, kraft: Option<i64>) -> Option<Rule> {
         if self.is_copied() {
-            return (kraft > zookeeper).then_some(Rule::ProducerIdsMovedOn);
+            return (kraft > zookeeper).then_some(Rule::ProducerIdsAdvanced);
         }
         // No other rule may explain a lower id in KRaft, because ids would be reused.
         let block_start = self.observed.producer_ids.map(|block| block.first.0);

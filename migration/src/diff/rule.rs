@@ -39,9 +39,9 @@ rules! {
     /// The in-sync replicas are migrated as eligible leader replicas; each can become leader when it returns.
     IsrAsElr = "isr-as-elr";
     /// The stored ISR was repaired: it listed non-replicas, or it was empty for a single-replica partition.
-    IsrRepaired = "isr-mended";
+    IsrRepaired = "isr-repaired";
     /// KRaft has changed the leader or the ISR since the migration; its epochs are higher than ZooKeeper's.
-    LeadershipMovedOn = "leadership-moved-on";
+    LeadershipAdvanced = "leadership-advanced";
     /// The reassignment that was in progress at the time of the migration has since completed.
     ReassignmentCompleted = "reassignment-completed";
     /// The config was removed in Kafka 4.0, which drops it when it replays the log.
@@ -56,16 +56,16 @@ rules! {
     /// The token has been renewed since the migration; clients do this automatically.
     TokenRenewed = "token-renewed";
     /// Producer ids have been allocated since the migration.
-    ProducerIdsMovedOn = "producer-ids-moved-on";
+    ProducerIdsAdvanced = "producer-ids-advanced";
     /// This kind of metadata exists only in KRaft.
     KraftOnly = "kraft-only";
     /// ZooKeeper cannot store a resource with this name; a rollback would lose the entry.
     NotRepresentable = "not-representable";
     /// The ACLs are identical, but KRaft's authorizer does not apply wildcard ACLs to some resource names.
-    AuthorizerOfMode = "authorizer-of-mode";
+    AuthorizerDifference = "authorizer-difference";
     /// In dual write the znode version counts writes, and one write can contain several partition epoch
     /// changes.
-    PartitionEpochCounted = "partition-epoch-counted";
+    PartitionEpochCoalesced = "partition-epoch-coalesced";
     /// In dual write ZooKeeper stores the block that starts at KRaft's next producer id; no id is allocated
     /// twice.
     ProducerIdsAhead = "producer-ids-ahead";

@@ -171,7 +171,7 @@ impl Diff<'_> {
             }
         }
         if pair.has_advanced() {
-            sink.lazy_item(Kind::Partitions, Some(Rule::LeadershipMovedOn), &|| {
+            sink.lazy_item(Kind::Partitions, Some(Rule::LeadershipAdvanced), &|| {
                 let (old, new) = (pair.observed_leadership(), pair.wanted_leadership());
                 DiffItem::different(entity(), "leadership", old, new)
             });
@@ -327,7 +327,7 @@ impl PartitionPair<'_> {
             sink.item(DiffItem::different(entity(), "leader epoch", old, new));
         }
         if partition_epoch != self.kraft.partition_epoch {
-            let rule = (self.dual_written || !self.translated).then_some(Rule::PartitionEpochCounted);
+            let rule = (self.dual_written || !self.translated).then_some(Rule::PartitionEpochCoalesced);
             sink.lazy_item(Kind::Partitions, rule, &|| {
                 let (old, new) = (partition_epoch, self.kraft.partition_epoch);
                 DiffItem::different(

@@ -240,7 +240,7 @@ fn report(
         relation,
         zookeeper,
         kraft,
-        left_out: Kind::ALL
+        excluded: Kind::ALL
             .iter()
             .copied()
             .filter(|kind| !options.kinds.contains(kind))
@@ -262,13 +262,13 @@ fn sort_key(difference: &Difference) -> impl Ord + '_ {
     let Difference {
         kind,
         entity,
-        what,
+        change,
         field,
         ..
     } = difference;
     // A cluster id mismatch comes first, because it makes all other differences meaningless.
     let same_cluster = *kind != Kind::ClusterId;
-    (same_cluster, *what, *kind, entity.as_str(), field.as_deref())
+    (same_cluster, *change, *kind, entity.as_str(), field.as_deref())
 }
 
 fn zookeeper_side(observed: &ZookeeperInput<'_>) -> ZookeeperSide {
@@ -284,7 +284,7 @@ fn zookeeper_side(observed: &ZookeeperInput<'_>) -> ZookeeperSide {
         first_zxid: summary.first_zxid,
         last_zxid: summary.last_zxid,
         znodes: summary.znodes,
-        youngest: (last_modified.0 > 0).then(|| rfc3339(*last_modified)),
+        last_modified: (last_modified.0 > 0).then(|| rfc3339(*last_modified)),
         migration: cluster.migration,
         digest: digest::for_zookeeper(cluster),
     }

@@ -26,8 +26,9 @@ use crate::finding::{Finding, Severity};
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
 
-/// Version of the report's JSON schema. Incremented for incompatible changes.
-pub const SCHEMA_VERSION: u32 = 1;
+/// Version of the report's JSON schema. Incremented for incompatible changes. The `serde` aliases are the
+/// names in version 1.
+pub const SCHEMA_VERSION: u32 = 2;
 
 /// Result of a comparison, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -36,7 +37,8 @@ pub enum Verdict {
     /// ZooKeeper and KRaft are equal, apart from explained and ignored differences.
     Equal,
     /// Some data could not be compared; the rest is equal.
-    NotEstablished,
+    #[serde(alias = "not-established")]
+    Inconclusive,
     /// At least one difference requires operator action.
     Different,
 }
@@ -49,7 +51,7 @@ impl Verdict {
         } else if not_compared.is_empty() {
             Verdict::Equal
         } else {
-            Verdict::NotEstablished
+            Verdict::Inconclusive
         }
     }
 }
@@ -58,7 +60,7 @@ impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Verdict::Equal => "equal",
-            Verdict::NotEstablished => "inconclusive",
+            Verdict::Inconclusive => "inconclusive",
             Verdict::Different => "different",
         })
     }
@@ -79,7 +81,8 @@ pub struct ZookeeperSide {
     /// Number of znodes read.
     pub znodes: u64,
     /// Time of the latest znode write, RFC 3339; `None` if there are no znodes.
-    pub youngest: Option<String>,
+    #[serde(alias = "youngest")]
+    pub last_modified: Option<String>,
     /// `/migration`, if an online migration was started by Apache Kafka or kraft-bridge.
     pub migration: Option<MigrationZnode>,
     /// Hexadecimal SHA-256 of all compared metadata except secrets. See [`super::digest`].
@@ -226,7 +229,8 @@ pub struct ParityReport {
     /// Counts for each compared kind.
     pub totals: BTreeMap<Kind, Totals>,
     /// Kinds that were excluded with `--only`.
-    pub left_out: Vec<Kind>,
+    #[serde(alias = "leftOut")]
+    pub excluded: Vec<Kind>,
     /// Differences that require operator action, most severe first.
     pub differences: Vec<Difference>,
     /// Differences that a rule explains.

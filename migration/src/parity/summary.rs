@@ -61,14 +61,14 @@ pub fn verdict(report: &ParityReport) -> String {
     };
     let found = match report.verdict {
         Verdict::Equal => {
-            let metadata = if report.left_out.is_empty() {
+            let metadata = if report.excluded.is_empty() {
                 "metadata"
             } else {
                 "the selected metadata"
             };
             format!("{metadata} is equal; {}", conclusion(report.data.as_ref()))
         }
-        Verdict::NotEstablished => "some items could not be compared".to_owned(),
+        Verdict::Inconclusive => "some items could not be compared".to_owned(),
         Verdict::Different => {
             let problems = report.data.as_ref().map_or(0, |data| data.problems.len() as u64);
             let unexplained = sum(Totals::unexplained) + problems;

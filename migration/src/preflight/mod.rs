@@ -86,11 +86,11 @@ pub struct PreflightReport {
     /// All findings, most severe first, then by code and path.
     pub findings: Vec<Finding>,
     /// Brokers that are the sole in-sync replica of a partition, most partitions first.
-    pub must_return: Vec<RequiredBroker>,
+    pub required_brokers: Vec<RequiredBroker>,
     /// Counts of the cluster's metadata.
     pub totals: ClusterTotals,
     /// Counts of the metadata that will not be migrated.
-    pub not_carried: NotMigratedCounts,
+    pub not_migrated: NotMigratedCounts,
 }
 
 /// Codes of the findings that apply only to an offline migration.
@@ -121,7 +121,7 @@ impl PreflightReport {
     pub fn for_online_migration(mut self) -> PreflightReport {
         self.findings
             .retain(|finding| !OFFLINE_ONLY_CODES.contains(&finding.code));
-        self.must_return.clear();
+        self.required_brokers.clear();
         self
     }
 }
@@ -141,9 +141,9 @@ impl Preflight<'_> {
         kafka_4::check(self, &mut findings);
         let findings = findings.sorted();
         PreflightReport {
-            must_return: required_brokers::required_brokers(self),
+            required_brokers: required_brokers::required_brokers(self),
             totals: totals::totals(self),
-            not_carried: totals::not_migrated(self, &findings),
+            not_migrated: totals::not_migrated(self, &findings),
             findings,
         }
     }

@@ -107,7 +107,7 @@ async fn listen(config: &ListenerConfig) -> io::Result<(SocketAddr, Vec<TcpListe
         match TcpListener::bind(address).await {
             Ok(listener) => {
                 let address = listener.local_addr()?;
-                tracing::info!(listener = config.name, %address, "listening");
+                tracing::info!(listener = config.name, %address, "Listening for connections");
                 port = address.port();
                 listeners.push((address, listener));
             }

@@ -13,7 +13,7 @@ use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid}
 pub enum LeaderOrDeleted {
     /// The partition has no leader.
     #[default]
-    Nobody,
+    NoLeader,
     /// The given broker is the leader.
     Broker(NodeId),
     /// The partition is deleted.
@@ -25,14 +25,14 @@ const DELETED: i32 = -2;
 
 impl From<Option<NodeId>> for LeaderOrDeleted {
     fn from(leader: Option<NodeId>) -> LeaderOrDeleted {
-        leader.map_or(LeaderOrDeleted::Nobody, LeaderOrDeleted::Broker)
+        leader.map_or(LeaderOrDeleted::NoLeader, LeaderOrDeleted::Broker)
     }
 }
 
 impl Wire for LeaderOrDeleted {
     fn write(&self, out: &mut Vec<u8>) {
         let id = match self {
-            LeaderOrDeleted::Nobody => NO_LEADER,
+            LeaderOrDeleted::NoLeader => NO_LEADER,
             LeaderOrDeleted::Broker(id) => id.0,
             LeaderOrDeleted::Deleted => DELETED,
         };
@@ -41,7 +41,7 @@ impl Wire for LeaderOrDeleted {
 
     fn read(reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
         match i32::read(reader, field)? {
-            NO_LEADER => Ok(LeaderOrDeleted::Nobody),
+            NO_LEADER => Ok(LeaderOrDeleted::NoLeader),
             DELETED => Ok(LeaderOrDeleted::Deleted),
             id if id >= 0 => Ok(LeaderOrDeleted::Broker(NodeId(id))),
             id => Err(reader.error(WireErrorKind::OutOfRange {

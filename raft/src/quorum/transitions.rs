@@ -237,7 +237,7 @@ impl Raft {
         self.leave(epoch);
         self.role = role;
         self.concede();
-        tracing::debug!(node = %self.local_id(), %epoch, role = ?self.role.name(), "changed");
+        tracing::debug!(node = %self.local_id(), %epoch, role = ?self.role.name(), "Changed role");
         self.persist();
         self.notify_leader_change();
     }
@@ -441,7 +441,7 @@ impl Raft {
             .filter(|key| key.id != local_id)
             .collect();
         successors.sort_by_key(|key| Reverse(end_offset(key).unwrap_or(Offset(-1))));
-        tracing::info!(node = %local_id, epoch = %self.epoch, "resigns");
+        tracing::info!(node = %local_id, epoch = %self.epoch, "Resigning as leader");
         self.become_resigned(successors);
     }
 }

@@ -319,7 +319,7 @@ impl RequestHandler for ControllerApis {
             client_id,
             ..
         } = context;
-        tracing::trace!(listener, %address, principal, ?client_id, version, api = request.api().name, "asked");
+        tracing::trace!(listener, %address, principal, ?client_id, version, api = request.api().name, "Received request");
         let response = match request {
             AnyRequest::Envelope(envelope) => self
                 .handle_envelope(context, &envelope)

@@ -130,7 +130,7 @@ impl MigrationHost for MigrationTask {
     async fn wait_for_acks(&self, end: OffsetAndEpoch) {
         if !self.propagator.wait_for_acks(end.offset, ACK_TIMEOUT).await {
             tracing::warn!(
-                patience = ?ACK_TIMEOUT,
+                timeout = ?ACK_TIMEOUT,
                 "Timed out waiting for brokers to acknowledge control requests; restart those brokers first"
             );
         }

@@ -251,7 +251,7 @@ mod tests {
         drop((progress, parity_rx));
         thread.join().unwrap();
         let logged = std::fs::read_to_string(log.path()).unwrap();
-        assert!(logged.contains(r#""event":"parity_unequal""#), "{logged}");
+        assert!(logged.contains(r#""event":"parity_mismatch""#), "{logged}");
     }
 
     #[test]

@@ -52,7 +52,7 @@ impl fmt::Display for UndoOutput {
                 directory.steps.len()
             )?;
         }
-        for kept in &self.undone.left {
+        for kept in &self.undone.kept {
             writeln!(
                 f,
                 "{}: written by `migrate`; remove it and the bootstrap.checkpoint next to it before \

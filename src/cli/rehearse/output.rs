@@ -163,10 +163,10 @@ impl fmt::Display for RehearseOutput {
         };
         for (name, value) in [
             ("state", self.state.name().to_owned()),
-            ("znodes created", abbreviate(&self.znodes.made)),
+            ("znodes created", abbreviate(&self.znodes.created)),
             ("znodes changed", abbreviate(&self.znodes.changed)),
             ("znodes deleted", abbreviate(&self.znodes.deleted)),
-            ("znodes rewritten as is", abbreviate(&self.znodes.renewed)),
+            ("znodes rewritten as is", abbreviate(&self.znodes.rewritten)),
             ("parity with the log", verdict),
             ("partitions without leader", abbreviate(&self.without_leader)),
             ("restart in migration mode", restarts(BrokerMode::Migration)),
@@ -213,7 +213,7 @@ mod tests {
         SimulatedRollback {
             znodes: ZnodeChanges {
                 deleted: vec!["/controller".to_owned(), "/migration".to_owned()],
-                renewed: (0..12).map(|id| format!("/{id}")).collect(),
+                rewritten: (0..12).map(|id| format!("/{id}")).collect(),
                 ..ZnodeChanges::default()
             },
             without_leader: Vec::new(),

@@ -38,7 +38,7 @@ struct PassLine {
     settled: u64,
     /// Seconds since the last clean pass; `None` if there has been none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    clean_seconds_ago: Option<u64>,
+    parity_age_seconds: Option<u64>,
 }
 
 /// Output line for a failed pass.
@@ -47,7 +47,7 @@ struct PassLine {
 struct FailedLine {
     problem: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    clean_seconds_ago: Option<u64>,
+    parity_age_seconds: Option<u64>,
 }
 
 /// State kept between passes.
@@ -127,7 +127,7 @@ impl WatchState {
             options,
             &confirmed,
             &summary,
-            self.clean_seconds_ago(),
+            self.parity_age_seconds(),
         );
         // A report traverses all metadata, so print it only when the result changes.
         let current = (confirmed.keys.clone(), summary.not_compared.clone());
@@ -141,11 +141,11 @@ impl WatchState {
     fn failed(&self, error: &anyhow::Error) -> FailedLine {
         FailedLine {
             problem: format!("{error:#}"),
-            clean_seconds_ago: self.clean_seconds_ago(),
+            parity_age_seconds: self.parity_age_seconds(),
         }
     }
 
-    fn clean_seconds_ago(&self) -> Option<u64> {
+    fn parity_age_seconds(&self) -> Option<u64> {
         Some(now().duration_since(self.last_clean?).as_secs())
     }
 }
@@ -156,7 +156,7 @@ impl PassLine {
         options: &CompareOptions,
         confirmed: &ConfirmedDifferences,
         summary: &ParitySummary,
-        clean_seconds_ago: Option<u64>,
+        parity_age_seconds: Option<u64>,
     ) -> PassLine {
         let (last_zxid, end_offset) = verification.positions();
         PassLine {
@@ -166,7 +166,7 @@ impl PassLine {
             end_offset,
             differences: confirmed.keys.len() as u64,
             settled: confirmed.settling.settled,
-            clean_seconds_ago,
+            parity_age_seconds,
         }
     }
 }
@@ -189,7 +189,7 @@ impl fmt::Display for PassLine {
         if *settled > 0 {
             write!(f, ", {settled} settled")?;
         }
-        write!(f, "; {}", Age(self.clean_seconds_ago))
+        write!(f, "; {}", Age(self.parity_age_seconds))
     }
 }
 
@@ -199,7 +199,7 @@ impl fmt::Display for FailedLine {
             f,
             "not compared: {}; {}",
             self.problem,
-            Age(self.clean_seconds_ago)
+            Age(self.parity_age_seconds)
         )
     }
 }

@@ -1,8 +1,8 @@
 //! The report file: plain JSON, a signed JSON envelope, or either one embedded in an HTML page.
 //!
 //! ```text
-//! verify --json                 {"schemaVersion": 1, …}
-//! verify --json --sign KEY      {"report": {"schemaVersion": 1, …}, "signature": {…}}
+//! verify --json                 {"schemaVersion": 2, …}
+//! verify --json --sign KEY      {"report": {"schemaVersion": 2, …}, "signature": {…}}
 //! verify --html PAGE            either of them, in the element that starts with `html::DATA_BEGIN`
 //! ```
 //!
@@ -12,6 +12,7 @@ use std::fmt;
 
 use kraft_bridge_migration::parity::{ParityReport, SCHEMA_VERSION};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::canonical::canonical;
@@ -28,6 +29,16 @@ pub(crate) enum ReportDocument<'a> {
     Signed {
         report: &'a ParityReport,
         signature: Signature,
+    },
+    /// A document of an earlier schema version. It is written as it was read, so that its signature stays
+    /// valid.
+    Earlier {
+        #[serde(skip)]
+        report: &'a ParityReport,
+        #[serde(skip)]
+        signature: Option<&'a Signature>,
+        #[serde(flatten)]
+        json: &'a Value,
     },
 }
 
@@ -53,7 +64,7 @@ impl<'a> ReportDocument<'a> {
     /// Returns the report.
     pub(super) fn report(&self) -> &'a ParityReport {
         match self {
-            ReportDocument::Plain(report) | ReportDocument::Signed { report, .. } => report,
+            ReportDocument::Plain(report) | ReportDocument::Signed { report, .. } | ReportDocument::Earlier { report, .. } => report,
         }
     }
 
@@ -62,6 +73,7 @@ impl<'a> ReportDocument<'a> {
         match self {
             ReportDocument::Plain(_) => None,
             ReportDocument::Signed { signature, .. } => Some(signature),
+            ReportDocument::Earlier { signature, .. } => *signature,
         }
     }
 }
@@ -80,7 +92,7 @@ pub(crate) enum ParseReportError {
     Json(#[from] serde_json::Error),
     /// The report has an unsupported schema version.
     #[error(
-        "the report has schema version {version}, but this kraft-bridge reads version {SCHEMA_VERSION}; use \
+        "the report has schema version {version}, but this kraft-bridge reads versions 1 to {SCHEMA_VERSION}; use \
          kraft-bridge {tool_version}, which wrote it"
     )]
     Schema { version: u64, tool_version: String },
@@ -89,10 +101,12 @@ pub(crate) enum ParseReportError {
 /// A report parsed from JSON.
 #[derive(Debug)]
 pub(crate) struct ParsedReport {
-    /// The report.
+    /// The report, converted to the current schema version.
     pub(crate) report: ParityReport,
     /// The signature; `None` if the report is unsigned.
     pub(crate) signature: Option<Signature>,
+    /// The original document if it has an earlier schema version; otherwise `None`.
+    pub(crate) earlier: Option<Value>,
     canonical: String,
 }
 
@@ -125,7 +139,7 @@ impl ParsedReport {
     ///
     /// # Errors
     ///
-    /// [`ParseReportError`] if the JSON is not a report of the supported version.
+    /// [`ParseReportError`] if the JSON is not a report of a supported version.
     pub(crate) fn from_json(json: &str) -> Result<ParsedReport, ParseReportError> {
         let outline: Outline<'_> = serde_json::from_str(json)?;
         let (report, signature) = if outline.report.is_some() {
@@ -135,15 +149,18 @@ impl ParsedReport {
             (json, None)
         };
         let version: Version = serde_json::from_str(report)?;
-        if version.schema_version != u64::from(SCHEMA_VERSION) {
+        let current = u64::from(SCHEMA_VERSION);
+        if !(1..=current).contains(&version.schema_version) {
             return Err(ParseReportError::Schema {
                 version: version.schema_version,
                 tool_version: version.tool_version,
             });
         }
+        let earlier = (version.schema_version < current).then(|| serde_json::from_str(json));
         Ok(ParsedReport {
-            report: serde_json::from_str(report)?,
+            report: ParityReport { schema_version: SCHEMA_VERSION, ..serde_json::from_str(report)? },
             signature,
+            earlier: earlier.transpose()?,
             canonical: canonical(report)?,
         })
     }
@@ -160,9 +177,10 @@ impl ParsedReport {
 
     /// Returns the report as a document that can be written again.
     pub(crate) fn document(&self) -> ReportDocument<'_> {
-        match &self.signature {
-            None => ReportDocument::Plain(&self.report),
-            Some(signature) => ReportDocument::Signed {
+        match (&self.earlier, &self.signature) {
+            (Some(json), signature) => ReportDocument::Earlier { report: &self.report, signature: signature.as_ref(), json },
+            (None, None) => ReportDocument::Plain(&self.report),
+            (None, Some(signature)) => ReportDocument::Signed {
                 report: &self.report,
                 signature: signature.clone(),
             },

@@ -19,16 +19,47 @@ fn report_round_trips_through_json() {
     }
 }
 
+/// A signed report of schema version 1. It is never regenerated.
+const VERSION_1: &str = include_str!("../../../fixtures/reports/version-1.signed.json");
+
+#[test]
+fn signed_version_1_report_is_read_and_verified() {
+    let key = PublicKey::read(concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/reports/signer.pub.pem").as_ref());
+    let parsed = ParsedReport::from_json(VERSION_1).unwrap();
+    assert_eq!(parsed.signer(), Ok(Some(key.unwrap())));
+
+    let (report, expected) = (&parsed.report, sample::small());
+    assert_eq!(report.zookeeper.last_modified, expected.zookeeper.last_modified);
+    assert_eq!(report.excluded, expected.excluded);
+    assert_eq!(report.differences[0].change, expected.differences[0].change);
+}
+
+#[test]
+fn modified_version_1_report_is_read_but_not_verified() {
+    let modified = VERSION_1.replace(r#""verdict": "different""#, r#""verdict": "not-established""#);
+    let parsed = ParsedReport::from_json(&modified).unwrap();
+    assert_eq!(parsed.report.verdict, kraft_bridge_migration::parity::Verdict::Inconclusive);
+    assert_eq!(parsed.signer(), Err(SignatureError::Mismatch));
+}
+
+#[test]
+fn version_1_report_keeps_its_signature_in_a_page() {
+    let parsed = ParsedReport::from_json(VERSION_1).unwrap();
+    let page = crate::report::page(&parsed.document()).unwrap();
+    let embedded = ParsedReport::from_json(crate::report::embedded_json(&page).unwrap()).unwrap();
+    assert_eq!(embedded.signer(), parsed.signer());
+}
+
 #[test]
 fn unsupported_schema_version_names_the_tool_version() {
-    let other = r#"{"schemaVersion": 2, "toolVersion": "9.1.0", "differences": "elsewhere"}"#;
+    let other = r#"{"schemaVersion": 3, "toolVersion": "9.1.0", "differences": "elsewhere"}"#;
     for json in [
         other.to_owned(),
         format!(r#"{{"report": {other}, "signature": {{"algorithm": "", "publicKey": "", "value": ""}}}}"#),
     ] {
         let error = ParsedReport::from_json(&json).unwrap_err().to_string();
         assert!(
-            error.contains("version 2") && error.contains("kraft-bridge 9.1.0"),
+            error.contains("version 3") && error.contains("kraft-bridge 9.1.0"),
             "{error}"
         );
     }
@@ -158,7 +189,7 @@ fn schema_lists_every_enum_value() {
     .map(DifferenceKind::name);
     assert_eq!(schema["$defs"]["kind"]["enum"], serde_json::json!(kinds));
     assert_eq!(
-        schema["$defs"]["what"]["enum"],
+        schema["$defs"]["differenceType"]["enum"],
         serde_json::json!(difference_kinds)
     );
     assert_eq!(

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::parity::ParityReport;
-use kraft_bridge_protocol::text::{Escaped, grouped};
+use kraft_bridge_protocol::text::{Escaped, counted, grouped};
 use maud::{Markup, html};
 
 use super::difference_label;
@@ -46,9 +46,9 @@ fn controls() -> Markup {
             }
             label { span { "Kind" } select #kind { option value="" { "all kinds" } } }
             label {
-                span { "What" }
-                select #what {
-                    option value="" { "anything" }
+                span { "Type" }
+                select #type {
+                    option value="" { "all types" }
                     option value="missing-in-kraft" { "missing in KRaft" }
                     option value="different" { "different" }
                     option value="only-in-kraft" { "only in KRaft" }
@@ -64,7 +64,7 @@ fn shown(report: &ParityReport) -> String {
     let all = report.differences.len();
     match all {
         0 => "No metadata differences need attention.".to_owned(),
-        _ if all <= SHOWN_MAX => format!("All {} differences that need attention.", count(all)),
+        _ if all <= SHOWN_MAX => format!("{} attention.", counted(all, "difference needs", "differences need")),
         _ => format!(
             "The first {} of {} differences; enable JavaScript to see the rest.",
             count(SHOWN_MAX),
@@ -78,7 +78,7 @@ fn entities(differences: &[Difference]) -> Vec<Vec<&Difference>> {
     let mut entities: Vec<Vec<&Difference>> = Vec::new();
     let mut indexes = BTreeMap::new();
     for difference in differences {
-        let key = (difference.kind, difference.what, difference.entity.as_str());
+        let key = (difference.kind, difference.change, difference.entity.as_str());
         let index = *indexes.entry(key).or_insert(entities.len());
         if index == entities.len() {
             entities.push(Vec::new());
@@ -95,7 +95,7 @@ fn entity_markup(fields: &[&Difference], report: &ParityReport) -> Markup {
     html! {
         details .entity {
             summary {
-                span class={ "what " (first.what) } { (difference_label(first.what)) }
+                span class={ "type " (first.change) } { (difference_label(first.change)) }
                 span .kind { (first.kind.title()) }
                 bdi .name { (Escaped(&first.entity)) }
                 span .fields-count {
@@ -109,7 +109,7 @@ fn entity_markup(fields: &[&Difference], report: &ParityReport) -> Markup {
                     tbody { @for difference in fields { (field_markup(difference)) } }
                 }
                 p .path { "ZooKeeper path: " code { (Escaped(&first.path)) } }
-                p .step { strong { "Next: " } (step(report, first.kind, first.what)) }
+                p .step { strong { "Next: " } (step(report, first.kind, first.change)) }
             }
         }
     }
@@ -118,7 +118,7 @@ fn entity_markup(fields: &[&Difference], report: &ParityReport) -> Markup {
 fn field_markup(difference: &Difference) -> Markup {
     let value = |value: &Option<String>| match value {
         Some(value) => html! { code { (Escaped(value)) } },
-        None => html! { span .nothing { "nothing" } },
+        None => html! { span .absent { "absent" } },
     };
     html! {
         tr {

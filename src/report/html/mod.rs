@@ -7,7 +7,7 @@
 //! ├─ data check its scope and problems, if it was run
 //! ├─ kinds      totals per kind
 //! ├─ list       the first differences by entity, visible without JavaScript
-//! ├─ the rest   explained by rule, not compared, notices, evidence
+//! ├─ details    explained by rule, not compared, notices, evidence
 //! ├─ data       the report's JSON, for the script and for `verify-report`
 //! └─ page.js    renders the full list from the data, with paging and filters
 //! ```
@@ -62,7 +62,7 @@ pub(crate) fn page(document: &ReportDocument<'_>) -> Result<String, serde_json::
     Ok(page.render(&html! {
         (body(document))
         (PreEscaped(DATA_BEGIN)) (PreEscaped(data)) (PreEscaped(DATA_END))
-        script type="application/json" id="words" { (PreEscaped(labels_json)) }
+        script type="application/json" id="labels" { (PreEscaped(labels_json)) }
     }))
 }
 
@@ -107,14 +107,14 @@ fn labels(report: &ParityReport) -> Labels {
     Labels {
         kinds: Kind::ALL.iter().map(|kind| (kind.name(), kind.title())).collect(),
         steps: differences
-            .map(|it| (format!("{} {}", it.kind, it.what), step(report, it.kind, it.what)))
+            .map(|it| (format!("{} {}", it.kind, it.change), step(report, it.kind, it.change)))
             .collect(),
     }
 }
 
 /// Returns the display label of a difference type.
-const fn difference_label(what: DifferenceKind) -> &'static str {
-    match what {
+const fn difference_label(change: DifferenceKind) -> &'static str {
+    match change {
         DifferenceKind::MissingInKraft => "missing in KRaft",
         DifferenceKind::Different => "different",
         DifferenceKind::OnlyInKraft => "only in KRaft",

@@ -21,7 +21,7 @@ const NOTICES_MAX: usize = 200;
 pub(super) fn header(report: &ParityReport) -> Markup {
     let (class, headline) = match report.verdict {
         Verdict::Equal => ("equal", "ZooKeeper and KRaft have the same metadata"),
-        Verdict::NotEstablished => ("not-established", "The comparison is inconclusive"),
+        Verdict::Inconclusive => ("inconclusive", "The comparison is inconclusive"),
         Verdict::Different if report.differences.is_empty() => ("different", "The data check found problems"),
         Verdict::Different => ("different", "ZooKeeper and KRaft differ"),
     };
@@ -37,7 +37,7 @@ pub(super) fn header(report: &ParityReport) -> Markup {
             p .verdict { (verdict(report)) "." }
             p .next { strong { "Next: " } (next(report)) }
             div .sides { (zookeeper(report)) (kraft(report)) }
-            p .fine {
+            p .caption {
                 "Migration phase: " (relation) "."
                 @if report.settling.rounds > 0 {
                     " Differences were reread " (counted(u64::from(report.settling.rounds), "time", "times")) ", and "
@@ -58,7 +58,7 @@ fn zookeeper(report: &ParityReport) -> Markup {
                 (fact("Cluster id", side.cluster_id.as_deref().unwrap_or("none")))
                 (fact("Transactions", &format!("{} to {}", side.first_zxid, side.last_zxid)))
                 (fact("Znodes", &grouped(side.znodes)))
-                @if let Some(last_modified) = &side.youngest {
+                @if let Some(last_modified) = &side.last_modified {
                     (fact("Last modified", last_modified))
                     @if let Some(age) = age(last_modified, &report.time) { (fact("Znode age", &age)) }
                 }
@@ -119,21 +119,21 @@ pub(super) fn kinds(report: &ParityReport) -> Markup {
         section #kinds aria-labelledby="kinds-heading" {
             h2 #kinds-heading { "Compared metadata" }
             @if report.totals.is_empty() {
-                p { "Nothing." }
+                p { "No metadata was compared." }
             } @else {
                 table {
                     thead { tr {
                         th scope="col" { "Kind" } th scope="col" { "ZooKeeper" } th scope="col" { "KRaft" }
-                        th scope="col" .bar { span .unseen { "Share" } }
+                        th scope="col" .bar { span .visually-hidden { "Share" } }
                         th scope="col" { "Missing" } th scope="col" { "Different" } th scope="col" { "Only in KRaft" }
                         th scope="col" { "Explained" } th scope="col" { "Ignored" }
                     } }
                     tbody { @for (&kind, totals) in &report.totals { (kind_row(kind, totals, max)) } }
                 }
             }
-            @if !report.left_out.is_empty() {
-                p .fine { "Excluded by --only: "
-                    (report.left_out.iter().copied().map(Kind::title).collect::<Vec<_>>().join(", ")) "." }
+            @if !report.excluded.is_empty() {
+                p .caption { "Excluded by --only: "
+                    (report.excluded.iter().copied().map(Kind::title).collect::<Vec<_>>().join(", ")) "." }
             }
         }
     }
@@ -206,7 +206,7 @@ pub(super) fn explained(report: &ParityReport) -> Markup {
                         dd {
                             @if let Some(rule) = report.rules.get(rule) { p { (Escaped(&rule.text)) } }
                             @if let Some(example) = differences.first() {
-                                p .fine { "Example: " (Escaped(&example.to_string()).truncated(400)) }
+                                p .caption { "Example: " (Escaped(&example.to_string()).truncated(400)) }
                             }
                         }
                     }
@@ -229,12 +229,12 @@ pub(super) fn notices(heading: &str, id: &str, notices: &[Notice]) -> Markup {
                     li class=(severity(notice.severity)) {
                         p { code { (Escaped(&notice.path)) } " " span .count { (Escaped(&notice.code)) } }
                         p { (Escaped(&notice.problem)) }
-                        p .fine { (Escaped(&notice.action)) }
+                        p .caption { (Escaped(&notice.action)) }
                     }
                 }
             }
             @if notices.len() > NOTICES_MAX {
-                p .fine { "… and " (notices.len() - NOTICES_MAX) " more, in the report's data." }
+                p .caption { "… and " (notices.len() - NOTICES_MAX) " more, in the report's data." }
             }
         }
     }
@@ -262,7 +262,7 @@ pub(super) fn evidence(document: &ReportDocument<'_>) -> Markup {
                 Some(Err(error)) => p { (error.to_string()) }
                 None => p { "Not signed: the integrity of this page cannot be verified." }
             }
-            p .fine {
+            p .caption {
                 "kraft-bridge " (Escaped(&report.tool_version)) ", schema version " (report.schema_version) ". Secrets were "
                 "compared and are not shown."
             }

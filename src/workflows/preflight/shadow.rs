@@ -27,7 +27,7 @@ pub struct ShadowStatus {
     /// True if the copy is in sync and the controllers wait only for the brokers.
     pub is_ready: bool,
     /// What the controllers are waiting for.
-    pub waits_for: Vec<String>,
+    pub waiting_for: Vec<String>,
 }
 
 impl ShadowStatus {
@@ -64,13 +64,13 @@ impl ShadowStatus {
                 format!("the metadata log of {quorum} has no metadata.version yet; try again")
             })?,
             is_ready: response.is_shadowing && problems.is_empty(),
-            waits_for: problems.into_iter().chain(response.blockers).collect(),
+            waiting_for: problems.into_iter().chain(response.blockers).collect(),
         })
     }
 
     /// Writes what the controllers are waiting for, and the next step given the number of `blockers`.
     pub(crate) fn write_conclusion(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
-        for reason in &self.waits_for {
+        for reason in &self.waiting_for {
             writeln!(f, "controllers are waiting: {reason}")?;
         }
         let conclusion = match (blockers, self.is_ready) {
@@ -78,7 +78,7 @@ impl ShadowStatus {
                 "the controllers are waiting only for the brokers; next: run verify, then restart the \
                  brokers in migration mode"
             }
-            (0, false) if self.waits_for.is_empty() => {
+            (0, false) if self.waiting_for.is_empty() => {
                 "the controllers are still reading ZooKeeper; next: run preflight again"
             }
             _ => {

@@ -12,7 +12,7 @@ use crate::verify::support::{ensemble, old_config, quorum, report, verify_with_s
 /// Three kraft-bridge controllers.
 pub(crate) const BRIDGE: Migrator = Migrator {
     count: 3,
-    program: Some((serve, "serving")),
+    program: Some((serve, "Controller started")),
     dual_write_message: "ZooKeeper is in sync with the metadata log",
 };
 

@@ -45,7 +45,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     assert_verify_equal(&cluster, DUAL_WRITE);
     wait_for_broker_acks(&cluster);
     assert_dual_write_status(&cluster, &[1, 2, 3], &[]);
-    assert_events_logged(&cluster, &["waiting", "role_taken", "dual_write", "parity_equal"]);
+    assert_events_logged(&cluster, &["waiting", "zk_leadership_claimed", "dual_write", "parity_equal"]);
     by_tools::assert_no_false_differences(&cluster, Duration::from_secs(20), 1);
 
     by_tools::assert_tool_changes_reach_zookeeper(&cluster);
@@ -57,7 +57,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
         let downtime = Duration::from_secs(1);
         cluster
             .kraft
-            .kill_and_restart_controller(controller, downtime, serve_with_http, "serving")
+            .kill_and_restart_controller(controller, downtime, serve_with_http, "Controller started")
             .unwrap();
     }
     by_tools::assert_no_false_differences(&cluster, Duration::from_secs(10), 2);
@@ -122,7 +122,7 @@ fn assert_preflight_reports_shadow_status(cluster: &DualWrite) {
         let result = wait_for(Duration::from_secs(20), || {
             let (exit_code, report) = run_with_zk(cluster, "preflight", &["--target"]);
             let matches_expected =
-                exit_code == status && report["shadow"]["waitsFor"].to_string().contains(expected);
+                exit_code == status && report["shadow"]["waitingFor"].to_string().contains(expected);
             let is_counted = report["blockers"] == status && report["release"] == "3.9";
             (matches_expected && is_counted)
                 .then_some(())
@@ -153,11 +153,11 @@ fn assert_preflight_rejects_wrong_chroot(cluster: &mut DualWrite) {
         let restarted =
             cluster
                 .kraft
-                .kill_and_restart_controller(2, Duration::ZERO, serve_with_http, "serving");
+                .kill_and_restart_controller(2, Duration::ZERO, serve_with_http, "Controller started");
         restarted.unwrap();
         let reported = wait_for(Duration::from_mins(1), || {
             let (status, report) = run_with_zk(cluster, "preflight", &["--target"]);
-            let names_chroot = report["shadow"]["waitsFor"]
+            let names_chroot = report["shadow"]["waitingFor"]
                 .to_string()
                 .contains("has the chroot");
             (status == expected && names_chroot == (expected == 1))

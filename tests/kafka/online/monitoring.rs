@@ -13,7 +13,7 @@ use super::bridge::{BRIDGE, run_json, serve};
 
 /// kraft-bridge controllers with JSON logs and an HTTP endpoint.
 pub(crate) const MONITORED: Migrator = Migrator {
-    program: Some((serve_with_http, "serving")),
+    program: Some((serve_with_http, "Controller started")),
     ..BRIDGE
 };
 
@@ -38,7 +38,7 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
         ("zookeeperLag", json!(0)),
     ];
     let is_expected = |actual: &Value| {
-        actual["cleanSecondsAgo"].is_number() && expected.iter().all(|(key, value)| actual[key] == *value)
+        actual["parityAgeSeconds"].is_number() && expected.iter().all(|(key, value)| actual[key] == *value)
     };
     let samples = [
         ("zkmigrationstate", 1),

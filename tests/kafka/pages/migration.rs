@@ -57,7 +57,7 @@ fn in_dual_write(zookeeper_mode: &[i32]) -> Value {
     let kraft_mode: Vec<i32> = (1..=3).filter(|id| !zookeeper_mode.contains(id)).collect();
     let status = json!({
         "state": "Migration", "logEnd": 4200, "zookeeperEnd": 4198, "brokersInZookeeperMode": zookeeper_mode,
-        "brokersNotToldYet": [], "brokersInKraftMode": kraft_mode, "cleanSecondsAgo": 185, "obstacles": [],
+        "brokersNotToldYet": [], "brokersInKraftMode": kraft_mode, "parityAgeSeconds": 185, "obstacles": [],
     });
     let mut finalize = status.clone();
     if !zookeeper_mode.is_empty() {

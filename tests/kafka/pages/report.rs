@@ -60,7 +60,7 @@ fn large_report_loads_and_is_searchable() {
     assert!(loaded < TIME_MAX_MS, "{loaded} ms to load");
     assert_eq!(
         shown(&mut browser),
-        "100,000 differences of 50,000 entities; the first 200 are listed."
+        "100,000 differences in 50,000 entities; the first 200 are listed."
     );
     assert_eq!(listed(&mut browser), 200);
     act(&mut browser, "document.getElementById('more').click();");
@@ -73,9 +73,9 @@ fn large_report_loads_and_is_searchable() {
         first < TIME_MAX_MS && next < TIME_MAX_MS,
         "{first} and {next} ms to search"
     );
-    assert_eq!(shown(&mut browser), "22 differences of 11 entities.");
+    assert_eq!(shown(&mut browser), "22 differences in 11 entities.");
     search(&mut browser, "no such thing");
-    assert_eq!(shown(&mut browser), "Nothing matches.");
+    assert_eq!(shown(&mut browser), "No matching differences.");
 
     assert_eq!(browser.requested(), [url(&page)]);
     assert!(browser.problems().is_empty(), "{:?}", browser.problems());
@@ -88,13 +88,13 @@ fn report_drills_down_from_kind_to_fields() {
     let mut browser = Browser::start();
     browser.resize(1280, 900);
     browser.load(&url(&page));
-    assert_eq!(shown(&mut browser), "6 differences of 5 entities.");
+    assert_eq!(shown(&mut browser), "6 differences in 5 entities.");
 
     act(
         &mut browser,
         "document.querySelector('a[data-kind=partitions]').click();",
     );
-    assert_eq!(shown(&mut browser), "2 differences of 1 entity.");
+    assert_eq!(shown(&mut browser), "2 differences in 1 entity.");
     browser.evaluate("document.querySelector('.entity summary').focus()");
     browser.press_enter();
     let fields = browser.evaluate(
@@ -108,13 +108,13 @@ fn report_drills_down_from_kind_to_fields() {
     browser.screenshot(&Path::new(env!("CARGO_TARGET_TMPDIR")).join("report-open.png"));
 
     act(&mut browser, "document.getElementById('known').click();");
-    assert_eq!(shown(&mut browser), "4 differences of 3 entities.");
+    assert_eq!(shown(&mut browser), "4 differences in 3 entities.");
     act(
         &mut browser,
-        "const what = document.getElementById('what'); what.value = 'only-in-kraft'; what.dispatchEvent(new \
+        "const type = document.getElementById('type'); type.value = 'only-in-kraft'; type.dispatchEvent(new \
          Event('change'));",
     );
-    assert_eq!(shown(&mut browser), "Nothing matches.");
+    assert_eq!(shown(&mut browser), "No matching differences.");
 
     // No topic config difference needs action, so the ignored one is shown.
     browser.load(&url(&page));
@@ -122,7 +122,7 @@ fn report_drills_down_from_kind_to_fields() {
         &mut browser,
         "document.querySelector('a[data-kind=topic-configs]').click();",
     );
-    assert_eq!(shown(&mut browser), "1 difference of 1 entity.");
+    assert_eq!(shown(&mut browser), "1 difference in 1 entity.");
     assert!(browser.problems().is_empty(), "{:?}", browser.problems());
 }
 

@@ -69,7 +69,7 @@ fn difference(index: usize) -> Difference {
         kind,
         path: format!("/brokers/topics/{entity}"),
         entity,
-        what: DifferenceKind::Different,
+        change: DifferenceKind::Different,
         field: Some(fields[index % 2].to_owned()),
         zookeeper: Some(format!("{},{},{}", index % 9, index % 7, index % 5)),
         kraft: Some(format!("{},{}", index % 9, index % 7)),

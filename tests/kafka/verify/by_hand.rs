@@ -93,7 +93,7 @@ pub(crate) fn assert_undecodable_znode_is_inconclusive(cluster: &DualWrite) {
 
     let pass = watch.next_full_pass();
 
-    assert_eq!(pass["verdict"], "not-established", "{pass}");
+    assert_eq!(pass["verdict"], "inconclusive", "{pass}");
     assert_eq!(differences(&watch.report), [] as [[&str; 3]; 0]);
     assert_eq!(watch.report["notCompared"][0]["path"], path);
 
@@ -113,7 +113,7 @@ pub(crate) fn assert_stale_quota_is_reported(cluster: &DualWrite) {
     assert_eq!(pass["verdict"], "different", "{pass}");
     let entity = format!("client-id {STALE_QUOTA_CLIENT}: producer_byte_rate");
     assert_eq!(differences(&watch.report), [["quotas", &entity, ""]]);
-    assert_eq!(watch.report["differences"][0]["what"], "missing-in-kraft");
+    assert_eq!(watch.report["differences"][0]["type"], "missing-in-kraft");
     assert_eq!(watch.report["differences"][0]["zookeeper"], "1024");
     let path = format!("/config/clients/{STALE_QUOTA_CLIENT}");
     assert_eq!(watch.report["differences"][0]["path"], path);

@@ -78,7 +78,7 @@ pub struct DecisionComparison {
     /// Number of requests in the matrix, saturating at `u64::MAX`.
     pub requests: u64,
     /// Number of requests evaluated on both sides.
-    pub asked: u64,
+    pub evaluated: u64,
     /// The part of the matrix that was evaluated.
     pub coverage: Coverage,
     /// Requests that only KRaft allows, then those that only ZooKeeper allows, each sorted by cause.
@@ -241,7 +241,7 @@ pub fn compare_decisions(zookeeper: &Acls, kraft: &Acls, options: &DecisionOptio
     differences.sort_by_key(|difference| difference.zookeeper.allowed);
     DecisionComparison {
         requests: u64::try_from(matrix.requests()).unwrap_or(u64::MAX),
-        asked: indices.len() as u64,
+        evaluated: indices.len() as u64,
         coverage,
         differences,
     }

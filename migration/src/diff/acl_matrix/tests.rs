@@ -66,7 +66,7 @@ fn acl_missing_in_kraft_is_reported_once_with_both_causes() {
     let zookeeper = acls([(prefixed("ord"), allow("User:alice", AclOperation::Write))]);
     let comparison = compare_decisions(&zookeeper, &Acls::new(), &strict());
     assert_eq!(comparison.coverage, Coverage::Whole);
-    assert_eq!(comparison.asked, comparison.requests);
+    assert_eq!(comparison.evaluated, comparison.requests);
     assert_eq!(
         messages(&comparison),
         [
@@ -102,7 +102,7 @@ fn ineffective_entries_cause_no_difference() {
     let denied = (literal("*"), deny(ANY_PRINCIPAL, AclOperation::All));
     let useless = (literal("orders"), allow("User:alice", AclOperation::Read));
     let comparison = compare_decisions(&acls([denied.clone(), useless]), &acls([denied]), &strict());
-    assert!(comparison.asked > 0 && comparison.differences.is_empty());
+    assert!(comparison.evaluated > 0 && comparison.differences.is_empty());
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn super_users_cause_no_difference() {
 #[test]
 fn requests_are_evaluated_without_any_acls() {
     let comparison = compare_decisions(&Acls::new(), &Acls::new(), &DecisionOptions::default());
-    assert!(comparison.asked > 0 && comparison.differences.is_empty());
+    assert!(comparison.evaluated > 0 && comparison.differences.is_empty());
 }
 
 #[test]
@@ -221,18 +221,18 @@ fn over_limit_evaluates_requests_of_differing_acls() {
     let differing = compare_decisions(&zookeeper, &kraft, &options(1000));
     assert_eq!(differing.coverage, Coverage::Differing);
     assert!(
-        differing.asked < 100 && differing.requests > 500_000,
+        differing.evaluated < 100 && differing.requests > 500_000,
         "{differing:?}"
     );
     let messages = messages(&differing);
     assert!(messages.len() == 1 && messages[0].contains("Topic:PREFIXED:team-077."));
 
     let sample = compare_decisions(&zookeeper, &kraft, &options(10));
-    assert_eq!((sample.coverage, sample.asked), (Coverage::Sample, 10));
+    assert_eq!((sample.coverage, sample.evaluated), (Coverage::Sample, 10));
     assert_eq!(sample.differences.len(), 1);
 
     let equal = compare_decisions(&zookeeper, &zookeeper, &options(1000));
-    assert_eq!((equal.coverage, equal.asked), (Coverage::Sample, 1000));
+    assert_eq!((equal.coverage, equal.evaluated), (Coverage::Sample, 1000));
     assert_eq!(equal.differences, []);
 }
 
@@ -254,9 +254,9 @@ fn sample_is_deterministic_and_within_limit() {
     };
     let comparison = compare_decisions(&zookeeper, &kraft, &options);
     assert!(
-        comparison.asked <= 5000 && comparison.asked > 4000,
+        comparison.evaluated <= 5000 && comparison.evaluated > 4000,
         "{}",
-        comparison.asked
+        comparison.evaluated
     );
     assert_eq!(comparison.coverage, Coverage::Sample);
     assert_eq!(comparison, compare_decisions(&zookeeper, &kraft, &options));
@@ -344,7 +344,7 @@ proptest! {
         let fewer = DecisionOptions { requests_max: full.requests - 1, ..options };
         let fewer = compare_decisions(&zookeeper, &kraft, &fewer);
         if fewer.coverage == Coverage::Differing {
-            prop_assert!(fewer.asked < full.asked);
+            prop_assert!(fewer.evaluated < full.evaluated);
             prop_assert_eq!(!fewer.differences.is_empty(), differ);
         }
     }

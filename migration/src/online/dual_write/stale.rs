@@ -156,13 +156,13 @@ impl Stale {
     /// Returns true if a difference is written even though `rule` explains it.
     fn must_write(&self, rule: Rule) -> bool {
         match rule {
-            Rule::PartitionEpochCounted => self.compare_epochs,
+            Rule::PartitionEpochCoalesced => self.compare_epochs,
             // ZooKeeper cannot store it, or stores it in another form.
             Rule::IsrAsElr | Rule::NotRepresentable | Rule::KraftOnly => false,
             // ZooKeeper's next id is higher; lowering it would reuse ids after a rollback.
             Rule::ProducerIdsAhead => false,
             // These rules do not apply to the planned kinds.
-            Rule::BrokerRegistration | Rule::AuthorizerOfMode => false,
+            Rule::BrokerRegistration | Rule::AuthorizerDifference => false,
             // After a rollback, ZooKeeper must have the topic id that is in the brokers' log directories.
             Rule::DerivedTopicId => true,
             // The leftover znode would make creating the partition or topic fail in ZooKeeper mode.
@@ -175,10 +175,10 @@ impl Stale {
             Rule::NoState
             | Rule::LeaderFenced
             | Rule::IsrRepaired
-            | Rule::LeadershipMovedOn
+            | Rule::LeadershipAdvanced
             | Rule::ReassignmentCompleted
             | Rule::TokenRenewed
-            | Rule::ProducerIdsMovedOn => true,
+            | Rule::ProducerIdsAdvanced => true,
         }
     }
 }
@@ -192,7 +192,7 @@ impl DiffSink for Stale {
             Entity::Topic(name) => self.topic(name).assignment = true,
             Entity::Partition(name, id) => {
                 let topic = self.topic(name);
-                if item.rule == Some(Rule::PartitionEpochCounted) {
+                if item.rule == Some(Rule::PartitionEpochCoalesced) {
                     topic.epochs.insert(id);
                 } else if item.field.is_some_and(|field| ASSIGNMENT_FIELDS.contains(&field)) {
                     topic.assignment = true;

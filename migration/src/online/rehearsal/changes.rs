@@ -9,14 +9,14 @@ use super::ZooKeeper;
 #[serde(rename_all = "camelCase")]
 pub struct ZnodeChanges {
     /// Created znodes.
-    pub made: Vec<String>,
+    pub created: Vec<String>,
     /// Znodes with different data.
     pub changed: Vec<String>,
     /// Deleted znodes.
     pub deleted: Vec<String>,
     /// Znodes with the same data and a new version. A ZooKeeper-mode controller uses a state znode's version
     /// as the partition epoch, and brokers ignore an epoch lower than the one they know.
-    pub renewed: Vec<String>,
+    pub rewritten: Vec<String>,
 }
 
 impl ZnodeChanges {
@@ -25,9 +25,9 @@ impl ZnodeChanges {
         let mut changes = ZnodeChanges::default();
         for (path, data, stat) in after.iter_after(Some("")) {
             let list = match before.get(path) {
-                None => &mut changes.made,
+                None => &mut changes.created,
                 Some((earlier, _)) if earlier != data => &mut changes.changed,
-                Some((_, earlier)) if earlier.version != stat.version => &mut changes.renewed,
+                Some((_, earlier)) if earlier.version != stat.version => &mut changes.rewritten,
                 Some(_) => continue,
             };
             list.push(path.to_owned());
@@ -58,10 +58,10 @@ mod tests {
         after.put("/renewed", b"1", 2);
         let one = |path: &str| vec![path.to_owned()];
         let expected = ZnodeChanges {
-            made: one("/made"),
+            created: one("/made"),
             changed: one("/changed"),
             deleted: one("/deleted"),
-            renewed: one("/renewed"),
+            rewritten: one("/renewed"),
         };
         assert_eq!(ZnodeChanges::between(&before, &after), expected);
         assert_eq!(ZnodeChanges::between(&after, &after), ZnodeChanges::default());

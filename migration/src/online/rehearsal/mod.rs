@@ -134,7 +134,7 @@ impl Rehearsal<'_> {
         let migration = migration.and_then(|(data, _)| MigrationZnode::decode(data).ok());
         let mut znodes = ZnodeChanges::between(self.zookeeper, zookeeper);
         // The real leader has already claimed leadership.
-        znodes.renewed.retain(|path| path != "/controller_epoch");
+        znodes.rewritten.retain(|path| path != "/controller_epoch");
         RehearsalResult {
             znodes,
             without_leader: without_leader(&cluster, self.image),

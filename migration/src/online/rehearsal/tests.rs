@@ -55,7 +55,7 @@ fn rollback_writes_missing_data_and_removes_marker() {
     assert_eq!(result.znodes.changed, ["/config/topics/orders"]);
     assert_eq!(result.znodes.deleted, ["/controller", "/migration"]);
     assert_eq!(
-        result.znodes.renewed,
+        result.znodes.rewritten,
         ["/brokers/topics/orders/partitions/0/state"]
     );
     assert!(

@@ -35,7 +35,7 @@ pub struct MigrationStatus {
     brokers_out_of_service: Vec<NodeId>,
     /// Seconds since the last successful full parity check; `None` if there was none.
     #[serde(skip_serializing_if = "Option::is_none")]
-    clean_seconds_ago: Option<i64>,
+    parity_age_seconds: Option<i64>,
     /// Why parity is not currently established during dual write.
     #[serde(skip_serializing_if = "Option::is_none")]
     unequal: Option<String>,
@@ -97,7 +97,7 @@ impl MigrationStatus {
             brokers_not_told_yet: response.brokers_pending_ack,
             brokers_in_kraft_mode: response.kraft_brokers,
             brokers_out_of_service: sorted(response.fenced_brokers.iter().chain(offline)),
-            clean_seconds_ago: (response.parity_age_ms >= 0).then_some(response.parity_age_ms / 1000),
+            parity_age_seconds: (response.parity_age_ms >= 0).then_some(response.parity_age_ms / 1000),
             unequal: response.parity_problem,
             obstacles: blockers,
             next,
@@ -121,7 +121,7 @@ impl MigrationStatus {
 
     /// Formats the age of the last successful parity check.
     fn parity_age_text(&self) -> String {
-        let Some(seconds) = self.clean_seconds_ago else {
+        let Some(seconds) = self.parity_age_seconds else {
             return "never".to_owned();
         };
         let since = self.unequal.as_ref().map_or("", |_| ", no longer valid");

@@ -66,7 +66,7 @@ proptest! {
         unreadable(&mut pair, "/");
         let report = pair.compare();
         prop_assert_eq!(&report.differences, &[]);
-        prop_assert_eq!(report.verdict, Verdict::NotEstablished);
+        prop_assert_eq!(report.verdict, Verdict::Inconclusive);
     }
 }
 
@@ -81,7 +81,7 @@ fn unreadable_subtree_excludes_only_its_descendants() {
     unreadable(&mut pair, "/config/topics/orders");
     let report = pair.compare();
     assert_eq!(report.differences, []);
-    assert_eq!(report.verdict, Verdict::NotEstablished);
+    assert_eq!(report.verdict, Verdict::Inconclusive);
     assert_eq!(report.not_compared.len(), 2);
 }
 
@@ -93,7 +93,7 @@ fn topic_with_unreadable_deletion_marker_is_not_compared() {
         let mut pair = ClusterPair::new(&zookeeper, &cluster(), SIDE);
         assert_eq!(pair.compare().differences.len(), 1);
         unreadable(&mut pair, path);
-        assert_eq!(pair.compare().verdict, Verdict::NotEstablished, "{path}");
+        assert_eq!(pair.compare().verdict, Verdict::Inconclusive, "{path}");
     }
 }
 
@@ -115,7 +115,7 @@ fn redacted_credential_is_skipped_but_quota_is_compared() {
     assert_eq!(entities, ["user alice: request_percentage"]);
     zookeeper.set("/config/users/alice", alice.replace("13", "12.5"), 4);
     let report = ClusterPair::new(&zookeeper, &cluster(), SIDE).compare();
-    assert_eq!(report.verdict, Verdict::NotEstablished);
+    assert_eq!(report.verdict, Verdict::Inconclusive);
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn malformed_payload_does_not_cause_differences() {
         zookeeper.set(path, "{", 1);
         let report = ClusterPair::new(&zookeeper, &cluster(), SIDE).compare();
         assert_eq!(report.differences, [], "{path}");
-        assert_eq!(report.verdict, Verdict::NotEstablished, "{path}");
+        assert_eq!(report.verdict, Verdict::Inconclusive, "{path}");
     }
 }
 
@@ -141,7 +141,7 @@ fn empty_zookeeper_is_inconclusive() {
         Znodes::parse("/cluster/id {\"version\":\"1\",\"id\":\"other\"}"),
     ] {
         let report = ClusterPair::new(&Znodes::default(), &wanted, SIDE).compare();
-        assert_eq!(report.verdict, Verdict::NotEstablished);
+        assert_eq!(report.verdict, Verdict::Inconclusive);
         let codes: Vec<&str> = report
             .not_compared
             .iter()
@@ -160,8 +160,8 @@ fn summary_matches_report() {
     let pairs = [
         (equal, Verdict::Equal),
         (pair(), Verdict::Different),
-        (partial, Verdict::NotEstablished),
-        (empty, Verdict::NotEstablished),
+        (partial, Verdict::Inconclusive),
+        (empty, Verdict::Inconclusive),
     ];
     for (pair, verdict) in pairs {
         let (options, report) = (ClusterPair::options(), pair.compare_with(&ClusterPair::options()));
@@ -231,7 +231,7 @@ fn excluded_kinds_are_listed_and_not_counted() {
     let report = pair().compare_with(&options);
     assert_eq!(report.differences.len(), 1);
     assert_eq!(report.totals.keys().collect::<Vec<_>>(), [&Kind::TopicConfigs]);
-    assert_eq!(report.left_out.len(), Kind::ALL.len() - 1);
+    assert_eq!(report.excluded.len(), Kind::ALL.len() - 1);
 }
 
 #[test]

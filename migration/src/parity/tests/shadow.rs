@@ -36,7 +36,7 @@ fn copy_that_is_not_kept_in_sync_is_inconclusive() {
     stopped.is_live = false;
     rolled_back.records.push(Features::rollback_record().into());
     for pair in [stopped, rolled_back] {
-        assert_eq!(pair.compare().verdict, Verdict::NotEstablished);
+        assert_eq!(pair.compare().verdict, Verdict::Inconclusive);
     }
 }
 

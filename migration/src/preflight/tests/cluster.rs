@@ -6,9 +6,9 @@ use super::*;
 fn healthy_stopped_cluster_has_no_findings() {
     let report = partition("[1,2]", r#"{"leader":1,"leader_epoch":3,"isr":[1,2]}"#).report();
     assert_eq!(report.findings, []);
-    assert_eq!(report.must_return, []);
+    assert_eq!(report.required_brokers, []);
     assert_eq!((report.totals.topics, report.totals.partitions), (1, 1));
-    assert_eq!(report.not_carried, NotMigratedCounts::default());
+    assert_eq!(report.not_migrated, NotMigratedCounts::default());
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn state_without_kraft_equivalent_is_counted() {
             (Info, "foreign-znodes")
         ]
     );
-    let not_migrated = given.report().not_carried;
+    let not_migrated = given.report().not_migrated;
     assert_eq!((not_migrated.consumer_offsets, not_migrated.features), (2, 1));
 }
 

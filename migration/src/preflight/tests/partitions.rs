@@ -20,7 +20,7 @@ fn partitions_without_state_are_one_finding_per_topic() {
         finding.problem,
         "partitions 0, 1, 2: no leader was ever elected (replicas [1])"
     );
-    assert_eq!(report.must_return, [], "all replicas are in sync");
+    assert_eq!(report.required_brokers, [], "all replicas are in sync");
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn running_reassignment_is_migrated_but_pending_is_not() {
             (Info, "reassignment-under-way")
         ]
     );
-    assert_eq!(given.report().not_carried.requests, 2);
+    assert_eq!(given.report().not_migrated.requests, 2);
     let outside = topic.replace(r#""adding_replicas":{"0":[4]}"#, r#""adding_replicas":{"0":[5]}"#);
     let mut given = given;
     given.znodes.truncate(3);
@@ -180,7 +180,7 @@ fn sole_in_sync_replicas_are_required_brokers() {
         examples: examples.iter().map(|name| (*name).to_owned()).collect(),
     };
     assert_eq!(
-        report.must_return,
+        report.required_brokers,
         [required(2, 2, 2, &["t-0", "t-1"]), required(1, 1, 0, &["t-2"])]
     );
 }

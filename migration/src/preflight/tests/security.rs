@@ -149,7 +149,7 @@ fn tokens_require_secret_key_and_expired_are_not_migrated() {
     assert_eq!(given.codes(), [(Info, "tokens-need-their-key")]);
     given.last_modified = Timestamp(2001);
     assert_eq!(given.codes(), [(Info, "token-expired")]);
-    assert_eq!(given.report().not_carried.delegation_tokens, 1);
+    assert_eq!(given.report().not_migrated.delegation_tokens, 1);
     given.last_modified = Timestamp(0);
     let given = given.broker(BrokerFacts::default());
     assert_eq!(given.codes(), [(Warning, "tokens-need-their-key")]);

@@ -35,7 +35,7 @@ fn duplicate_topic_id_is_blocker_unless_pending_deletion() {
     assert_eq!(given.codes(), [(Blocker, "duplicate-topic-id")]);
     given.znodes.push(("/admin/delete_topics/b", String::new()));
     assert_eq!(given.codes(), [(Warning, "topic-pending-deletion")]);
-    assert_eq!(given.report().not_carried.topics, 1);
+    assert_eq!(given.report().not_migrated.topics, 1);
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn topic_pending_deletion_skips_other_checks() {
         ]
     );
     assert_eq!(
-        (report.not_carried.topics, report.not_carried.topic_configs),
+        (report.not_migrated.topics, report.not_migrated.topic_configs),
         (1, 1)
     );
 }
@@ -100,10 +100,10 @@ fn unsupported_and_orphaned_topic_configs_are_not_migrated() {
     given.znodes.push(("/config/topics/t", config.to_owned()));
     given.znodes.push(("/config/topics/gone", config.to_owned()));
     assert_eq!(given.codes(), [(Info, "config-of-no-topic")]);
-    assert_eq!(given.report().not_carried.topic_configs, 2);
+    assert_eq!(given.report().not_migrated.topic_configs, 2);
     let given = given.release(Release::V4_3);
     assert!(given.codes().contains(&(Warning, "topic-config-dropped")));
-    assert_eq!(given.report().not_carried.topic_configs, 3);
+    assert_eq!(given.report().not_migrated.topic_configs, 3);
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn min_isr_is_cluster_wide_only_with_elr() {
             (Info, "cluster-min-insync-replicas")
         ]
     );
-    assert_eq!(given.report().not_carried.broker_configs, 1);
+    assert_eq!(given.report().not_migrated.broker_configs, 1);
     given.znodes.pop();
     given.target.min_insync_replicas = None;
     assert_eq!(given.codes(), [(Warning, "min-insync-replicas-unknown")]);

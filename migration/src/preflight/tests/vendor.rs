@@ -57,8 +57,8 @@ fn vendor_feature_is_reported_and_counted_wherever_it_is_enabled() {
         assert_eq!(given.codes(), [expected], "{key} at {location}");
         assert_eq!(report.findings[0].path, location);
         let counted = (
-            report.not_carried.topic_configs,
-            report.not_carried.broker_configs,
+            report.not_migrated.topic_configs,
+            report.not_migrated.broker_configs,
         );
         assert_eq!(
             counted,
@@ -113,7 +113,7 @@ fn configs_of_apache_kafka_are_not_reported() {
             report.findings.iter().all(|finding| finding.severity == Info),
             "{key}"
         );
-        assert_eq!(report.not_carried, NotMigratedCounts::default(), "{key}");
+        assert_eq!(report.not_migrated, NotMigratedCounts::default(), "{key}");
     }
 }
 
@@ -129,7 +129,7 @@ fn vendor_znodes_are_counted_unless_only_their_parent_exists() {
     for link in ["/config/cluster-links/a", "/cluster_links/a"] {
         let given = given(&[(link, "{}")]);
         assert_eq!(given.codes(), [(Warning, "vendor-znodes")], "{link}");
-        assert_eq!(given.report().not_carried.other, 1);
+        assert_eq!(given.report().not_migrated.other, 1);
     }
 }
 
@@ -140,7 +140,7 @@ fn observers_in_the_topic_znode_are_reported() {
         given.znodes[1].1 = given.znodes[1]
             .1
             .replacen('{', &format!(r#"{{"observers":{observers},"#), 1);
-        (given.codes(), given.report().not_carried.other)
+        (given.codes(), given.report().not_migrated.other)
     };
     assert_eq!(with(r#"{"0":[1]}"#), (vec![(Warning, "vendor-observers")], 1));
     assert_eq!(with(r#"{"0":[]}"#), (vec![], 0));
@@ -159,7 +159,7 @@ fn tier_state_topic_is_a_warning() {
 #[test]
 fn unknown_quota_is_counted_as_not_migrated() {
     let given = configured("/config/users/alice", "example_rate", "1");
-    assert_eq!(given.report().not_carried.other, 1);
+    assert_eq!(given.report().not_migrated.other, 1);
 }
 
 #[test]

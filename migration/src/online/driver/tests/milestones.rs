@@ -30,10 +30,10 @@ fn each_milestone_is_logged_with_its_event_name() {
     let without_brokers = TestCluster::new(NEW_TOPIC, pre_migration(), usize::MAX);
     assert_eq!(events(&without_brokers), ["waiting"]);
     let other_quorum = TestCluster::new(BEHIND, ready(), usize::MAX);
-    assert_eq!(events(&other_quorum), ["refused"]);
+    assert_eq!(events(&other_quorum), ["blocked"]);
     // This leader gets an error although its copy is committed.
     let copied = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
-    assert_eq!(events(&copied), ["role_taken", "retrying", "dual_write"]);
+    assert_eq!(events(&copied), ["zk_leadership_claimed", "retrying", "dual_write"]);
     let rolling_back = TestCluster::rolling_back(usize::MAX);
-    assert_eq!(events(&rolling_back), ["role_taken", "dual_write", "gone_back"]);
+    assert_eq!(events(&rolling_back), ["zk_leadership_claimed", "dual_write", "rolled_back"]);
 }

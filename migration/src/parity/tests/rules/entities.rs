@@ -217,7 +217,7 @@ fn producer_ids_may_advance_only_in_kraft() {
             },
         )
     };
-    assert_eq!(next(TO_3_9, 19_000), ["next id producer-ids-moved-on"]);
+    assert_eq!(next(TO_3_9, 19_000), ["next id producer-ids-advanced"]);
     assert_eq!(next(TO_3_9, 17_000), ["next id !"]);
     assert_eq!(next(KraftOrigin::DualWrite, 19_000), ["next id !"]);
     // The block that Kafka stores in ZooKeeper starts at KRaft's next id.

@@ -25,7 +25,7 @@ fn reported(report: &ParityReport, entity: &str) -> Vec<String> {
         .filter(is_for_entity);
     let mut lines: Vec<String> = all
         .map(|difference| {
-            let label = difference.field.as_deref().unwrap_or(difference.what.name());
+            let label = difference.field.as_deref().unwrap_or(difference.change.name());
             format!("{label} {}", difference.rule.as_deref().unwrap_or("!"))
         })
         .collect();

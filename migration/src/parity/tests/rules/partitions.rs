@@ -50,11 +50,11 @@ fn new_leader_or_isr_is_explained() {
     let elected = partition(TO_3_9, "orders-0", |record| {
         set_leadership(record, Some(2), 10, 58, &[2, 1])
     });
-    assert_eq!(elected, ["leadership leadership-moved-on"]);
+    assert_eq!(elected, ["leadership leadership-advanced"]);
     let shrunk = partition(TO_3_9, "orders-0", |record| {
         set_leadership(record, Some(1), 9, 58, &[1])
     });
-    assert_eq!(shrunk, ["leadership leadership-moved-on"]);
+    assert_eq!(shrunk, ["leadership leadership-advanced"]);
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn out_of_sync_first_leader_is_not_explained() {
             set_leadership(record, Some(leader), leader_epoch, partition_epoch, &[leader]);
         })
     };
-    let advanced = ["leadership leadership-moved-on"];
+    let advanced = ["leadership leadership-advanced"];
     assert_eq!(led_by(1, 5, 13), advanced);
     let lost = ["isr !", "leader !", "leader epoch !", "partition epoch !"];
     assert_eq!(led_by(2, 5, 13), lost);
@@ -134,7 +134,7 @@ fn any_replica_may_lead_first_without_isr_or_state() {
         let led = partition_in(&ClusterPair::equal(&znodes, TO_3_9), name, |record| {
             set_leadership(record, Some(2), leader_epoch, 2, &[2]);
         });
-        assert_eq!(led, ["leadership leadership-moved-on"], "{name}");
+        assert_eq!(led, ["leadership leadership-advanced"], "{name}");
     }
 }
 
@@ -147,7 +147,7 @@ fn new_leader_after_online_migration_may_have_joined_isr() {
     let joined = partition_in(&ClusterPair::equal(&znodes, TO_3_9), "orders-1", |record| {
         set_leadership(record, Some(2), 5, 14, &[1, 2]);
     });
-    assert_eq!(joined, ["leadership leadership-moved-on"]);
+    assert_eq!(joined, ["leadership leadership-advanced"]);
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn partition_without_leader_candidates_is_not_explained() {
         "leader leader-fenced",
         "partition epoch !",
     ];
-    let advanced = ["leadership leadership-moved-on"];
+    let advanced = ["leadership leadership-advanced"];
     assert_eq!(leaderless(TO_3_9, &[], None), lost);
     assert_eq!(leaderless(TO_3_9, &[2], None), advanced);
     assert_eq!(leaderless(TO_4_3, &[], None), lost);
@@ -192,7 +192,7 @@ fn leader_change_is_not_explained_in_dual_write() {
             "isr !",
             "leader !",
             "leader epoch !",
-            "partition epoch partition-epoch-counted"
+            "partition epoch partition-epoch-coalesced"
         ]
     );
 }
@@ -203,7 +203,7 @@ fn leader_change_does_not_explain_changed_replicas() {
         set_leadership(record, Some(2), 10, 58, &[2, 1]);
         record.replicas = ids(&[1, 2, 4]);
     });
-    assert_eq!(replaced, ["leadership leadership-moved-on", "replicas !"]);
+    assert_eq!(replaced, ["leadership leadership-advanced", "replicas !"]);
 }
 
 #[test]
@@ -211,12 +211,12 @@ fn epoch_drift_in_dual_write_does_not_hide_isr_loss() {
     let drifted = partition(KraftOrigin::DualWrite, "orders-0", |record| {
         record.partition_epoch = PartitionEpoch(54);
     });
-    assert_eq!(drifted, ["partition epoch partition-epoch-counted"]);
+    assert_eq!(drifted, ["partition epoch partition-epoch-coalesced"]);
     let lost = partition(KraftOrigin::DualWrite, "orders-0", |record| {
         record.partition_epoch = PartitionEpoch(54);
         record.isr = ids(&[1, 2]);
     });
-    assert_eq!(lost, ["isr !", "partition epoch partition-epoch-counted"]);
+    assert_eq!(lost, ["isr !", "partition epoch partition-epoch-coalesced"]);
 }
 
 #[test]
@@ -230,17 +230,17 @@ fn after_dual_write_only_partition_epoch_may_be_lower() {
     let drifted = partition_in(&pair, "orders-0", |record| {
         record.partition_epoch = PartitionEpoch(54)
     });
-    assert_eq!(drifted, ["partition epoch partition-epoch-counted"]);
+    assert_eq!(drifted, ["partition epoch partition-epoch-coalesced"]);
     let elected = partition_in(&pair, "orders-0", |record| {
         set_leadership(record, Some(2), 10, 55, &[2, 1])
     });
-    assert_eq!(elected, ["leadership leadership-moved-on"]);
+    assert_eq!(elected, ["leadership leadership-advanced"]);
     let lower = partition_in(&pair, "orders-0", |record| {
         set_leadership(record, Some(1), 8, 54, &[1, 2, 3])
     });
     assert_eq!(
         lower,
-        ["leader epoch !", "partition epoch partition-epoch-counted"]
+        ["leader epoch !", "partition epoch partition-epoch-coalesced"]
     );
 }
 
@@ -300,7 +300,7 @@ fn isr_repair_removes_only_non_replicas() {
     );
     let pair = ClusterPair::equal(&znodes, TO_3_9);
     let repaired = partition_in(&pair, "orders-0", |_| {});
-    assert_eq!(repaired, ["isr isr-mended", "leader leader-fenced"]);
+    assert_eq!(repaired, ["isr isr-repaired", "leader leader-fenced"]);
     let lost = partition_in(&pair, "orders-0", |record| record.isr = ids(&[1]));
     assert_eq!(lost, ["isr !", "leader leader-fenced"]);
 }
@@ -320,7 +320,7 @@ fn reassignment_is_completed_only_with_target_replicas() {
         completed(&[3, 2], 3, 7),
         [
             "adding replicas reassignment-completed",
-            "leadership leadership-moved-on",
+            "leadership leadership-advanced",
             "removing replicas reassignment-completed",
             "replicas reassignment-completed",
         ]

@@ -44,7 +44,7 @@ pub(crate) fn roll_back_as_predicted(cluster: &DualWrite) -> Value {
     assert_eq!(names(deleted), predicted_paths(&znodes["deleted"]));
     assert_eq!(
         names(after.keys().filter(|path| is_new(path))),
-        predicted_paths(&znodes["made"])
+        predicted_paths(&znodes["created"])
     );
     assert_eq!(
         names(after.keys().filter(|path| is_changed(path))),
@@ -52,7 +52,7 @@ pub(crate) fn roll_back_as_predicted(cluster: &DualWrite) -> Value {
     );
     assert_eq!(
         names(after.keys().filter(|path| is_rewritten(path))),
-        predicted_paths(&znodes["renewed"])
+        predicted_paths(&znodes["rewritten"])
     );
     output
 }

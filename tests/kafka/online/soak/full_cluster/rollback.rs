@@ -142,7 +142,7 @@ fn assert_zookeeper_is_complete(cluster: &DualWrite) {
     assert!(has_notice, "{report:#}");
     assert_eq!(report["notCompared"], json!([]));
     // These rules excuse a log that is ahead of ZooKeeper, which would be data loss here.
-    for rule in ["leadership-moved-on", "producer-ids-moved-on"] {
+    for rule in ["leadership-advanced", "producer-ids-advanced"] {
         assert!(report["rules"].get(rule).is_none(), "{report:#}");
     }
     for difference in listed("differences") {
@@ -198,7 +198,7 @@ fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
     for controller in 0..3 {
         let kraft = &mut cluster.kraft;
         kraft
-            .kill_and_restart_controller(controller, Duration::ZERO, serve, "serving")
+            .kill_and_restart_controller(controller, Duration::ZERO, serve, "Controller started")
             .unwrap();
     }
     cluster.legacy.zookeeper.resume().unwrap();
@@ -245,7 +245,7 @@ fn wait_for_full_isr(cluster: &DualWrite) {
 fn assert_rolled_back_log_is_unusable(cluster: &mut DualWrite) {
     let kraft = &mut cluster.kraft;
     kraft.stop_controllers().unwrap();
-    kraft.start_controllers_with(serve, "serving").unwrap();
+    kraft.start_controllers_with(serve, "Controller started").unwrap();
     kraft
         .wait_for_controller_log(ROLLED_BACK_MESSAGE, TIMEOUT)
         .unwrap();

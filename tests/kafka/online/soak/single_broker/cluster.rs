@@ -173,7 +173,7 @@ impl Cluster {
     /// Waits until dual write has started and the first parity check has passed.
     pub(crate) fn wait_for_dual_write(&self) {
         run_until(&format!("status {}", self.quorum()), |_, status| {
-            status["migration"]["cleanSecondsAgo"].is_number()
+            status["migration"]["parityAgeSeconds"].is_number()
         });
     }
 

@@ -110,7 +110,7 @@ fn preflight_rejects_other_chroots(cluster: &mut Cluster) {
         cluster.restart_controller(chroot);
         run_until(&preflight, |code, report| {
             assert_ne!(code, 0, "{chroot}: {report:#}");
-            code == 1 && report["shadow"]["waitsFor"].to_string().contains(expected)
+            code == 1 && report["shadow"]["waitingFor"].to_string().contains(expected)
         });
     }
     cluster.restart_controller("/kafka");
