@@ -7,21 +7,22 @@ use clap::Args;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
-use kraft_bridge_migration::online::status::write_blockers_and_steps;
+use kraft_bridge_migration::online::status::Assessment;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::zk::{ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble};
 use kraft_bridge_migration::znode::ZkTransaction;
 use kraft_bridge_protocol::BrokerEpoch;
-use kraft_bridge_protocol::text::Escaped;
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
-use super::Outcome;
 use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
+use super::{Outcome, assessment};
 use crate::Source;
-use crate::output::Output;
 use crate::output::progress::Progress;
+use crate::output::{Output, Terminal};
 use crate::verify::{KraftMetadata, LogSource};
 use crate::workflows::source::SourceLocation;
 
@@ -72,13 +73,12 @@ struct CleanupOutput {
     znodes: usize,
     deleted: bool,
     /// Znodes that are kept: foreign, never migrated or unreadable.
-    others: Vec<String>,
-    /// The subset of `others` that `--delete-unmigrated` would delete.
+    kept: Vec<String>,
+    /// The subset of `kept` that `--delete-unmigrated` would delete.
     unmigrated: Vec<String>,
-    /// Problems that block the deletion.
-    obstacles: Vec<String>,
-    /// Next steps, in order.
-    next: Vec<String>,
+    /// Blockers and next steps for the deletion.
+    #[serde(flatten)]
+    assessment: Assessment,
 }
 
 impl Cleanup {
@@ -112,21 +112,27 @@ impl Cleanup {
         }
         let transactions = inventory.removal();
         output.znodes = transactions.iter().map(ZkTransaction::len).sum();
-        output.others = inventory.others().map(str::to_owned).collect();
+        output.kept = inventory.others().map(str::to_owned).collect();
         if !transactions.is_empty() {
-            output.obstacles = self.blockers(inventory.cluster(), image);
+            output.assessment.blockers = self.blockers(inventory.cluster(), image);
         } else if output.unmigrated.is_empty() {
-            output.obstacles.push(NO_CLUSTER.to_owned());
+            output
+                .assessment
+                .blockers
+                .push(Blocker::new(BlockerCode::NoCluster, NO_CLUSTER));
         }
-        if !transactions.is_empty() && output.obstacles.is_empty() {
+        if !transactions.is_empty() && output.assessment.blockers.is_empty() {
             match self.apply {
                 true => remove(*ensemble, &transactions)?,
-                false => output.next = next_steps(inventory.cluster(), !output.unmigrated.is_empty()),
+                false => {
+                    output.assessment.next_steps =
+                        next_steps(inventory.cluster(), !output.unmigrated.is_empty())
+                }
             }
             output.deleted = self.apply;
         }
         out.print(&output)?;
-        Ok(Outcome::from_blockers(&output.obstacles))
+        Ok(Outcome::from_blockers(&output.assessment.blockers))
     }
 
     fn open_quorum(&self, cluster_id: &str) -> anyhow::Result<KraftMetadata> {
@@ -136,58 +142,60 @@ impl Cleanup {
     }
 
     /// Returns the blockers for deleting the cluster's znodes.
-    fn blockers(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<String> {
+    fn blockers(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<Blocker> {
         let Some((cluster_id, image)) = cluster.cluster_id.as_deref().zip(image) else {
-            let unknown = "/cluster/id is missing, so these znodes may belong to another cluster; check the chroot. \
-                 If an earlier cleanup kept them, delete them with `deleteall` in zookeeper-shell.sh";
-            return vec![unknown.to_owned()];
+            let message = "/cluster/id is missing, so these znodes may belong to another cluster";
+            return vec![Blocker::new(BlockerCode::ClusterIdMissing, message)];
         };
-        let unfinished = unfinished_reason(image, cluster);
-        let brokers: Vec<String> = cluster
-            .running_brokers()
-            .iter()
-            .map(ToString::to_string)
-            .collect();
         // Until the migration is finalized, brokers in ZooKeeper mode are expected and must keep running.
-        let running = (unfinished.is_none() && !brokers.is_empty()).then(|| {
-            format!(
-                "brokers {} are running in ZooKeeper mode; stop them",
-                brokers.join(", ")
+        let in_use = unfinished(image, cluster).or_else(|| {
+            let brokers: Vec<_> = cluster.running_brokers().into_iter().collect();
+            Blocker::for_brokers(
+                BlockerCode::BrokersInZookeeper,
+                &brokers,
+                "runs in ZooKeeper mode",
+                "run in ZooKeeper mode",
             )
         });
-        let mismatch = self.confirm.as_deref().filter(|given| *given != cluster_id);
-        let mismatch =
-            mismatch.map(|given| format!("--confirm {given} does not match the cluster id {cluster_id}"));
-        unfinished.into_iter().chain(running).chain(mismatch).collect()
+        let mismatch = self
+            .confirm
+            .as_deref()
+            .filter(|given| *given != cluster_id)
+            .map(|given| {
+                let message = format!("--confirm {given} does not match the cluster id {cluster_id}");
+                Blocker::new(BlockerCode::InvalidConfirmation, message)
+            });
+        in_use.into_iter().chain(mismatch).collect()
     }
 }
 
-/// Returns the reason why the migration is not known to be final, if any.
-fn unfinished_reason(image: &MetadataImage, cluster: &LegacyCluster) -> Option<String> {
+/// Returns a blocker if the migration is not known to be final.
+fn unfinished(image: &MetadataImage, cluster: &LegacyCluster) -> Option<Blocker> {
     // For Kafka 4, `migrate` writes registrations for brokers that have not started yet.
     let has_been_run = image
         .brokers
         .values()
         .any(|broker| broker.broker_epoch >= BrokerEpoch(0));
-    let reason = match image.features.migration_state {
-        _ if image.features.is_rolling_back() => {
-            "the migration was rolled back; ZooKeeper is the source of truth"
-        }
+    let (code, message) = match image.features.migration_state {
+        _ if image.features.is_rolling_back() => (
+            BlockerCode::RollbackStarted,
+            "the migration was rolled back; ZooKeeper is the source of truth",
+        ),
         Some(ZkMigrationState::PreMigration | ZkMigrationState::Migration) => {
-            "the migration is not finalized; see `kraft-bridge finalize`"
+            (BlockerCode::NotFinalized, "the migration is not finalized")
         }
         // Kafka 4 drops the migration state, so a migrated quorum looks like a new one with the same id.
-        Some(ZkMigrationState::None) | None if !shares_topics(image, cluster) => {
-            "the quorum has none of the topics in ZooKeeper; check that the cluster was migrated to it. If \
-             it was, delete the znodes manually"
-        }
-        _ if !has_been_run => {
-            "no broker has registered with the quorum yet, and a rollback needs these znodes; start the \
-             brokers in KRaft mode first"
-        }
+        Some(ZkMigrationState::None) | None if !shares_topics(image, cluster) => (
+            BlockerCode::NoSharedTopics,
+            "the quorum has none of the topics in ZooKeeper",
+        ),
+        _ if !has_been_run => (
+            BlockerCode::NoKraftBrokers,
+            "no broker has registered with the quorum yet, and a rollback needs these znodes",
+        ),
         Some(ZkMigrationState::PostMigration | ZkMigrationState::None) | None => return None,
     };
-    Some(reason.to_owned())
+    Some(Blocker::new(code, message))
 }
 
 /// Returns true if the quorum has one of the cluster's topics. Topics had no id before Kafka 2.8.
@@ -202,7 +210,7 @@ fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
     let cluster_id = cluster.cluster_id.as_deref().unwrap_or_default();
     let mut next_steps = vec![
         "optionally, save a copy for reference with `kraft-bridge capture`".to_owned(),
-        format!("delete the znodes with --apply --confirm {cluster_id}"),
+        format!("delete the znodes with `--apply --confirm {cluster_id}`"),
     ];
     if has_unmigrated {
         let unmigrated = "review the znodes that were never migrated. If no program uses them, add --delete-unmigrated \
@@ -226,24 +234,32 @@ fn remove(ensemble: ConnectOptions, transactions: &[ZkTransaction]) -> anyhow::R
     })
 }
 
+impl CleanupOutput {
+    fn render(&self, terminal: Terminal) -> String {
+        let kept = self
+            .kept
+            .iter()
+            .map(|path| match self.unmigrated.binary_search(path) {
+                Ok(_) => ("kept (never migrated)", path.clone()),
+                Err(_) => ("kept", path.clone()),
+            });
+        let head = [
+            ("cluster", self.cluster_id.as_deref().unwrap_or("-").to_owned()),
+            ("Kafka znodes", self.znodes.to_string()),
+        ];
+        let znodes = counted(self.znodes, "znode", "znodes");
+        let success = match self.deleted {
+            true => format!("deleted {znodes}"),
+            false => format!("{znodes} can be deleted; nothing was changed"),
+        };
+        terminal.fields(head.into_iter().chain(kept))
+            + &assessment::render(terminal, &self.assessment, &success, "no znodes were deleted")
+    }
+}
+
 impl fmt::Display for CleanupOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let deleted = if self.deleted { ", deleted" } else { "" };
-        writeln!(
-            f,
-            "{:<27}{}",
-            "cluster",
-            self.cluster_id.as_deref().unwrap_or("-")
-        )?;
-        writeln!(f, "{:<27}{}{deleted}", "Kafka znodes", self.znodes)?;
-        for other in &self.others {
-            let label = match self.unmigrated.binary_search(other) {
-                Ok(_) => "kept (never migrated)",
-                Err(_) => "stays",
-            };
-            writeln!(f, "{label:<27}{}", Escaped(other))?;
-        }
-        write_blockers_and_steps(f, &self.obstacles, &self.next)
+        f.write_str(&self.render(Terminal::stdout()))
     }
 }
 
@@ -290,7 +306,33 @@ mod tests {
     }
 
     fn can_delete((image, cluster): &(MetadataImage, LegacyCluster)) -> bool {
-        unfinished_reason(image, cluster).is_none()
+        unfinished(image, cluster).is_none()
+    }
+
+    #[test]
+    fn text_matches_snapshot() {
+        let (image, mut cluster) = with_orders(Some(ZkMigrationState::Migration), ORDERS);
+        cluster.cluster_id = Some("bXktY2x1c3Rlci1pZC0xMg".to_owned());
+        let output = |deleted, assessment| CleanupOutput {
+            cluster_id: cluster.cluster_id.clone(),
+            znodes: 58,
+            deleted,
+            kept: vec!["/config/mine".to_owned(), "/consumers".to_owned()],
+            unmigrated: vec!["/consumers".to_owned()],
+            assessment,
+        };
+        let cases = [
+            (
+                "blocked",
+                output(false, Assessment::blocked(unfinished(&image, &cluster))),
+            ),
+            (
+                "ready",
+                output(false, Assessment::steps(next_steps(&cluster, true))),
+            ),
+            ("deleted", output(true, Assessment::default())),
+        ];
+        assessment::assert_output("cleanup", &cases, CleanupOutput::render);
     }
 
     #[test]

@@ -1,15 +1,11 @@
 //! `kraft-bridge finalize`
 
 use clap::Args;
-use kraft_bridge_migration::online::status::MigrationStatus;
-use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
+use kraft_bridge_protocol::rpc::MigrationAction;
 
 use super::Outcome;
 use super::migration_args::{ActionOutput, MigrationArgs};
 use crate::output::Output;
-
-const SUCCESS: &str =
-    "The migration is finalized: KRaft is the only source of truth, and rollback is no longer possible.";
 
 /// Finalize an online migration. This cannot be undone.
 ///
@@ -34,12 +30,7 @@ pub(crate) struct Finalize {
 
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let status =
-            MigrationStatus::for_finalize(self.migration.send(MigrationAction::Finalize, self.confirm)?);
-        out.print(&ActionOutput {
-            result: (status.phase() == MigrationPhase::PostMigration).then_some(SUCCESS),
-            standing: &status,
-        })?;
-        Ok(Outcome::from_blockers(&status.obstacles))
+        let response = self.migration.send(MigrationAction::Finalize, self.confirm)?;
+        ActionOutput::for_finalize(response).print(out)
     }
 }

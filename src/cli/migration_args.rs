@@ -4,11 +4,15 @@ use std::fmt;
 
 use clap::Args;
 use kraft_bridge_migration::online::status::MigrationStatus;
-use kraft_bridge_protocol::rpc::{MigrationAction, OnlineMigrationRequest, OnlineMigrationResponse};
+use kraft_bridge_protocol::rpc::{
+    MigrationAction, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
+};
 use serde::Serialize;
 
 use super::quorum::QuorumArgs;
+use super::{Outcome, assessment};
 use crate::admin::send_migration_request;
+use crate::output::{Output, Terminal};
 
 /// Arguments of a command that changes the phase of an online migration.
 #[derive(Debug, Args)]
@@ -50,17 +54,119 @@ impl MigrationArgs {
 
 /// Output of `finalize` and `rollback`.
 #[derive(Serialize)]
-pub(super) struct ActionOutput<'a> {
+pub(super) struct ActionOutput {
     /// Success message if the cluster is in the command's target phase; otherwise `None`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) result: Option<&'static str>,
+    result: Option<&'static str>,
     #[serde(flatten)]
-    pub(super) standing: &'a MigrationStatus,
+    status: MigrationStatus,
+    /// Past participle of the operation, for text output.
+    #[serde(skip)]
+    participle: &'static str,
 }
 
-impl fmt::Display for ActionOutput<'_> {
+impl ActionOutput {
+    /// Creates the output of `finalize`.
+    pub(super) fn for_finalize(response: OnlineMigrationResponse) -> ActionOutput {
+        let done = "the migration is finalized: KRaft is the only source of truth, and rollback is no longer \
+             possible";
+        ActionOutput {
+            result: (response.phase == MigrationPhase::PostMigration).then_some(done),
+            status: MigrationStatus::for_finalize(response),
+            participle: "finalized",
+        }
+    }
+
+    /// Creates the output of `rollback`.
+    pub(super) fn for_rollback(response: OnlineMigrationResponse) -> ActionOutput {
+        let done = "the migration is rolled back: ZooKeeper is the source of truth";
+        ActionOutput {
+            result: (response.phase == MigrationPhase::RolledBack).then_some(done),
+            status: MigrationStatus::for_rollback(response),
+            participle: "rolled back",
+        }
+    }
+
+    /// Prints the output and returns the command's outcome.
+    pub(super) fn print(&self, out: &mut Output) -> anyhow::Result<Outcome> {
+        out.print(self)?;
+        Ok(Outcome::from_blockers(&self.status.assessment.blockers))
+    }
+
+    fn render(&self, terminal: Terminal) -> String {
+        let possible = format!("the migration can be {}; nothing was changed", self.participle);
+        // Neutral, because a rollback that is in progress has a blocker but will complete.
+        let failure = match self.result {
+            Some(done) => done.to_owned(),
+            None => format!("the migration is not {}", self.participle),
+        };
+        let success = self.result.unwrap_or(&possible);
+        terminal.fields(assessment::status_fields(&self.status))
+            + &assessment::render(terminal, &self.status.assessment, success, &failure)
+    }
+}
+
+impl fmt::Display for ActionOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.standing.fmt(f)?;
-        self.result.map_or(Ok(()), |result| writeln!(f, "{result}"))
+        f.write_str(&self.render(Terminal::stdout()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_protocol::{NodeId, Offset};
+
+    use super::*;
+
+    fn response(phase: MigrationPhase, zookeeper: &[i32], kraft: &[i32]) -> OnlineMigrationResponse {
+        let is_dual_write = phase == MigrationPhase::Migration;
+        OnlineMigrationResponse {
+            phase,
+            committed_offset: Offset(420),
+            zookeeper_offset: Offset(if is_dual_write { 419 } else { -1 }),
+            zookeeper_brokers: zookeeper.iter().copied().map(NodeId).collect(),
+            kraft_brokers: kraft.iter().copied().map(NodeId).collect(),
+            parity_age_ms: 185_000,
+            confirmation_token: Some("lusabi".to_owned()),
+            migration_enabled: true,
+            ..Default::default()
+        }
+    }
+
+    fn unhealthy(zookeeper: &[i32], kraft: &[i32]) -> OnlineMigrationResponse {
+        OnlineMigrationResponse {
+            fenced_brokers: vec![NodeId(1)],
+            brokers_pending_ack: vec![NodeId(zookeeper[0])],
+            parity_problem: Some("the last full parity check reported 1 difference".to_owned()),
+            ..response(MigrationPhase::Migration, zookeeper, kraft)
+        }
+    }
+
+    #[test]
+    fn finalize_output_matches_snapshot() {
+        let cases = [
+            ("blocked", unhealthy(&[2, 3], &[1])),
+            ("ready", response(MigrationPhase::Migration, &[], &[1, 2, 3])),
+            (
+                "finalized",
+                response(MigrationPhase::PostMigration, &[], &[1, 2, 3]),
+            ),
+        ];
+        let cases = cases.map(|(title, response)| (title, ActionOutput::for_finalize(response)));
+        assessment::assert_output("finalize", &cases, ActionOutput::render);
+    }
+
+    #[test]
+    fn rollback_output_matches_snapshot() {
+        let cases = [
+            ("blocked", unhealthy(&[2, 3], &[1])),
+            ("ready, with warnings", unhealthy(&[1, 2, 3], &[])),
+            (
+                "rolled back",
+                response(MigrationPhase::RolledBack, &[1, 2, 3], &[]),
+            ),
+        ];
+        let cases = cases.map(|(title, response)| (title, ActionOutput::for_rollback(response)));
+        assessment::assert_output("rollback", &cases, ActionOutput::render);
     }
 }

@@ -5,6 +5,7 @@
 
 #[cfg(test)]
 mod alias_tests;
+mod assessment;
 mod bench;
 mod capture;
 mod cleanup;
@@ -35,6 +36,7 @@ use std::io::{self, IsTerminal};
 use std::process::ExitCode;
 
 use clap::{FromArgMatches, Parser, Subcommand};
+use kraft_bridge_migration::online::blocker::Blocker;
 
 use crate::output::Output;
 
@@ -101,7 +103,7 @@ impl Outcome {
     }
 
     /// Returns `Done` if there are no blockers.
-    fn from_blockers(blockers: &[String]) -> Outcome {
+    fn from_blockers(blockers: &[Blocker]) -> Outcome {
         match blockers.is_empty() {
             true => Outcome::Done,
             false => Outcome::ProblemsFound,

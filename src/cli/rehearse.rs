@@ -50,7 +50,7 @@ impl Rehearse {
         };
         let output = RehearseOutput::new(response, result);
         out.print(&output)?;
-        Ok(Outcome::from_blockers(&output.obstacles))
+        Ok(Outcome::from_blockers(&output.assessment.blockers))
     }
 
     /// Rolls back a copy of ZooKeeper. ZooKeeper is read first, so that the log is at least as recent.

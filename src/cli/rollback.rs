@@ -1,14 +1,11 @@
 //! `kraft-bridge rollback`
 
 use clap::Args;
-use kraft_bridge_migration::online::status::MigrationStatus;
-use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
+use kraft_bridge_protocol::rpc::MigrationAction;
 
 use super::Outcome;
 use super::migration_args::{ActionOutput, MigrationArgs};
 use crate::output::Output;
-
-const SUCCESS: &str = "The migration is rolled back: ZooKeeper is the source of truth.";
 
 /// Roll an online migration back to ZooKeeper.
 ///
@@ -28,11 +25,7 @@ pub(crate) struct Rollback {
 
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let status = MigrationStatus::for_rollback(self.migration.send(MigrationAction::Rollback, None)?);
-        out.print(&ActionOutput {
-            result: (status.phase() == MigrationPhase::RolledBack).then_some(SUCCESS),
-            standing: &status,
-        })?;
-        Ok(Outcome::from_blockers(&status.obstacles))
+        let response = self.migration.send(MigrationAction::Rollback, None)?;
+        ActionOutput::for_rollback(response).print(out)
     }
 }

@@ -4,17 +4,17 @@ use std::fmt;
 
 use clap::Args;
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::online::status::MigrationSummary;
+use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
-use kraft_bridge_protocol::text::span;
+use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse};
+use kraft_bridge_protocol::text::{counted, span};
 use serde::Serialize;
 
-use super::Outcome;
 use super::quorum::QuorumArgs;
+use super::{Outcome, assessment};
 use crate::admin;
 use crate::admin::{MigrationRequestError, QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
-use crate::output::Output;
+use crate::output::{Column, Diagnostic, Level, Output, Terminal};
 
 /// Show the metadata quorum's leader, voters, observers and replication lag.
 ///
@@ -85,29 +85,57 @@ struct StatusOutput {
     migration_problem: Option<String>,
 }
 
-/// Column titles, and whether each column is right-aligned.
-const COLUMNS: [(&str, bool); 8] = [
-    ("NODE", true),
-    ("ROLE", false),
-    ("LOG END", true),
-    ("LAG", true),
-    ("FETCHED", true),
-    ("CAUGHT UP", true),
-    ("DIRECTORY", false),
-    ("ENDPOINTS", false),
+/// Migration status, and whether rollback is possible.
+#[derive(Serialize)]
+struct MigrationSummary {
+    #[serde(flatten)]
+    status: MigrationStatus,
+    #[serde(flatten)]
+    rollback: RollbackStatus,
+}
+
+impl MigrationSummary {
+    fn new(response: OnlineMigrationResponse) -> MigrationSummary {
+        MigrationSummary {
+            rollback: RollbackStatus::new(&response),
+            status: MigrationStatus::for_finalize(response),
+        }
+    }
+
+    fn render(&self, terminal: Terminal) -> String {
+        let possible = if self.rollback.can_roll_back { "yes" } else { "no" };
+        let mut fields = assessment::status_fields(&self.status);
+        fields.push((
+            "rollback possible",
+            format!("{possible}: {}", self.rollback.reason),
+        ));
+        terminal.fields(fields)
+    }
+}
+
+const REPLICATION: [Column; 6] = [
+    Column::Right("NODE"),
+    Column::Left("ROLE"),
+    Column::Right("LOG END"),
+    Column::Right("LAG"),
+    Column::Right("FETCHED"),
+    Column::Right("CAUGHT UP"),
+];
+const ADDRESSES: [Column; 3] = [
+    Column::Right("NODE"),
+    Column::Left("DIRECTORY"),
+    Column::Left("ENDPOINTS"),
 ];
 
-type Row = [String; COLUMNS.len()];
-
-impl fmt::Display for StatusOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl StatusOutput {
+    fn render(&self, terminal: Terminal) -> String {
         let status = &self.quorum;
         let now = status.leader_time();
         let head = [
             ("cluster", or_dash(status.cluster_id.as_ref())),
             (
                 "leader",
-                format!("{} since epoch {}", status.leader_id, status.leader_epoch),
+                format!("{} (epoch {})", status.leader_id, status.leader_epoch),
             ),
             ("high watermark", or_dash(status.high_watermark)),
             ("max follower lag", or_dash(status.max_follower_lag)),
@@ -117,23 +145,42 @@ impl fmt::Display for StatusOutput {
             ),
             ("leader's clock", or_dash(now.and_then(instant))),
         ];
-        let migration = self.migration.iter().flat_map(MigrationSummary::lines);
-        for (name, value) in head.into_iter().chain(migration) {
-            writeln!(f, "{name:<23}{value}")?;
-        }
-        if let Some(problem) = &self.migration_problem {
-            writeln!(f, "{:<23}unknown: {problem}", "migration")?;
-        }
-        writeln!(f)?;
-        let replicas = status.voters.iter().chain(&status.observers);
-        let mut rows = vec![COLUMNS.map(|(title, _)| title.to_owned())];
-        rows.extend(replicas.map(|replica| row(replica, now)));
-        table(f, &rows)
+        let replicas = || status.voters.iter().chain(&status.observers);
+        let mut sections = vec![
+            terminal.fields(head),
+            terminal.table(
+                REPLICATION,
+                replicas().map(|replica| replication_row(replica, now)),
+            ),
+            terminal.table(ADDRESSES, replicas().map(address_row)),
+        ];
+        sections.extend(self.migration.iter().map(|migration| migration.render(terminal)));
+        sections.extend(self.migration_problem.iter().map(|problem| {
+            Diagnostic::new(
+                Level::Warning,
+                format!("the migration status is unknown: {problem}"),
+            )
+            .render(terminal)
+        }));
+        let result = format!(
+            "node {} is the leader; the quorum has {} and {}",
+            status.leader_id,
+            counted(status.voters.len(), "voter", "voters"),
+            counted(status.observers.len(), "observer", "observers")
+        );
+        sections.push(Diagnostic::new(Level::Ok, result).render(terminal));
+        sections.join("\n")
     }
 }
 
-/// Formats a replica's row. Times are relative to the leader's clock.
-fn row(replica: &ReplicaStatus, now: Option<Timestamp>) -> Row {
+impl fmt::Display for StatusOutput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.render(Terminal::stdout()))
+    }
+}
+
+/// Formats a replica's progress. Times are relative to the leader's clock.
+fn replication_row(replica: &ReplicaStatus, now: Option<Timestamp>) -> [String; 6] {
     let ago = |then: Option<Timestamp>| {
         let age = now.zip(then).map(|(now, then)| now.0.saturating_sub(then.0));
         or_dash(age.map(|age| format!("{} ago", span(age))))
@@ -143,7 +190,6 @@ fn row(replica: &ReplicaStatus, now: Option<Timestamp>) -> Row {
         ReplicaRole::Follower => "follower",
         ReplicaRole::Observer => "observer",
     };
-    let endpoints: Vec<String> = replica.endpoints.iter().map(ReplicaEndpoint::to_string).collect();
     [
         replica.node_id.to_string(),
         role.to_owned(),
@@ -151,26 +197,16 @@ fn row(replica: &ReplicaStatus, now: Option<Timestamp>) -> Row {
         or_dash(replica.lag),
         ago(replica.last_fetch_timestamp),
         ago(replica.last_caught_up_timestamp),
-        or_dash(replica.directory_id),
-        or_dash(Some(endpoints.join(",")).filter(|list| !list.is_empty())),
     ]
 }
 
-/// Writes the rows in aligned columns, without trailing whitespace.
-fn table(f: &mut fmt::Formatter<'_>, rows: &[Row]) -> fmt::Result {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
-    for row in rows {
-        let cells = row.iter().enumerate().map(|(column, cell)| {
-            let width = width(column).unwrap_or(0);
-            match COLUMNS[column].1 {
-                true => format!("{cell:>width$}"),
-                false => format!("{cell:<width$}"),
-            }
-        });
-        let line = cells.collect::<Vec<_>>().join("  ");
-        writeln!(f, "{}", line.trim_end())?;
-    }
-    Ok(())
+fn address_row(replica: &ReplicaStatus) -> [String; 3] {
+    let endpoints: Vec<String> = replica.endpoints.iter().map(ReplicaEndpoint::to_string).collect();
+    [
+        replica.node_id.to_string(),
+        or_dash(replica.directory_id),
+        or_dash(Some(endpoints.join(", ")).filter(|list| !list.is_empty())),
+    ]
 }
 
 fn or_dash(value: Option<impl fmt::Display>) -> String {
@@ -183,7 +219,6 @@ fn instant(timestamp: Timestamp) -> Option<jiff::Timestamp> {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_protocol::rpc::OnlineMigrationResponse;
     use kraft_bridge_protocol::{Epoch, NodeId, Offset, Uuid};
 
     use super::*;
@@ -230,27 +265,8 @@ mod tests {
         }
     }
 
-    #[test]
-    fn text_is_aligned_and_shows_dashes_for_unknown_values() {
-        let expected = "\
-cluster                bXktY2x1c3Rlci1pZC0xMg
-leader                 3001 since epoch 5
-high watermark         1200
-max follower lag       -
-max follower lag time  3.4 s
-leader's clock         2025-11-26T05:04:16.123Z
-
-NODE  ROLE      LOG END  LAG    FETCHED  CAUGHT UP  DIRECTORY               ENDPOINTS
-3000  follower        -    -          -          -  BwcHBwcHBwcHBwcHBwcHBw  CONTROLLER://c1:9093
-3001  leader       1200    0   0 ms ago   0 ms ago  BwcHBwcHBwcHBwcHBwcHBw  CONTROLLER://c1:9093
-   9  observer     1163   37  2 min ago  2 min ago  -                       CONTROLLER://c1:9093
-";
-        assert_eq!(output(None).to_string(), expected);
-    }
-
-    #[test]
-    fn migration_shows_brokers_lag_parity_and_rollback_status() {
-        let response = OnlineMigrationResponse {
+    fn migrating() -> StatusOutput {
+        output(Some(MigrationSummary::new(OnlineMigrationResponse {
             phase: MigrationPhase::Migration,
             parity_age_ms: 40_000,
             committed_offset: Offset(1_200),
@@ -259,30 +275,35 @@ NODE  ROLE      LOG END  LAG    FETCHED  CAUGHT UP  DIRECTORY               ENDP
             kraft_brokers: vec![NodeId(1)],
             migration_enabled: true,
             ..Default::default()
-        };
-        let output = output(Some(MigrationSummary::new(response)));
-        let lines = "migration              Migration, last parity check: 40.0 s ago
-brokers                in ZooKeeper mode: 2, 3; in KRaft mode: 1; fenced: none
-ZooKeeper lag          3
-rollback possible      no: brokers 1 are running in KRaft mode; restart them";
-        assert!(output.to_string().contains(lines), "{output}");
-        let json = serde_json::to_value(output).unwrap();
+        })))
+    }
+
+    fn migration_unknown() -> StatusOutput {
+        StatusOutput {
+            migration_problem: Some("c1:9093 closed the connection".to_owned()),
+            ..output(None)
+        }
+    }
+
+    #[test]
+    fn text_matches_snapshot() {
+        let cases = [
+            ("no migration", output(None)),
+            ("dual write", migrating()),
+            ("migration unknown", migration_unknown()),
+        ];
+        assessment::assert_output("status", &cases, StatusOutput::render);
+    }
+
+    #[test]
+    fn json_contains_the_migration_status_or_why_it_is_unknown() {
+        let json = serde_json::to_value(migrating()).unwrap();
         assert_eq!(json["migration"]["parityAgeSeconds"], 40);
         assert_eq!(json["migration"]["state"], "Migration");
         assert_eq!(json["migration"]["brokersInKraftMode"][0], 1);
         assert_eq!(json["migration"]["zookeeperLag"], 3);
-        assert_eq!(json["migration"]["canGoBack"], false);
-    }
-
-    #[test]
-    fn unavailable_migration_status_shows_the_reason() {
-        let output = StatusOutput {
-            migration_problem: Some("c1:9093 closed the connection".to_owned()),
-            ..output(None)
-        };
-        let line = "migration              unknown: c1:9093 closed the connection\n";
-        assert!(output.to_string().contains(line), "{output}");
-        let json = serde_json::to_value(output).unwrap();
+        assert_eq!(json["migration"]["canRollBack"], false);
+        let json = serde_json::to_value(migration_unknown()).unwrap();
         assert_eq!(json["migrationProblem"], "c1:9093 closed the connection");
     }
 

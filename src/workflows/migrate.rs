@@ -106,8 +106,9 @@ pub struct WrittenController {
     pub verified: u64,
 }
 
-/// Migrates a stopped cluster: writes its metadata to the log directories of new KRaft controllers, reads each
-/// back and compares it with the source. Writes nothing if there are blockers. Never modifies the source.
+/// Migrates a stopped cluster: writes its metadata to the log directories of new KRaft controllers, reads
+/// each back and compares it with the source. Writes nothing if there are blockers. Never modifies the
+/// source.
 ///
 /// # Errors
 ///

@@ -78,14 +78,23 @@ fn finalize_works_without_zookeeper() {
     }
 
     let preview = run(&["finalize"], 0);
-    let token = preview.trim_end().rsplit(' ').next().unwrap();
-    run(&["finalize", "--apply", "--confirm", "another"], 1);
+    let token = preview
+        .trim_end()
+        .rsplit(' ')
+        .next()
+        .unwrap()
+        .trim_end_matches('`');
+    let rejected = run(&["finalize", "--apply", "--confirm", "another"], 1);
+    assert!(rejected.contains("\nerror[invalid-confirmation]: "), "{rejected}");
     let finalized = run(&["finalize", "--apply", "--confirm", token], 0);
     assert!(
-        finalized.starts_with("state                      PostMigration\n"),
+        finalized.starts_with("migration state            PostMigration\n"),
         "{finalized}"
     );
-    assert!(finalized.contains("\nThe migration is finalized"), "{finalized}");
+    assert!(
+        finalized.contains("\nok: the migration is finalized"),
+        "{finalized}"
+    );
     let is_logged = |output: &str| Ok(output.contains(r#""event":"finalized""#));
     node.wait_until(START_TIMEOUT, is_logged).unwrap();
 }

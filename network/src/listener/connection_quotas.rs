@@ -46,7 +46,9 @@ pub(super) struct ConnectionSlot {
 /// The limit that prevents a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ConnectionLimitError {
-    #[error("connection limit of {0} reached (max.connections, or this listener's share of half of ulimit -n)")]
+    #[error(
+        "connection limit of {0} reached (max.connections, or this listener's share of half of ulimit -n)"
+    )]
     Total(usize),
     #[error("connection limit of {0} reached for this address (max.connections.per.ip)")]
     PerAddress(usize),

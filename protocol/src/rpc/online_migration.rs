@@ -51,7 +51,7 @@ crate::messages! {
     OnlineMigrationResponse (key 127, versions 0..=0) {
         /// The error code, set if the status is unavailable or the action failed.
         error_code: ErrorCode = ErrorCode::None, since 0;
-        /// The error message, if any.
+        /// The error message, if any. If an action failed, its cause is also the last of `blockers`.
         error_message: Option<String>, since 0;
         /// The current phase.
         phase: MigrationPhase = MigrationPhase::None, since 0;
@@ -68,9 +68,7 @@ crate::messages! {
         /// Registered brokers that are fenced, in either mode.
         fenced_brokers: Vec<NodeId>, since 0;
         /// Blockers that must be resolved before the migration can proceed or be finalized.
-        blockers: Vec<String>, since 0;
-        /// The blocker that prevents all writes to ZooKeeper, if any.
-        write_blocker: Option<String>, since 0;
+        blockers: Vec<MigrationBlocker>, since 0;
         /// Milliseconds since the last successful full parity check, or −1 if there was none.
         parity_age_ms: i64 = -1, since 0;
         /// The reason why ZooKeeper and KRaft are not considered in sync, if any.
@@ -86,6 +84,16 @@ crate::messages! {
         live_zookeeper_brokers: Vec<NodeId>, since 0, tag 1;
         /// Brokers that have replicas according to ZooKeeper. Empty except in the shadow phase.
         assigned_brokers: Vec<NodeId>, since 0, tag 2;
+    }
+
+    /// A condition that blocks the migration.
+    MigrationBlocker (versions 0..=0) {
+        /// The stable code, as listed in `docs/blockers.md`.
+        code: String, since 0;
+        /// Description of the problem.
+        message: String, since 0;
+        /// The brokers that cause the problem, if any.
+        brokers: Vec<NodeId>, since 0;
     }
 }
 

@@ -17,9 +17,9 @@ pub(super) fn page() -> String {
     };
     page.render(&html! {
         header {
-            p.eyebrow id="from" { "kraft-bridge" }
+            p.eyebrow id="node" { "kraft-bridge" }
             h1 id="headline" { "Migration status" }
-            p.next id="next" {
+            p.hint id="hint" {
                 noscript { "This page needs JavaScript. " code { "kraft-bridge finalize" } " shows the same information." }
             }
         }
@@ -28,7 +28,7 @@ pub(super) fn page() -> String {
                 li { "Brokers prepare for migration" }
                 li { "Dual write to ZooKeeper and KRaft" }
                 li { "All brokers run in KRaft mode" }
-                li { "Ended" }
+                li { "Finalized" }
             }
             section {
                 h2 { "Brokers" }
@@ -36,15 +36,15 @@ pub(super) fn page() -> String {
             }
             section {
                 h2 { "ZooKeeper and KRaft" }
-                dl id="stores" {
-                    div { dt { "Committed offset" } dd id="log" {} }
+                dl id="offsets" {
+                    div { dt { "Committed offset" } dd id="committed" {} }
                     div { dt { "ZooKeeper offset" } dd id="zookeeper" {} }
-                    div { dt { "Last parity check" } dd id="clean" {} }
+                    div { dt { "Last parity check" } dd id="parity" {} }
                 }
             }
-            div.questions {
-                section id="finalize" { h2 { "Ready to finalize?" } p.answer {} ul {} }
-                section id="rollback" { h2 { "Rollback possible?" } p.answer {} ul {} }
+            div.checks {
+                section id="finalize" { h2 { "Ready to finalize?" } p.result {} ul {} }
+                section id="rollback" { h2 { "Rollback possible?" } p.result {} ul {} }
             }
             section {
                 h2 { "Events since this page was opened" }

@@ -25,14 +25,14 @@ pub(crate) struct MigrationPreview {
     rollback: MigrationStatus,
     /// The rollback status, as reported by the `status` command.
     #[serde(flatten)]
-    way_back: RollbackStatus,
+    rollback_status: RollbackStatus,
 }
 
 impl MigrationPreview {
     /// Returns `None` if this node is not the leader.
     pub(crate) fn from_response(response: OnlineMigrationResponse) -> Option<MigrationPreview> {
         (response.error_code == ErrorCode::None).then(|| MigrationPreview {
-            way_back: RollbackStatus::new(&response),
+            rollback_status: RollbackStatus::new(&response),
             finalize: MigrationStatus::for_finalize(response.clone()),
             rollback: MigrationStatus::for_rollback(response),
         })

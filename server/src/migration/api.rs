@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::image::{BrokerRegistration, Features};
 use kraft_bridge_metadata::records::ZkMigrationState;
+use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::driver;
 use kraft_bridge_migration::online::driver::event;
 use kraft_bridge_migration::online::status::MigrationStatus;
@@ -24,10 +25,6 @@ use crate::raft::RaftStatus;
 
 /// How long to wait for ZooKeeper to catch up before finalizing or rolling back.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Blocker while the migration cannot connect to ZooKeeper.
-const DISCONNECTED: &str = "the active controller has no connection to ZooKeeper; start ZooKeeper, or check the network and \
-     zookeeper.connect";
 
 /// This node's progress in the migration.
 #[derive(Clone, Debug, Default)]
@@ -68,9 +65,10 @@ impl MigrationApi {
             MigrationAction::Rollback => self.rollback().await,
         };
         let mut response = self.describe();
-        if let Err(problem) = result {
+        if let Err(blocker) = result {
             response.error_code = ErrorCode::InvalidRequest;
-            response.error_message = problem;
+            response.error_message = blocker.as_ref().map(Blocker::to_string);
+            response.blockers.extend(blocker.map(Into::into));
         }
         response
     }
@@ -92,8 +90,8 @@ impl MigrationApi {
     ///
     /// # Errors
     ///
-    /// Returns the reason, or `None` if the blockers in the status already explain it.
-    async fn finalize(&self, token: Option<&str>) -> Result<(), Option<String>> {
+    /// Returns the blocker, or `None` if the status already contains it.
+    async fn finalize(&self, token: Option<&str>) -> Result<(), Option<Blocker>> {
         if self.phase() == MigrationPhase::PostMigration {
             return Ok(());
         }
@@ -103,16 +101,15 @@ impl MigrationApi {
             self.wait_for_sync(progress).await?;
         }
         let status = MigrationStatus::for_finalize(self.describe());
-        if !status.obstacles.is_empty() {
+        if !status.assessment.blockers.is_empty() {
             return Err(None);
         }
-        if status.confirm.as_deref() != token {
-            let message = "invalid or expired confirmation token; run `kraft-bridge finalize` without --apply to get \
-                 the current one";
-            return Err(Some(message.to_owned()));
+        if status.confirmation_token.as_deref() != token {
+            let message = "invalid or expired confirmation token";
+            return Err(Some(Blocker::new(BlockerCode::InvalidConfirmation, message)));
         }
         let end_offset = self.controller.migrate(MigrationStep::Finalize).await;
-        let end_offset = end_offset.map_err(|error| error.to_string())?;
+        let end_offset = end_offset.map_err(|error| Blocker::new(BlockerCode::RequestRejected, error))?;
         tracing::info!(event = event::FINALIZED, offset = %end_offset, "Finalized the migration");
         let mut replayed = self.replayed.clone();
         let is_replayed = replayed.wait_for(|end| end.is_some_and(|end| end.offset >= end_offset));
@@ -125,7 +122,7 @@ impl MigrationApi {
     pub(super) async fn wait_for_sync(
         &self,
         progress: &watch::Receiver<MigrationTaskProgress>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Blocker> {
         let end = self.image.read().unwrap_or_else(PoisonError::into_inner).end;
         wait_for_sync(progress, end).await
     }
@@ -163,11 +160,12 @@ impl MigrationApi {
         };
         let end = |end: Option<OffsetAndEpoch>| end.map_or(Offset(-1), |end| end.offset);
         let needs_zookeeper = phase == MigrationPhase::PreMigration || is_dual_write(phase);
-        let disconnected = (needs_zookeeper && self.outage.is_ongoing()).then(|| DISCONNECTED.to_owned());
-        let unsafe_state = progress
-            .driver
-            .unsafe_state
-            .map(|unsafe_state| unsafe_state.to_string());
+        let disconnected = (needs_zookeeper && self.outage.is_ongoing()).then(|| {
+            Blocker::new(
+                BlockerCode::ZookeeperUnreachable,
+                "the active controller has no connection to ZooKeeper",
+            )
+        });
         OnlineMigrationResponse {
             phase,
             committed_offset: end(loaded.end),
@@ -180,8 +178,8 @@ impl MigrationApi {
                 .iter()
                 .cloned()
                 .chain(progress.driver.blockers)
+                .map(Into::into)
                 .collect(),
-            write_blocker: unsafe_state.or(disconnected.clone()),
             parity_age_ms: progress.parity.age().map_or(-1, millis),
             parity_problem: progress
                 .parity
@@ -212,14 +210,15 @@ fn millis(age: Duration) -> i64 {
 async fn wait_for_sync(
     progress: &watch::Receiver<MigrationTaskProgress>,
     end: Option<OffsetAndEpoch>,
-) -> Result<(), String> {
+) -> Result<(), Blocker> {
     let mut progress = progress.clone();
     let is_synced =
         |progress: &MigrationTaskProgress| progress.driver.is_in_sync && progress.driver.written >= end;
     match timeout(SYNC_TIMEOUT, progress.wait_for(is_synced)).await {
         Ok(Ok(_)) => Ok(()),
-        _ => Err(format!(
-            "ZooKeeper did not catch up with the log within {SYNC_TIMEOUT:?}; resolve the listed blockers"
+        _ => Err(Blocker::new(
+            BlockerCode::ZookeeperLagging,
+            format!("ZooKeeper did not catch up with the log within {SYNC_TIMEOUT:?}"),
         )),
     }
 }
@@ -288,9 +287,10 @@ mod tests {
         let is_blocked = || {
             [MigrationStatus::for_finalize, MigrationStatus::for_rollback].map(|preview| {
                 preview(api.describe())
-                    .obstacles
+                    .assessment
+                    .blockers
                     .iter()
-                    .any(|blocker| blocker == DISCONNECTED)
+                    .any(|blocker| blocker.code == BlockerCode::ZookeeperUnreachable)
             })
         };
         let connecting = tokio::spawn(ZkFollower::open(ConnectOptions {

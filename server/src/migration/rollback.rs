@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use tokio::time::timeout;
@@ -25,7 +26,7 @@ impl MigrationApi {
     /// # Errors
     ///
     /// Same as [`MigrationApi::finalize`].
-    pub(super) async fn rollback(&self) -> Result<(), Option<String>> {
+    pub(super) async fn rollback(&self) -> Result<(), Option<Blocker>> {
         if self.phase() == MigrationPhase::RolledBack {
             return Ok(());
         }
@@ -44,19 +45,27 @@ impl MigrationApi {
                 kraft_brokers: Vec::new(),
                 ..self.describe()
             };
-            if !MigrationStatus::for_rollback(response).obstacles.is_empty() {
+            if !MigrationStatus::for_rollback(response)
+                .assessment
+                .blockers
+                .is_empty()
+            {
                 return Err(None);
             }
         }
         let result = self.controller.migrate(MigrationStep::Rollback).await;
-        result.map_err(|error| error.to_string())?;
+        // Brokers in KRaft mode are already a blocker in the status.
+        let rejected = |error| Blocker::new(BlockerCode::RequestRejected, error);
+        result.map_err(|error| self.describe().kraft_brokers.is_empty().then(|| rejected(error)))?;
         let mut progress = progress.clone();
         let is_rolled_back = |_: &MigrationTaskProgress| self.phase() == MigrationPhase::RolledBack;
         match timeout(ROLLBACK_TIMEOUT, progress.wait_for(is_rolled_back)).await {
             Ok(Ok(_)) => Ok(()),
-            _ => Err(Some(format!(
-                "the rollback has started, but ZooKeeper has not caught up after {ROLLBACK_TIMEOUT:?}; it \
-                 continues automatically, so check again later"
+            _ => Err(Some(Blocker::new(
+                BlockerCode::RollbackInProgress,
+                format!(
+                    "the rollback has started, but ZooKeeper has not caught up after {ROLLBACK_TIMEOUT:?}"
+                ),
             ))),
         }
     }
@@ -76,7 +85,7 @@ mod tests {
 
     /// Returns the blockers for a rollback on a leader that is in sync. Its controller has stopped, so
     /// reaching it yields an error.
-    async fn rollback_blockers(pending_ack: Vec<NodeId>) -> String {
+    async fn rollback_blockers(pending_ack: Vec<NodeId>) -> Vec<Blocker> {
         let mut leader_status = status(Some(NodeId(1)));
         leader_status.leader.epoch_start = Some(Offset(0));
         leader_status.high_watermark = Offset(1);
@@ -106,20 +115,24 @@ mod tests {
             ..Default::default()
         };
         MigrationStatus::for_rollback(api.handle(&request).await)
-            .obstacles
-            .concat()
+            .assessment
+            .blockers
     }
 
     #[tokio::test]
     async fn rollback_waits_for_all_broker_acks() {
         let blockers = rollback_blockers(vec![NodeId(3)]).await;
-        assert!(
-            blockers.starts_with("brokers 3 have not acknowledged"),
-            "{blockers}"
+        assert_eq!(blockers.len(), 1);
+        assert_eq!(
+            (blockers[0].code, &blockers[0].brokers[..]),
+            (BlockerCode::BrokersPendingAck, &[NodeId(3)][..])
         );
         assert_eq!(
             rollback_blockers(Vec::new()).await,
-            MigrationStepError::NotController.to_string()
+            [Blocker::new(
+                BlockerCode::RequestRejected,
+                MigrationStepError::NotController
+            )]
         );
     }
 }

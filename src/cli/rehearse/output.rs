@@ -4,17 +4,18 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use kraft_bridge_migration::diff::Difference;
+use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::rehearsal::ZnodeChanges;
-use kraft_bridge_migration::online::status::{MigrationStatus, write_blockers_and_steps};
+use kraft_bridge_migration::online::status::{Assessment, MigrationStatus, format_ids};
 use kraft_bridge_migration::parity::summary::one_line_summary;
 use kraft_bridge_migration::parity::{ParityReport, Verdict};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
-use kraft_bridge_protocol::text::Escaped;
+use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
-/// Maximum number of names printed per line.
-const EXAMPLES_MAX: usize = 10;
+use crate::cli::assessment;
+use crate::output::Terminal;
 
 /// Result of rolling back the in-memory copy.
 pub(super) struct SimulatedRollback {
@@ -23,7 +24,7 @@ pub(super) struct SimulatedRollback {
     pub(super) without_leader: Vec<String>,
     /// Comparison of the copy with the log; `None` before the metadata has been copied to the log.
     pub(super) parity: Option<ParityReport>,
-    pub(super) blockers: Vec<String>,
+    pub(super) blockers: Vec<Blocker>,
 }
 
 /// Output of `rehearse`.
@@ -41,10 +42,9 @@ pub(super) struct RehearseOutput {
     differences: Vec<Difference>,
     /// Broker restarts, to be performed one at a time in this order.
     restarts: Vec<Restart>,
-    /// Problems that block the rollback.
-    pub(super) obstacles: Vec<String>,
-    /// Next steps, in order.
-    next: Vec<String>,
+    /// Blockers and steps of the rollback.
+    #[serde(flatten)]
+    pub(super) assessment: Assessment,
 }
 
 /// A restart of a broker in another mode.
@@ -79,13 +79,15 @@ impl RehearseOutput {
             verdict: None,
             differences: Vec::new(),
             restarts: Vec::new(),
-            obstacles: status.obstacles,
-            next: status.next,
+            assessment: status.assessment,
         };
         if let Some(simulation) = simulation {
-            output.obstacles.extend(simulation_blockers(&simulation));
+            output
+                .assessment
+                .blockers
+                .extend(simulation_blockers(&simulation));
             output.restarts = restarts(&response);
-            output.next = next_steps(response);
+            output.assessment.next_steps = next_steps(response);
             output.znodes = simulation.znodes;
             output.without_leader = simulation.without_leader;
             output.verdict = simulation.parity.as_ref().map(|report| report.verdict);
@@ -98,20 +100,22 @@ impl RehearseOutput {
 }
 
 /// Returns the blockers that only the simulation detects.
-fn simulation_blockers(simulation: &SimulatedRollback) -> impl Iterator<Item = String> {
-    let leaders = (!simulation.without_leader.is_empty()).then(|| {
-        let partitions = abbreviate(&simulation.without_leader);
-        format!(
-            "partitions would have no leader: {partitions}; first start a broker that has an in-sync \
-             replica of them"
-        )
+fn simulation_blockers(simulation: &SimulatedRollback) -> impl Iterator<Item = Blocker> {
+    let partitions = &simulation.without_leader;
+    let leaders = (!partitions.is_empty()).then(|| {
+        let count = counted(partitions.len(), "partition", "partitions");
+        let message = format!("{count} would have no leader: {}", short_list(partitions));
+        Blocker::new(BlockerCode::PartitionsWithoutLeader, message)
     });
     let report = simulation.parity.as_ref();
     let differs = report
         .filter(|report| report.verdict != Verdict::Equal)
         .map(|report| {
-            let verdict = one_line_summary(report);
-            format!("ZooKeeper would differ from the metadata log: {verdict}")
+            let message = format!(
+                "ZooKeeper would differ from the metadata log: {}",
+                one_line_summary(report)
+            );
+            Blocker::new(BlockerCode::ParityMismatch, message)
         });
     simulation.blockers.iter().cloned().chain(leaders).chain(differs)
 }
@@ -144,53 +148,50 @@ fn next_steps(response: OnlineMigrationResponse) -> Vec<String> {
         zookeeper_brokers: all_brokers(&response).into_iter().collect(),
         ..response
     };
-    let afterwards = MigrationStatus::for_rollback(rolled_back).next;
+    let afterwards = MigrationStatus::for_rollback(rolled_back).assessment.next_steps;
     [apply.to_owned()].into_iter().chain(afterwards).collect()
+}
+
+impl RehearseOutput {
+    fn render(&self, terminal: Terminal) -> String {
+        let list = |names: &[String]| {
+            if names.is_empty() {
+                "none".to_owned()
+            } else {
+                short_list(names)
+            }
+        };
+        let restarts = |mode| {
+            let restarts = self.restarts.iter().filter(|restart| restart.mode == mode);
+            format_ids(&restarts.map(|restart| restart.broker).collect::<Vec<_>>())
+        };
+        let fields = [
+            ("migration state", self.state.name().to_owned()),
+            ("znodes created", list(&self.znodes.created)),
+            ("znodes changed", list(&self.znodes.changed)),
+            ("znodes deleted", list(&self.znodes.deleted)),
+            ("znodes rewritten as is", list(&self.znodes.rewritten)),
+            (
+                "parity with the log",
+                self.verdict
+                    .map_or_else(|| "-".to_owned(), |verdict| verdict.to_string()),
+            ),
+            ("partitions without leader", list(&self.without_leader)),
+            ("restart in migration mode", restarts(BrokerMode::Migration)),
+            ("then in ZooKeeper mode", restarts(BrokerMode::Zookeeper)),
+        ];
+        let success = match self.state {
+            MigrationPhase::RolledBack => "the migration is already rolled back",
+            _ => "a rollback would succeed; nothing was changed",
+        };
+        terminal.fields(fields)
+            + &assessment::render(terminal, &self.assessment, success, "not ready to roll back")
+    }
 }
 
 impl fmt::Display for RehearseOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verdict = self
-            .verdict
-            .map_or_else(|| "-".to_owned(), |verdict| verdict.to_string());
-        let restarts = |mode| {
-            let brokers = self.restarts.iter().filter(move |restart| restart.mode == mode);
-            abbreviate(
-                &brokers
-                    .map(|restart| restart.broker.to_string())
-                    .collect::<Vec<_>>(),
-            )
-        };
-        for (name, value) in [
-            ("state", self.state.name().to_owned()),
-            ("znodes created", abbreviate(&self.znodes.created)),
-            ("znodes changed", abbreviate(&self.znodes.changed)),
-            ("znodes deleted", abbreviate(&self.znodes.deleted)),
-            ("znodes rewritten as is", abbreviate(&self.znodes.rewritten)),
-            ("parity with the log", verdict),
-            ("partitions without leader", abbreviate(&self.without_leader)),
-            ("restart in migration mode", restarts(BrokerMode::Migration)),
-            ("then in ZooKeeper mode", restarts(BrokerMode::Zookeeper)),
-        ] {
-            writeln!(f, "{name:<27}{value}")?;
-        }
-        write_blockers_and_steps(f, &self.obstacles, &self.next)
-    }
-}
-
-/// Formats the first names, and the count of the rest.
-fn abbreviate(names: &[String]) -> String {
-    if names.is_empty() {
-        return "none".to_owned();
-    }
-    let first: Vec<String> = names
-        .iter()
-        .take(EXAMPLES_MAX)
-        .map(|name| Escaped(name).to_string())
-        .collect();
-    match names.len() - first.len() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
+        f.write_str(&self.render(Terminal::stdout()))
     }
 }
 
@@ -223,20 +224,31 @@ mod tests {
     }
 
     #[test]
-    fn text_shows_all_rollback_steps() {
-        let output = RehearseOutput::new(response(&[], &[1, 2]), Some(simulation())).to_string();
-        let expected = "state                      Migration
-znodes created             none
-znodes changed             none
-znodes deleted             /controller, /migration
-znodes rewritten as is     /0, /1, /2, /3, /4, /5, /6, /7, /8, /9 and 2 more
-parity with the log        -
-partitions without leader  none
-restart in migration mode  none
-then in ZooKeeper mode     1, 2
-next: roll back with `kraft-bridge rollback --apply` once there are no blockers
-next: restart brokers 1, 2 one at a time";
-        assert!(output.starts_with(expected), "{output}");
+    fn text_matches_snapshot() {
+        let leaderless = SimulatedRollback {
+            without_leader: vec!["orders-3".to_owned()],
+            ..simulation()
+        };
+        let cases = [
+            (
+                "ready",
+                RehearseOutput::new(response(&[], &[1, 2]), Some(simulation())),
+            ),
+            (
+                "blocked",
+                RehearseOutput::new(response(&[1], &[2]), Some(leaderless)),
+            ),
+        ];
+        assessment::assert_output("rehearse", &cases, RehearseOutput::render);
+    }
+
+    fn codes(output: &RehearseOutput) -> Vec<BlockerCode> {
+        output
+            .assessment
+            .blockers
+            .iter()
+            .map(|blocker| blocker.code)
+            .collect()
     }
 
     #[test]
@@ -252,19 +264,21 @@ next: restart brokers 1, 2 one at a time";
             restarts,
             [(1, first), (3, first), (1, then), (2, then), (3, then)]
         );
-        assert_eq!(output.obstacles.len(), 1, "{output}");
+        assert_eq!(codes(&output), [BlockerCode::KraftModeBrokers]);
     }
 
     #[test]
     fn simulation_blockers_are_reported() {
         let simulation = SimulatedRollback {
             without_leader: vec!["orders-3".to_owned()],
-            blockers: vec!["test blocker".to_owned()],
+            blockers: vec![Blocker::new(BlockerCode::MassDelete, "test blocker")],
             ..simulation()
         };
         let output = RehearseOutput::new(response(&[], &[1]), Some(simulation));
-        assert_eq!(output.obstacles[0], "test blocker");
-        assert!(output.obstacles[1].contains("orders-3"), "{output}");
+        assert_eq!(
+            codes(&output),
+            [BlockerCode::MassDelete, BlockerCode::PartitionsWithoutLeader]
+        );
     }
 
     #[test]
@@ -274,7 +288,10 @@ next: restart brokers 1, 2 one at a time";
             ..response(&[1], &[])
         };
         let output = RehearseOutput::new(finalized, None);
-        assert!(output.restarts.is_empty() && output.next.is_empty(), "{output}");
-        assert_eq!(output.obstacles.len(), 1);
+        assert!(
+            output.restarts.is_empty() && output.assessment.next_steps.is_empty(),
+            "{output}"
+        );
+        assert_eq!(codes(&output), [BlockerCode::AlreadyFinalized]);
     }
 }

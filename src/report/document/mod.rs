@@ -64,7 +64,9 @@ impl<'a> ReportDocument<'a> {
     /// Returns the report.
     pub(super) fn report(&self) -> &'a ParityReport {
         match self {
-            ReportDocument::Plain(report) | ReportDocument::Signed { report, .. } | ReportDocument::Earlier { report, .. } => report,
+            ReportDocument::Plain(report)
+            | ReportDocument::Signed { report, .. }
+            | ReportDocument::Earlier { report, .. } => report,
         }
     }
 
@@ -92,8 +94,8 @@ pub(crate) enum ParseReportError {
     Json(#[from] serde_json::Error),
     /// The report has an unsupported schema version.
     #[error(
-        "the report has schema version {version}, but this kraft-bridge reads versions 1 to {SCHEMA_VERSION}; use \
-         kraft-bridge {tool_version}, which wrote it"
+        "the report has schema version {version}, but this kraft-bridge reads versions 1 to \
+         {SCHEMA_VERSION}; use kraft-bridge {tool_version}, which wrote it"
     )]
     Schema { version: u64, tool_version: String },
 }
@@ -158,7 +160,10 @@ impl ParsedReport {
         }
         let earlier = (version.schema_version < current).then(|| serde_json::from_str(json));
         Ok(ParsedReport {
-            report: ParityReport { schema_version: SCHEMA_VERSION, ..serde_json::from_str(report)? },
+            report: ParityReport {
+                schema_version: SCHEMA_VERSION,
+                ..serde_json::from_str(report)?
+            },
             signature,
             earlier: earlier.transpose()?,
             canonical: canonical(report)?,
@@ -178,7 +183,11 @@ impl ParsedReport {
     /// Returns the report as a document that can be written again.
     pub(crate) fn document(&self) -> ReportDocument<'_> {
         match (&self.earlier, &self.signature) {
-            (Some(json), signature) => ReportDocument::Earlier { report: &self.report, signature: signature.as_ref(), json },
+            (Some(json), signature) => ReportDocument::Earlier {
+                report: &self.report,
+                signature: signature.as_ref(),
+                json,
+            },
             (None, None) => ReportDocument::Plain(&self.report),
             (None, Some(signature)) => ReportDocument::Signed {
                 report: &self.report,

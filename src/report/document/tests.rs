@@ -24,7 +24,8 @@ const VERSION_1: &str = include_str!("../../../fixtures/reports/version-1.signed
 
 #[test]
 fn signed_version_1_report_is_read_and_verified() {
-    let key = PublicKey::read(concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/reports/signer.pub.pem").as_ref());
+    let key =
+        PublicKey::read(concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/reports/signer.pub.pem").as_ref());
     let parsed = ParsedReport::from_json(VERSION_1).unwrap();
     assert_eq!(parsed.signer(), Ok(Some(key.unwrap())));
 
@@ -38,7 +39,10 @@ fn signed_version_1_report_is_read_and_verified() {
 fn modified_version_1_report_is_read_but_not_verified() {
     let modified = VERSION_1.replace(r#""verdict": "different""#, r#""verdict": "not-established""#);
     let parsed = ParsedReport::from_json(&modified).unwrap();
-    assert_eq!(parsed.report.verdict, kraft_bridge_migration::parity::Verdict::Inconclusive);
+    assert_eq!(
+        parsed.report.verdict,
+        kraft_bridge_migration::parity::Verdict::Inconclusive
+    );
     assert_eq!(parsed.signer(), Err(SignatureError::Mismatch));
 }
 

@@ -64,7 +64,10 @@ fn shown(report: &ParityReport) -> String {
     let all = report.differences.len();
     match all {
         0 => "No metadata differences need attention.".to_owned(),
-        _ if all <= SHOWN_MAX => format!("{} attention.", counted(all, "difference needs", "differences need")),
+        _ if all <= SHOWN_MAX => format!(
+            "{} attention.",
+            counted(all, "difference needs", "differences need")
+        ),
         _ => format!(
             "The first {} of {} differences; enable JavaScript to see the rest.",
             count(SHOWN_MAX),

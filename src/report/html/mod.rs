@@ -107,7 +107,12 @@ fn labels(report: &ParityReport) -> Labels {
     Labels {
         kinds: Kind::ALL.iter().map(|kind| (kind.name(), kind.title())).collect(),
         steps: differences
-            .map(|it| (format!("{} {}", it.kind, it.change), step(report, it.kind, it.change)))
+            .map(|it| {
+                (
+                    format!("{} {}", it.kind, it.change),
+                    step(report, it.kind, it.change),
+                )
+            })
             .collect(),
     }
 }

@@ -64,7 +64,15 @@ impl ShadowStatus {
                 format!("the metadata log of {quorum} has no metadata.version yet; try again")
             })?,
             is_ready: response.is_shadowing && problems.is_empty(),
-            waiting_for: problems.into_iter().chain(response.blockers).collect(),
+            waiting_for: problems
+                .into_iter()
+                .chain(
+                    response
+                        .blockers
+                        .iter()
+                        .map(|sent| kraft_bridge_migration::online::blocker::Blocker::from(sent).to_string()),
+                )
+                .collect(),
         })
     }
 

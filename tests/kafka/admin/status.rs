@@ -155,7 +155,12 @@ fn assert_text_lists_members(uri: &str) {
     let output = Command::new(PROGRAM).args(["status", uri]).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     for (role, expected) in [("leader ", 1), ("follower ", 2), ("observer ", 1)] {
-        let lines = text.lines().skip(7).filter(|line| line.contains(role));
+        let lines = text
+            .split("\n\n")
+            .nth(1)
+            .unwrap()
+            .lines()
+            .filter(|line| line.contains(role));
         assert_eq!(lines.count(), expected, "{text}");
     }
     assert!(text.contains("\nNODE  ROLE "), "{text}");

@@ -50,7 +50,10 @@ pub(crate) fn confirmation_token(cluster: &DualWrite) -> String {
     let mut token = String::new();
     let is_ready = wait_for(PARITY_TIMEOUT, || {
         let (status, output) = run_json(cluster, "finalize", &[]);
-        token = output["confirm"].as_str().unwrap_or_default().to_owned();
+        token = output["confirmationToken"]
+            .as_str()
+            .unwrap_or_default()
+            .to_owned();
         (status == 0).then_some(()).ok_or_else(|| format!("{output:#}"))
     });
     is_ready.unwrap();
@@ -62,7 +65,7 @@ pub(crate) fn finalize(cluster: &DualWrite) {
     let token = confirmation_token(cluster);
     let (status, output) = run_json(cluster, "finalize", &["--apply", "--confirm", &token]);
     assert_eq!(
-        (status, &output["state"], &output["obstacles"]),
+        (status, &output["state"], &output["blockers"]),
         (0, &"PostMigration".into(), &Value::Array(Vec::new())),
         "{output:#}"
     );

@@ -45,7 +45,10 @@ fn live_cluster_is_migrated_broker_by_broker() {
     assert_verify_equal(&cluster, DUAL_WRITE);
     wait_for_broker_acks(&cluster);
     assert_dual_write_status(&cluster, &[1, 2, 3], &[]);
-    assert_events_logged(&cluster, &["waiting", "zk_leadership_claimed", "dual_write", "parity_equal"]);
+    assert_events_logged(
+        &cluster,
+        &["waiting", "zk_leadership_claimed", "dual_write", "parity_equal"],
+    );
     by_tools::assert_no_false_differences(&cluster, Duration::from_secs(20), 1);
 
     by_tools::assert_tool_changes_reach_zookeeper(&cluster);
@@ -69,7 +72,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
         "{rehearsal:#}"
     );
     for broker in cluster.legacy.brokers.members.clone() {
-        assert_finalize_blocked(&cluster, "must be restarted in KRaft mode");
+        assert_finalize_blocked(&cluster, "zookeeper-mode-brokers");
         assert_eq!(prepare_broker_blockers(&cluster, &broker), [""; 0]);
         cluster.move_broker(&broker).unwrap();
         assert_verify_equal(&cluster, DUAL_WRITE);
@@ -97,7 +100,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     );
     confirmation_token(&cluster);
     assert_dual_write_status(&cluster, &[], &[1, 2, 3]);
-    assert_finalize_blocked(&cluster, "invalid or expired confirmation token");
+    assert_finalize_blocked(&cluster, "invalid-confirmation");
     finalize(&cluster);
     assert_events_logged(&cluster, &["finalized"]);
     let topics = "--create --topic afterwards --partitions 3 --replication-factor 3";
@@ -150,10 +153,12 @@ fn assert_preflight_rejects_wrong_chroot(cluster: &mut DualWrite) {
     let wrong = correct.replace(&cluster.legacy.connect(), &cluster.legacy.zookeeper.address);
     for (config, expected) in [(wrong, 1), (correct, 0)] {
         std::fs::write(&file, config).unwrap();
-        let restarted =
-            cluster
-                .kraft
-                .kill_and_restart_controller(2, Duration::ZERO, serve_with_http, "Controller started");
+        let restarted = cluster.kraft.kill_and_restart_controller(
+            2,
+            Duration::ZERO,
+            serve_with_http,
+            "Controller started",
+        );
         restarted.unwrap();
         let reported = wait_for(Duration::from_mins(1), || {
             let (status, report) = run_with_zk(cluster, "preflight", &["--target"]);
@@ -216,7 +221,7 @@ fn assert_early_kraft_broker_keeps_replicas(cluster: &mut DualWrite, broker: &Br
 fn wait_for_broker_acks(cluster: &DualWrite) {
     let acked = wait_for(Duration::from_secs(30), || {
         let (_, output) = run_json(cluster, "finalize", &[]);
-        let acked = output["brokersNotToldYet"] == json!([]);
+        let acked = output["brokersPendingAck"] == json!([]);
         acked.then_some(()).ok_or_else(|| format!("{output:#}"))
     });
     acked.unwrap();
@@ -229,7 +234,7 @@ fn assert_cleanup_deletes_znodes(cluster: &DualWrite) {
     let (status, preview) = cleanup(&[]);
     let cluster_id = preview["clusterId"].as_str().unwrap();
     assert_eq!(
-        (status, &preview["others"]),
+        (status, &preview["kept"]),
         (0, &json!(["/config/mine"])),
         "{preview:#}"
     );
@@ -241,11 +246,11 @@ fn assert_cleanup_deletes_znodes(cluster: &DualWrite) {
     assert_eq!(znodes.children("/config").unwrap(), ["mine"]);
 }
 
-/// Asserts that `finalize` with an invalid confirmation token fails with this blocker.
+/// Asserts that `finalize` with an invalid confirmation token fails with this blocker code.
 fn assert_finalize_blocked(cluster: &DualWrite, blocker: &str) {
     let (status, output) = run_json(cluster, "finalize", &["--apply", "--confirm", "please"]);
     assert_eq!((status, &output["state"]), (1, &"Migration".into()), "{output:#}");
-    assert!(output["obstacles"].to_string().contains(blocker), "{output:#}");
+    assert!(output["blockers"].to_string().contains(blocker), "{output:#}");
 }
 
 /// Dual write repairs a znode that was changed externally. Kafka's own migration does not detect that.
@@ -272,9 +277,8 @@ fn assert_rollback_blocked_by_zk_data_loss(cluster: &DualWrite) {
         .unwrap();
     let reported = wait_for(Duration::from_secs(30), || {
         let (_, output) = run_json(cluster, "rollback", &[]);
-        let blockers = output["obstacles"].to_string();
-        let reported =
-            blockers.contains("/migration is missing, but this quorum's log contains the migrated cluster");
+        let blockers = output["blockers"].to_string();
+        let reported = blockers.contains("migration-znode-missing");
         reported.then_some(()).ok_or(blockers)
     });
     reported.unwrap();

@@ -56,8 +56,8 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
         let metrics = get(&leader.config_file, "/metrics");
         let is_shown = is_expected(&status["migration"])
             && is_expected(&page["finalize"])
-            && status["migration"]["canGoBack"] == kraft_mode.is_empty()
-            && page["canGoBack"] == kraft_mode.is_empty()
+            && status["migration"]["canRollBack"] == kraft_mode.is_empty()
+            && page["canRollBack"] == kraft_mode.is_empty()
             && samples.iter().all(|sample| metrics.contains(sample));
         is_shown
             .then_some(())

@@ -56,12 +56,14 @@ impl Drop for Node {
 fn in_dual_write(zookeeper_mode: &[i32]) -> Value {
     let kraft_mode: Vec<i32> = (1..=3).filter(|id| !zookeeper_mode.contains(id)).collect();
     let status = json!({
-        "state": "Migration", "logEnd": 4200, "zookeeperEnd": 4198, "brokersInZookeeperMode": zookeeper_mode,
-        "brokersNotToldYet": [], "brokersInKraftMode": kraft_mode, "parityAgeSeconds": 185, "obstacles": [],
+        "state": "Migration", "committedOffset": 4200, "zookeeperOffset": 4198, "brokersInZookeeperMode": zookeeper_mode,
+        "brokersPendingAck": [], "brokersInKraftMode": kraft_mode, "parityAgeSeconds": 185, "blockers": [],
+        "zookeeperLag": 2, "warnings": [], "nextSteps": [],
     });
     let mut finalize = status.clone();
     if !zookeeper_mode.is_empty() {
-        finalize["obstacles"] = json!(["brokers <i>2</i>, 3 have to be restarted in KRaft mode"]);
+        finalize["blockers"] =
+            json!([{"message": "brokers <i>2</i>, 3 run in ZooKeeper mode", "fix": "restart each `broker`"}]);
     }
     json!({
         "node": 3000, "leader": 3000, "epoch": 7, "highWatermark": 4200, "finalize": finalize, "rollback": status,
@@ -80,8 +82,8 @@ fn wait_for(browser: &mut Browser, selector: &str, text: &str) {
     let (selector, text) = (json!(selector), json!(text));
     browser.evaluate(&format!(
         "new Promise((done) => {{
-           const look = () => document.querySelector({selector})?.textContent === {text} ? done() : setTimeout(look, 20);
-           look();
+           const poll = () => document.querySelector({selector})?.textContent === {text} ? done() : setTimeout(poll, 20);
+           poll();
          }})"
     ));
 }
@@ -95,11 +97,11 @@ fn status_page_follows_the_migration() {
     wait_for(&mut browser, "#headline", "This cluster is not being migrated");
 
     mock_status(&mut browser, &in_dual_write(&[2, 3]));
-    wait_for(&mut browser, "#headline", "Both stores hold every change");
-    wait_for(&mut browser, "#zookeeper", "4,198, 2 behind");
-    wait_for(&mut browser, "#clean", "3 min ago");
-    wait_for(&mut browser, "#rollback .answer", "Yes");
-    let blocker = "brokers <i>2</i>, 3 have to be restarted in KRaft mode";
+    wait_for(&mut browser, "#headline", "Dual write is active");
+    wait_for(&mut browser, "#zookeeper", "4,198 (lag: 2)");
+    wait_for(&mut browser, "#parity", "3 min ago");
+    wait_for(&mut browser, "#rollback .result", "Yes");
+    let blocker = "brokers <i>2</i>, 3 run in ZooKeeper mode; restart each broker";
     wait_for(&mut browser, "#finalize li", blocker);
 
     mock_status(&mut browser, &in_dual_write(&[3]));
@@ -113,25 +115,25 @@ fn status_page_follows_the_migration() {
     }
 
     mock_status(&mut browser, &in_dual_write(&[]));
-    wait_for(&mut browser, "#headline", "Every broker runs in KRaft mode");
-    wait_for(&mut browser, "#finalize .answer", "Yes");
+    wait_for(&mut browser, "#headline", "All brokers run in KRaft mode");
+    wait_for(&mut browser, "#finalize .result", "Yes");
 
     let mut differs = in_dual_write(&[]);
-    differs["finalize"]["unequal"] = json!("they differ");
+    differs["finalize"]["parityProblem"] = json!("they differ");
     mock_status(&mut browser, &differs);
-    wait_for(&mut browser, "#clean", "3 min ago, and not since");
+    wait_for(&mut browser, "#parity", "3 min ago, no longer valid");
 
     let mut finalized = in_dual_write(&[]);
     for section in ["finalize", "rollback"] {
         finalized[section]["state"] = json!("PostMigration");
     }
-    finalized["rollback"]["obstacles"] = json!(["the migration was ended"]);
+    finalized["rollback"]["blockers"] = json!([{"message": "the migration is finalized"}]);
     mock_status(&mut browser, &finalized);
     wait_for(
         &mut browser,
-        "#finalize .answer",
+        "#finalize .result",
         "Done: the migration is finalized",
     );
-    wait_for(&mut browser, "#rollback .answer", "No:");
+    wait_for(&mut browser, "#rollback .result", "No:");
     assert!(browser.problems().is_empty(), "{:?}", browser.problems());
 }

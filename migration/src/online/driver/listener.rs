@@ -5,27 +5,29 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::NodeId;
 
 use crate::legacy::Broker;
+use crate::online::blocker::{Blocker, BlockerCode};
 
 /// Describes why the controller cannot reach a broker on this listener; `None` if name and protocol match.
-pub(super) fn mismatch(listener: &InterBrokerListener, id: NodeId, broker: &Broker) -> Option<String> {
+pub(super) fn mismatch(listener: &InterBrokerListener, id: NodeId, broker: &Broker) -> Option<Blocker> {
+    let blocker = |message: String| Blocker::new(BlockerCode::ListenerMismatch, message).with_brokers([id]);
     let name = &listener.name;
     let Some(endpoint) = broker.endpoints.get(name) else {
         let names: Vec<&str> = broker.endpoints.keys().map(String::as_str).collect();
-        return Some(format!(
+        return Some(blocker(format!(
             "the active controller uses the inter-broker listener {name}, but broker {id} advertises only \
              [{}]; set inter.broker.listener.name (and control.plane.listener.name, if used) in the \
              controllers' configuration files to the brokers' value, and restart the controllers",
             names.join(", ")
-        ));
+        )));
     };
     (endpoint.security_protocol != listener.protocol).then(|| {
-        format!(
+        blocker(format!(
             "the active controller maps the inter-broker listener {name} to {}, but broker {id} maps it \
                  to {}; correct listener.security.protocol.map in the controllers' configuration files, and \
                  restart the controllers",
             config_value(listener.protocol),
             config_value(endpoint.security_protocol)
-        )
+        ))
     })
 }
 

@@ -25,6 +25,7 @@ mod next_step;
 mod state;
 #[cfg(test)]
 mod tests;
+mod to_blocker;
 mod zk_cache;
 
 use std::collections::BTreeSet;
@@ -37,6 +38,8 @@ use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 use leadership::LeadershipState;
 use next_step::NextStep;
 pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
+
+use super::blocker::Blocker;
 
 /// How often ZooKeeper is polled while the driver is waiting or in sync.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -60,7 +63,7 @@ pub struct MigrationProgress {
     /// True if the log shadows ZooKeeper and the migration is waiting only for brokers.
     pub is_shadowing: bool,
     /// Problems that must be resolved before the migration continues.
-    pub blockers: Vec<String>,
+    pub blockers: Vec<Blocker>,
     /// The blocker that forbids all writes, if any.
     pub unsafe_state: Option<UnsafeStateError>,
     /// Brokers that have replicas according to ZooKeeper; empty once the log is authoritative. `None` until

@@ -9,12 +9,13 @@ use super::event;
 use super::host::MigrationHost;
 use super::leadership::LeadershipState;
 use super::state::{DriverState, DriverStep, UnsafeStateError};
+use crate::online::blocker::{Blocker, join_messages};
 
 /// The next step and its unmet preconditions.
 #[derive(PartialEq)]
 pub(super) struct NextStep {
     pub(super) step: DriverStep,
-    waiting: Vec<String>,
+    waiting: Vec<Blocker>,
     /// See `Progress`.
     pub(super) assigned_brokers: Option<BTreeSet<NodeId>>,
     /// See `Progress`.
@@ -86,8 +87,8 @@ impl NextStep {
     }
 
     /// Returns the problems that must be resolved before the step changes.
-    pub(super) fn blockers(&self) -> impl Iterator<Item = String> {
-        let reason = self.unsafe_state().map(|reason| reason.to_string());
+    pub(super) fn blockers(&self) -> impl Iterator<Item = Blocker> {
+        let reason = self.unsafe_state().map(Blocker::from);
         reason.into_iter().chain(self.waiting.iter().cloned())
     }
 
@@ -106,11 +107,11 @@ impl NextStep {
                 tracing::error!(event = event::BLOCKED, ?epoch, %reason, "Migration is blocked")
             }
             DriverStep::Wait | DriverStep::Shadow => {
-                let waiting: Vec<String> = self.blockers().collect();
+                let waiting: Vec<Blocker> = self.blockers().collect();
                 tracing::info!(
                     event = event::WAITING,
                     ?epoch,
-                    waiting = waiting.join("; "),
+                    waiting = join_messages(&waiting),
                     "Migration is waiting"
                 );
             }

@@ -25,6 +25,7 @@ use leaders::without_leader;
 pub use sessions::{MemoryReader, MemoryWriter, SharedZooKeeper};
 pub use zookeeper::{MultiError, ZooKeeper};
 
+use super::blocker::{Blocker, BlockerCode};
 use super::driver::{DriverConfig, MigrationDriver, Overrides};
 use crate::capture::CaptureSummary;
 use crate::finding::Finding;
@@ -69,7 +70,7 @@ pub struct RehearsalResult {
     /// The latest modification time of Kafka's znodes.
     pub last_modified: Timestamp,
     /// The reasons that the rollback does not complete.
-    pub blockers: Vec<String>,
+    pub blockers: Vec<Blocker>,
 }
 
 impl Rehearsal<'_> {
@@ -108,7 +109,10 @@ impl Rehearsal<'_> {
         }
         drop(driver);
         if blockers.is_empty() && !log.borrow().features.is_rolled_back() {
-            blockers.push("ZooKeeper keeps rejecting the planned writes".to_owned());
+            blockers.push(Blocker::new(
+                BlockerCode::ZookeeperWriteFailed,
+                "ZooKeeper keeps rejecting the planned writes",
+            ));
         }
         self.read_back(&zookeeper.borrow(), blockers)
     }
@@ -125,7 +129,7 @@ impl Rehearsal<'_> {
             })
     }
 
-    fn read_back(&self, zookeeper: &ZooKeeper, blockers: Vec<String>) -> RehearsalResult {
+    fn read_back(&self, zookeeper: &ZooKeeper, blockers: Vec<Blocker>) -> RehearsalResult {
         let mut decoder = Decoder::new().with_password_encoder(self.password_encoder.clone());
         zookeeper.deliver(&mut decoder).expect("the decoder never fails");
         let last_modified = Timestamp(decoder.last_modified());

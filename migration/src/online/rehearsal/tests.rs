@@ -69,7 +69,9 @@ fn rollback_writes_missing_data_and_removes_marker() {
 fn rollback_blockers_are_reported() {
     let result = rehearse(&image(ZOOKEEPER), 600);
     assert!(
-        result.blockers[0].contains("this quorum's log ends earlier"),
+        result.blockers[0]
+            .message
+            .contains("this quorum's log ends earlier"),
         "{:?}",
         result.blockers
     );

@@ -8,8 +8,8 @@ const REQUEST: &str = "007f000000000007000c6b726166742d6272696467650001076c75736
 const RESPONSE: &str = "0000000700000000\
     01000000000000002a0000000000000029\
     03000000020000000302000000030200000001\
-    01020261\
-    00000000000000ea60\
+    010202610262020000000200\
+    000000000000ea60\
     00076c757361626901";
 
 fn response() -> OnlineMigrationResponse {
@@ -20,7 +20,12 @@ fn response() -> OnlineMigrationResponse {
         zookeeper_brokers: vec![NodeId(2), NodeId(3)],
         brokers_pending_ack: vec![NodeId(3)],
         kraft_brokers: vec![NodeId(1)],
-        blockers: vec!["a".to_owned()],
+        blockers: vec![MigrationBlocker {
+            code: "a".to_owned(),
+            message: "b".to_owned(),
+            brokers: vec![NodeId(2)],
+            ..Default::default()
+        }],
         parity_age_ms: 60_000,
         confirmation_token: Some("lusabi".to_owned()),
         migration_enabled: true,

@@ -10,6 +10,7 @@ use super::LeadershipState;
 use super::initial_copy::target;
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::topic_path;
+use crate::online::blocker::{Blocker, BlockerCode};
 use crate::online::driver::error::DriverError;
 use crate::online::driver::host::{DriverConfig, MigrationHost};
 use crate::online::driver::listener::mismatch;
@@ -47,13 +48,16 @@ impl<H: MigrationHost> LeadershipState<H> {
         image: &MetadataImage,
         assigned_brokers: &BTreeSet<NodeId>,
         config: &DriverConfig,
-    ) -> (WaitingFor, Vec<String>) {
+    ) -> (WaitingFor, Vec<Blocker>) {
         let Some(cache) = &self.cache else {
             return Default::default();
         };
         let cluster = cache.cluster();
         if cluster.cluster_id.is_none() && cluster.brokers.is_empty() {
-            return (WaitingFor::Blockers, vec![NO_CLUSTER.to_owned()]);
+            return (
+                WaitingFor::Blockers,
+                vec![Blocker::new(BlockerCode::NoCluster, NO_CLUSTER)],
+            );
         }
         if let Some(listener) = &config.inter_broker_listener
             && let Some(mismatch) = cluster
@@ -75,10 +79,10 @@ impl<H: MigrationHost> LeadershipState<H> {
             (_, []) if missing.iter().all(|missing| missing.is_broker_related()) => WaitingFor::Brokers,
             _ => WaitingFor::Blockers,
         };
-        let missing = missing.iter().map(ToString::to_string);
+        let missing = missing.into_iter().map(Blocker::from);
         (
             waiting_for,
-            missing.chain(blocked.iter().map(ToString::to_string)).collect(),
+            missing.chain(blocked.iter().map(Blocker::from)).collect(),
         )
     }
 

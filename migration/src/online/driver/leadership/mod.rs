@@ -27,6 +27,7 @@ use super::zk_cache::{ConflictingPaths, ZkCache};
 use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
 use crate::legacy::MigrationZnode;
+use crate::online::blocker::Blocker;
 use crate::online::dual_write::{Deletions, PlanOptions, plan};
 use crate::translate::project::Projection;
 use crate::zk::{ControllerSession, LeadershipClaim, QuorumLeader, WriteError};
@@ -128,8 +129,8 @@ impl<H: MigrationHost> LeadershipState<H> {
         !self.pending.is_empty()
     }
 
-    /// Executes a step. Returns how long to wait, unless a record is committed, and any error message.
-    pub(super) async fn execute(&mut self, step: DriverStep, host: &H) -> (Duration, Option<String>) {
+    /// Executes a step. Returns how long to wait, unless a record is committed, and any error as a blocker.
+    pub(super) async fn execute(&mut self, step: DriverStep, host: &H) -> (Duration, Option<Blocker>) {
         let started = host.now().elapsed;
         let result = match step {
             DriverStep::Follow => Ok(POLL_INTERVAL),
@@ -166,7 +167,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             return (backoff, None);
         }
         tracing::warn!(event = event::RETRYING, epoch = %self.epoch, ?step, %error, "Migration step failed; retrying");
-        (backoff, Some(error.to_string()))
+        (backoff, Some(Blocker::from(&error)))
     }
 
     /// Reads the whole ZooKeeper tree.

@@ -4,6 +4,7 @@ use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use super::*;
+use crate::online::blocker::join_messages;
 
 #[test]
 fn acls_without_authorizer_block_migration() {
@@ -21,7 +22,7 @@ fn acls_without_authorizer_block_migration() {
         let blockers = poll_once(driver.advance(Some(Epoch(5)))).blockers;
         let is_reported = blockers
             .iter()
-            .any(|blocker| blocker.contains("authorizer.class.name"));
+            .any(|blocker| blocker.message.contains("authorizer.class.name"));
         assert_eq!(is_reported, lacks_authorizer, "{blockers:?}");
     }
 }
@@ -44,7 +45,7 @@ fn configs_invalid_in_kraft_block_migration() {
         let znodes = format!(r#"{NEW_TOPIC}{path} {{"version":1,"config":{{{config}}}}}"#);
         let mut driver = MigrationDriver::new(Node(TestCluster::new(&znodes, pre_migration(), usize::MAX)));
         poll_once(driver.advance(Some(Epoch(5))));
-        let blockers = poll_once(driver.advance(Some(Epoch(5)))).blockers.join("; ");
+        let blockers = join_messages(&poll_once(driver.advance(Some(Epoch(5)))).blockers);
         match code {
             Some(code) => assert!(blockers.contains(code), "{blockers}"),
             None => assert!(!blockers.contains("prevent the migration"), "{blockers}"),
@@ -62,7 +63,7 @@ fn invalid_replica_assignments_block_migration() {
         let znodes = NEW_TOPIC.replace("[1]", replicas);
         let mut driver = MigrationDriver::new(Node(TestCluster::new(&znodes, ready(), usize::MAX)));
         poll_once(driver.advance(Some(Epoch(5))));
-        let blockers = poll_once(driver.advance(Some(Epoch(5)))).blockers.join("; ");
+        let blockers = join_messages(&poll_once(driver.advance(Some(Epoch(5)))).blockers);
         assert!(blockers.contains(code), "{blockers}");
     }
 }
@@ -81,7 +82,7 @@ fn invalid_config_written_after_claim_blocks_copy() {
         .borrow_mut()
         .put("/config/topics/orders", configs, 0);
     let mut blockers = (0..20).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker.contains("topic-config-refused")));
+    assert!(blockers.any(|blocker| blocker.message.contains("topic-config-refused")));
     drop(blockers);
     let state = cluster.log.borrow().features.migration_state;
     assert_eq!(state, Some(ZkMigrationState::PreMigration));
@@ -101,7 +102,7 @@ fn other_cluster_is_not_modified() {
         cluster_id.clone_into(&mut Rc::get_mut(&mut cluster).unwrap().config.cluster_id);
         let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
         let mut blockers = (0..20).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-        let is_other = blockers.any(|blocker| blocker.contains("zookeeper.connect"));
+        let is_other = blockers.any(|blocker| blocker.message.contains("zookeeper.connect"));
         drop(blockers);
         assert_eq!(is_other, cluster_id == "production");
         assert_eq!(cluster.text("/controller").is_none(), is_other);
@@ -117,7 +118,7 @@ fn other_cluster_is_not_modified_after_copy() {
     "production".clone_into(&mut Rc::get_mut(&mut cluster).unwrap().config.cluster_id);
     let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
     let mut blockers = (0..5).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker.contains("zookeeper.connect")));
+    assert!(blockers.any(|blocker| blocker.message.contains("zookeeper.connect")));
     drop(blockers);
     assert_eq!(cluster.version("/controller_epoch"), Some(7));
 }
@@ -132,7 +133,7 @@ fn failed_broker_probe_prevents_claim() {
     });
     let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
     let mut blockers = (0..20).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker.contains("super.users")));
+    assert!(blockers.any(|blocker| blocker.message.contains("super.users")));
     drop(blockers);
     assert_eq!(cluster.text("/controller"), None);
 
@@ -155,7 +156,7 @@ fn topic_with_lost_id_blocks_migration() {
         let cluster = TestCluster::new(&znodes, ready(), usize::MAX);
         let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
         let mut blockers = (0..20).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-        let is_reported = blockers.any(|blocker| blocker.contains("/brokers/topics/paid"));
+        let is_reported = blockers.any(|blocker| blocker.message.contains("/brokers/topics/paid"));
         drop(blockers);
         assert_eq!(is_reported, is_lost, "{znodes}");
         assert_eq!(cluster.text("/controller").is_none(), is_lost);
@@ -187,7 +188,7 @@ fn topic_named_like_the_metadata_log_blocks_the_copy() {
     );
     let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
     let mut blockers = (0..10).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker.contains("reserved-topic-name")));
+    assert!(blockers.any(|blocker| blocker.message.contains("reserved-topic-name")));
     assert_eq!(cluster.text("/migration"), None);
 }
 
@@ -198,7 +199,7 @@ fn chroot_without_a_cluster_is_not_shadowed() {
         poll_once(driver.advance(Some(Epoch(5))));
         let progress = poll_once(driver.advance(Some(Epoch(5))));
         assert!(!progress.is_shadowing);
-        let blockers = progress.blockers.join("; ");
+        let blockers = join_messages(&progress.blockers);
         assert!(blockers.contains("contains no Kafka cluster"), "{blockers}");
     }
 }
@@ -237,7 +238,7 @@ fn wrong_inter_broker_listener_is_a_blocker_that_names_the_key() {
         let mut driver = MigrationDriver::new(Node(cluster));
         poll_once(driver.advance(Some(Epoch(5))));
         let progress = poll_once(driver.advance(Some(Epoch(5))));
-        let blockers = progress.blockers.join("; ");
+        let blockers = join_messages(&progress.blockers);
         assert_eq!(progress.is_shadowing, expected.is_none(), "{blockers}");
         assert!(expected.is_none_or(|text| blockers.contains(text)), "{blockers}");
     }

@@ -47,7 +47,7 @@ fn mass_delete_right_after_copy_is_allowed() {
     topics.iter().for_each(|name| cluster.delete(name));
     poll_once(driver.advance(Some(Epoch(5))));
     cluster.writes_left.set(usize::MAX);
-    let blockers: Vec<String> = (0..10)
+    let blockers: Vec<_> = (0..10)
         .flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers)
         .collect();
     assert_eq!(cluster.text("/brokers/topics/doomed-0"), None, "{blockers:?}");
@@ -65,7 +65,7 @@ fn mass_delete_of_unknown_topics_requires_override() {
         }
         let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
         let mut blockers = (0..10).flat_map(|_| poll_once(driver.advance(Some(Epoch(6)))).blockers);
-        assert!(blockers.any(|blocker| blocker.contains("--allow-mass-delete")));
+        assert!(blockers.any(|blocker| blocker.message.contains("--allow-mass-delete")));
         assert!(cluster.text("/brokers/topics/doomed-0").is_some());
     }
 

@@ -1,6 +1,7 @@
 //! Tests of a ZooKeeper that loses its data during a rollback.
 
 use super::*;
+use crate::online::blocker::join_messages;
 
 /// A backup from before the migration has neither `/migration` nor the later changes.
 #[test]
@@ -9,7 +10,7 @@ fn rollback_to_restored_backup_rewrites_missing_data() {
     cluster.zookeeper.borrow_mut().deleted("/migration").unwrap();
     let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
     let mut advance = || (0..50).map(|_| poll_once(driver.advance(Some(Epoch(5))))).last();
-    let blockers = advance().unwrap().blockers.join("; ");
+    let blockers = join_messages(&advance().unwrap().blockers);
     assert!(!cluster.log.borrow().features.is_rolled_back());
 
     let (_, initial) = blockers.split_once("create /migration '").unwrap();

@@ -33,7 +33,13 @@ fn each_milestone_is_logged_with_its_event_name() {
     assert_eq!(events(&other_quorum), ["blocked"]);
     // This leader gets an error although its copy is committed.
     let copied = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
-    assert_eq!(events(&copied), ["zk_leadership_claimed", "retrying", "dual_write"]);
+    assert_eq!(
+        events(&copied),
+        ["zk_leadership_claimed", "retrying", "dual_write"]
+    );
     let rolling_back = TestCluster::rolling_back(usize::MAX);
-    assert_eq!(events(&rolling_back), ["zk_leadership_claimed", "dual_write", "rolled_back"]);
+    assert_eq!(
+        events(&rolling_back),
+        ["zk_leadership_claimed", "dual_write", "rolled_back"]
+    );
 }

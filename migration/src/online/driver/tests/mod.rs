@@ -651,7 +651,7 @@ fn claim_is_released_while_copy_is_rejected() {
     cluster.rejects_copies.set(true);
     let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
     let mut blockers = (0..10).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker == "copy rejected"));
+    assert!(blockers.any(|blocker| blocker.message == "copy rejected"));
     assert_eq!(cluster.text("/controller"), None);
 }
 

@@ -11,7 +11,10 @@ fn brokers_get_updates_while_zookeeper_rejects_writes() {
     cluster.locked.set(Some("/"));
     cluster.set_retention("orders", "1000");
     let progress = poll_once(driver.advance(Some(Epoch(5))));
-    assert!(progress.blockers[0].contains("access is denied"), "{progress:?}");
+    assert!(
+        progress.blockers[0].message.contains("access is denied"),
+        "{progress:?}"
+    );
     assert_eq!(cluster.propagated_offset(), Some(cluster.end.get()));
 }
 
@@ -28,7 +31,10 @@ fn rejected_write_does_not_block_other_writes() {
         .iter()
         .for_each(|topic| cluster.set_retention(topic, "1000"));
     let progress = poll_once(driver.advance(Some(Epoch(5))));
-    assert!(progress.blockers[0].contains("/config/topics/b"), "{progress:?}");
+    assert!(
+        progress.blockers[0].message.contains("/config/topics/b"),
+        "{progress:?}"
+    );
     assert_eq!(topics.map(is_written), [true, false, true]);
 
     cluster.locked.set(None);

@@ -49,7 +49,13 @@ fn rejected_copy_is_reported_and_retried_with_backoff() {
     for _ in 0..10 {
         cluster.elapsed.set(Duration::ZERO);
         let progress = poll_once(driver.advance(Some(Epoch(5))));
-        assert!(progress.blockers.contains(&"copy rejected".to_owned()) && !progress.is_shadowing);
+        assert!(
+            progress
+                .blockers
+                .iter()
+                .any(|blocker| blocker.message == "copy rejected")
+                && !progress.is_shadowing
+        );
     }
     assert_eq!(cluster.rejected_copies.get(), 1);
 

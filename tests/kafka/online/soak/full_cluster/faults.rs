@@ -186,8 +186,8 @@ fn measure_catch_up(cluster: &DualWrite) -> Duration {
         let (_, output) = run_json(cluster, "rollback", &[]);
         // There are no offsets while no controller is active.
         let end = |key: &str| output[key].as_i64().filter(|end| *end > 0);
-        committed = committed.or(end("logEnd"));
-        let is_written = committed.is_some() && end("zookeeperEnd") >= committed;
+        committed = committed.or(end("committedOffset"));
+        let is_written = committed.is_some() && end("zookeeperOffset") >= committed;
         is_written.then_some(()).ok_or_else(|| format!("{output:#}"))
     });
     caught_up.unwrap();

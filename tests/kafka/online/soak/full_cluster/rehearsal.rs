@@ -60,7 +60,11 @@ pub(crate) fn roll_back_as_predicted(cluster: &DualWrite) -> Value {
 /// Rolls back and returns the command's JSON output.
 pub(crate) fn roll_back(cluster: &DualWrite) -> Value {
     let (status, output) = run_json(cluster, "rollback", &["--apply"]);
-    assert_eq!((status, &output["state"]), (0, &"GoneBack".into()), "{output:#}");
+    assert_eq!(
+        (status, &output["state"]),
+        (0, &"RolledBack".into()),
+        "{output:#}"
+    );
     output
 }
 

@@ -106,7 +106,7 @@ fn assert_kraft_brokers_block_rollback(cluster: &mut DualWrite, count: usize) {
     create(cluster, &format!("with-{count}-moved"));
     assert_verify_equal(cluster, DUAL_WRITE);
     let ids: Vec<String> = moved.iter().map(|broker| broker.id.to_string()).collect();
-    assert_rollback_blocked(cluster, "Migration", &format!("KRaft mode ({})", ids.join(", ")));
+    assert_rollback_blocked(cluster, "Migration", &format!(r#""brokers":[{}]"#, ids.join(",")));
     for broker in &moved {
         cluster.move_broker_back(broker).unwrap();
     }
@@ -120,15 +120,15 @@ fn assert_rollback_blocked(cluster: &DualWrite, state: &str, blocker: &str) {
 }
 
 fn has_blocker(json: &Value, blocker: &str) -> bool {
-    json["obstacles"].to_string().contains(blocker)
+    json["blockers"].to_string().contains(blocker)
 }
 
 fn rehearse_and_roll_back(cluster: &DualWrite) {
     // Wait until the brokers have acknowledged their control requests.
-    wait_until(cluster, |json| json["obstacles"] == json!([]));
+    wait_until(cluster, |json| json["blockers"] == json!([]));
     wait_for_full_isr(cluster);
     let json = roll_back_as_predicted(cluster);
-    let next = json["next"][0].as_str().unwrap();
+    let next = json["nextSteps"][0].as_str().unwrap();
     assert!(next.starts_with("restart brokers 1, 2, 3"), "{json:#}");
 }
 
@@ -192,7 +192,7 @@ fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    wait_until(cluster, |json| json["state"] == "GoingBack");
+    wait_until(cluster, |json| json["state"] == "RollingBack");
     rollback.kill().unwrap();
     rollback.wait().unwrap();
     for controller in 0..3 {
@@ -202,7 +202,7 @@ fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
             .unwrap();
     }
     cluster.legacy.zookeeper.resume().unwrap();
-    wait_until(cluster, |json| json["state"] == "GoneBack");
+    wait_until(cluster, |json| json["state"] == "RolledBack");
 }
 
 /// Waits until the output of `rollback` satisfies `is_reached`.

@@ -181,7 +181,7 @@ impl Cluster {
     pub(crate) fn finalize(&self) -> Value {
         let finalize = format!("finalize {}", self.quorum());
         let preview = run_until(&finalize, |code, _| code == 0);
-        let token = preview["confirm"].as_str().unwrap();
+        let token = preview["confirmationToken"].as_str().unwrap();
         let (code, output) = run(&format!("{finalize} --apply --confirm {token}"));
         assert_eq!(code, 0, "{output:#}");
         output

@@ -30,7 +30,7 @@ fn exit_codes_of_the_runbook_are_gates() {
 
     cluster.restart_broker(BRIDGE_RELEASE, Mode::Kraft);
     let result = cluster.finalize()["result"].to_string();
-    assert!(result.contains("The migration is finalized"), "{result}");
+    assert!(result.contains("the migration is finalized"), "{result}");
     let (code, status) = run(&status);
     assert_eq!(
         (code, &status["migration"]["state"]),

@@ -1,0 +1,289 @@
+//! Blockers of an online migration: conditions that prevent it from starting, or from being finalized, rolled
+//! back or cleaned up.
+//!
+//! Programs depend on the codes, so they are stable; messages may change. `docs/blockers.md` is generated
+//! from the table in this file.
+
+use std::fmt;
+
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::rpc::MigrationBlocker;
+use serde::Serialize;
+
+macro_rules! blocker_codes {
+    ($( $(#[doc = $doc:literal])* $code:ident = $name:literal $(, $fix:literal)?; )*) => {
+        /// The kind of a [`Blocker`].
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+        pub enum BlockerCode { $( $(#[doc = $doc])* #[serde(rename = $name)] $code, )* }
+
+        /// Each code with its name, its description, and its fix unless the message contains one.
+        const TABLE: &[(BlockerCode, &str, &str, &[&str])] =
+            &[$( (BlockerCode::$code, $name, concat!($( $doc, )*), &[$( $fix )?]), )*];
+    };
+}
+
+blocker_codes! {
+    /// The controllers are not running an online migration.
+    NotMigrating = "not-migrating";
+    /// The active controller does not have migration enabled.
+    MigrationDisabled = "migration-disabled",
+        "set zookeeper.metadata.migration.enable=true on all controllers and restart them";
+    /// The metadata has not been copied from ZooKeeper yet.
+    CopyPending = "copy-pending";
+    /// A rollback has been started or completed.
+    RollbackStarted = "rollback-started", "see `kraft-bridge rollback`";
+    /// The rollback is waiting for ZooKeeper to catch up.
+    RollbackInProgress = "rollback-in-progress", "it continues automatically; run the command again";
+    /// The migration is finalized, so it cannot be rolled back.
+    AlreadyFinalized = "already-finalized";
+    /// The migration must be finalized first.
+    NotFinalized = "not-finalized", "see `kraft-bridge finalize`";
+    /// The value of `--confirm` is wrong or has expired.
+    InvalidConfirmation = "invalid-confirmation", "run the command without --apply to get the current value";
+    /// The active controller rejected the request or could not commit it.
+    RequestRejected = "request-rejected";
+
+    /// Brokers still run in ZooKeeper mode.
+    ZookeeperModeBrokers = "zookeeper-mode-brokers",
+        "restart each broker in KRaft mode, or unregister it if it is permanently removed";
+    /// Brokers run in KRaft mode, and a rollback would leave them without a controller.
+    KraftModeBrokers = "kraft-mode-brokers",
+        "restart one broker at a time with its migration-mode server.properties (no process.roles, \
+         broker.id instead of node.id, zookeeper.*, zookeeper.metadata.migration.enable=true). First \
+         unregister any permanently removed broker, through a broker that is still in KRaft mode; if there \
+         is none, temporarily restart one in KRaft mode";
+    /// KRaft-mode brokers are fenced, and may be unable to run in KRaft mode.
+    FencedBrokers = "fenced-brokers",
+        "start each broker in KRaft mode, or unregister it if it is permanently removed";
+    /// Brokers have not acknowledged their control requests.
+    BrokersPendingAck = "brokers-pending-ack", "retry in a moment, and stop any broker that stays in this list";
+    /// A broker runs in ZooKeeper mode without migration enabled.
+    BrokerNotMigrating = "broker-not-migrating";
+    /// A broker in migration mode is registered but fenced.
+    BrokerNotReady = "broker-not-ready";
+    /// A broker has replicas but is not running.
+    BrokerMissing = "broker-missing";
+    /// No broker is registered in ZooKeeper.
+    NoBrokers = "no-brokers";
+    /// A broker does not accept control requests from the active controller.
+    BrokerProbeFailed = "broker-probe-failed";
+    /// The controllers and a broker disagree on the inter-broker listener.
+    ListenerMismatch = "listener-mismatch";
+
+    /// A voter has not registered.
+    ControllerMissing = "controller-missing";
+    /// A voter does not have migration enabled.
+    ControllerNotReady = "controller-not-ready";
+    /// A voter is an Apache Kafka controller or an older kraft-bridge build.
+    ControllerIncompatible = "controller-incompatible";
+    /// A voter has the same id as a broker.
+    NodeIdConflict = "node-id-conflict";
+    /// ZooKeeper contains ACLs, but the controllers have no authorizer.
+    AuthorizerMissing = "authorizer-missing";
+    /// The log's `metadata.version` does not support ZooKeeper mode.
+    UnsupportedMetadataVersion = "unsupported-metadata-version";
+    /// A migration step failed in the controller, which retries it.
+    StepFailed = "step-failed";
+
+    /// The active controller has no connection to ZooKeeper.
+    ZookeeperUnreachable = "zookeeper-unreachable", "start ZooKeeper, or check the network and zookeeper.connect";
+    /// Reading from ZooKeeper failed.
+    ZookeeperReadFailed = "zookeeper-read-failed";
+    /// Writing to ZooKeeper failed.
+    ZookeeperWriteFailed = "zookeeper-write-failed";
+    /// Committed records have not been written to ZooKeeper yet.
+    ZookeeperLagging = "zookeeper-lagging", "resolve any other blockers, and run the command again";
+    /// No full parity check has passed within the last hour, or the latest one did not pass.
+    ParityUnconfirmed = "parity-unconfirmed";
+    /// The chroot contains no Kafka cluster.
+    NoCluster = "no-cluster";
+    /// Znodes cannot be migrated as they are; `kraft-bridge preflight` lists them.
+    PreflightBlockers = "preflight-blockers";
+    /// Topic znodes have lost their topic id.
+    TopicIdsLost = "topic-ids-lost";
+    /// The deletion guard stopped a mass deletion in ZooKeeper.
+    MassDelete = "mass-delete";
+    /// ZooKeeper contains a different cluster than the controllers were formatted for.
+    OtherCluster = "other-cluster";
+    /// Another quorum has migrated the cluster, or this quorum's directories were wiped.
+    OtherQuorum = "other-quorum";
+    /// ZooKeeper contains records that are missing from the metadata log.
+    LogBehindZookeeper = "log-behind-zookeeper";
+    /// A broker became the controller, although the quorum has not released leadership.
+    BrokerIsController = "broker-is-controller";
+    /// `/migration` is missing: ZooKeeper lost its data, or the cluster was rolled back manually.
+    MigrationZnodeMissing = "migration-znode-missing";
+
+    /// Partitions would have no leader after a rollback.
+    PartitionsWithoutLeader = "partitions-without-leader",
+        "start a broker with an in-sync replica of each partition";
+    /// ZooKeeper would differ from the metadata log after a rollback.
+    ParityMismatch = "parity-mismatch", "list the differences with --json";
+    /// `/cluster/id` is missing, so the znodes may belong to another cluster.
+    ClusterIdMissing = "cluster-id-missing",
+        "check the chroot; if an earlier cleanup kept these znodes, delete them with `deleteall` in \
+         zookeeper-shell.sh";
+    /// The quorum has none of the topics in ZooKeeper.
+    NoSharedTopics = "no-shared-topics",
+        "check that the cluster was migrated to this quorum; if it was, delete the znodes manually";
+    /// No broker has run in KRaft mode yet, and a rollback needs the znodes.
+    NoKraftBrokers = "no-kraft-brokers", "start the brokers in KRaft mode";
+    /// Brokers are registered in ZooKeeper, although the cluster has been migrated.
+    BrokersInZookeeper = "brokers-in-zookeeper", "stop each of these brokers";
+
+    /// The controller runs a newer build, and reported a code that this build does not know.
+    Unknown = "unknown";
+}
+
+impl BlockerCode {
+    /// Returns the stable name used in JSON, in text output and on the wire.
+    pub fn name(self) -> &'static str {
+        TABLE[self as usize].1
+    }
+
+    /// Returns true if the controllers may be unable to write to ZooKeeper at all, even to roll back.
+    pub(super) fn blocks_writes(self) -> bool {
+        matches!(
+            self,
+            BlockerCode::ZookeeperUnreachable
+                | BlockerCode::OtherCluster
+                | BlockerCode::OtherQuorum
+                | BlockerCode::LogBehindZookeeper
+                | BlockerCode::BrokerIsController
+                | BlockerCode::MigrationZnodeMissing
+                | BlockerCode::Unknown
+        )
+    }
+}
+
+/// A condition that must be resolved first. `Display` writes the message and the fix.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Blocker {
+    /// The kind of blocker.
+    pub code: BlockerCode,
+    /// Description of the problem, with its values.
+    pub message: String,
+    /// The brokers that cause the problem, if any.
+    pub brokers: Vec<NodeId>,
+    /// The action that resolves the problem; `None` if there is none, or if the message contains it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fix: Option<&'static str>,
+}
+
+impl Blocker {
+    /// Creates a blocker that concerns no particular broker.
+    pub fn new(code: BlockerCode, message: impl ToString) -> Blocker {
+        Blocker {
+            code,
+            message: message.to_string(),
+            brokers: Vec::new(),
+            fix: TABLE[code as usize].3.first().copied(),
+        }
+    }
+
+    /// Creates a blocker whose message is the brokers followed by the singular or plural predicate. Returns
+    /// `None` if there are no brokers.
+    pub fn for_brokers(code: BlockerCode, brokers: &[NodeId], one: &str, many: &str) -> Option<Blocker> {
+        let predicate = if brokers.len() == 1 { one } else { many };
+        let blocker = Blocker::new(code, format!("{} {predicate}", name_brokers(brokers)));
+        (!brokers.is_empty()).then(|| blocker.with_brokers(brokers.iter().copied()))
+    }
+
+    /// Sets the brokers that cause the problem.
+    pub fn with_brokers(mut self, brokers: impl IntoIterator<Item = NodeId>) -> Blocker {
+        self.brokers = brokers.into_iter().collect();
+        self
+    }
+}
+
+impl fmt::Display for Blocker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)?;
+        self.fix.map_or(Ok(()), |fix| write!(f, "; {fix}"))
+    }
+}
+
+impl From<&MigrationBlocker> for Blocker {
+    fn from(sent: &MigrationBlocker) -> Blocker {
+        let row = TABLE.iter().find(|(_, name, ..)| *name == sent.code);
+        let code = row.map_or(BlockerCode::Unknown, |(code, ..)| *code);
+        Blocker::new(code, &sent.message).with_brokers(sent.brokers.iter().copied())
+    }
+}
+
+impl From<Blocker> for MigrationBlocker {
+    fn from(blocker: Blocker) -> MigrationBlocker {
+        MigrationBlocker {
+            code: blocker.code.name().to_owned(),
+            message: blocker.message,
+            brokers: blocker.brokers,
+            ..Default::default()
+        }
+    }
+}
+
+/// Joins the blockers' messages on one line.
+pub(super) fn join_messages(blockers: &[Blocker]) -> String {
+    let messages: Vec<&str> = blockers.iter().map(|blocker| &*blocker.message).collect();
+    messages.join("; ")
+}
+
+/// Formats ids with their noun: `broker 1`, `brokers 1, 2`.
+pub(super) fn name_brokers(ids: &[NodeId]) -> String {
+    let noun = if ids.len() == 1 { "broker" } else { "brokers" };
+    format!("{noun} {}", super::status::format_ids(ids))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const INTRODUCTION: &str = "# Blockers of an online migration
+
+<!-- Generated from migration/src/online/blocker.rs by `UPDATE_DOCS=1 cargo test`. -->
+
+`finalize`, `rollback`, `rehearse` and `cleanup` exit with 1 and print each blocker as `error[CODE]`.
+With `--json`, and in `status --json` and a controller's `/status`, `blockers` is a list of objects:
+
+```json
+{\"code\": \"fenced-brokers\", \"message\": \"broker 2 is fenced\", \"brokers\": [2], \"fix\": \"start each broker…\"}
+```
+
+Codes are stable; messages may change. Where the table has no fix, there is none, or it depends on the case and is
+part of the message. The codes of `preflight` are in [findings.md](findings.md).
+
+| Code | Meaning | Fix |
+|---|---|---|
+";
+
+    #[test]
+    fn reference_page_is_current() {
+        let rows = TABLE.iter().map(|(_, name, description, fix)| {
+            format!(
+                "| `{name}` |{description} | {} |\n",
+                fix.concat().replace('*', "\\*")
+            )
+        });
+        let page = INTRODUCTION.to_owned() + &rows.collect::<String>();
+        kraft_bridge_harness::assert_snapshot("docs/blockers.md", &page);
+    }
+
+    #[test]
+    fn every_code_survives_the_wire() {
+        for (code, ..) in TABLE {
+            let blocker = Blocker::new(*code, "message").with_brokers([NodeId(2)]);
+            assert_eq!(Blocker::from(&MigrationBlocker::from(blocker.clone())), blocker);
+        }
+    }
+
+    #[test]
+    fn code_of_a_newer_build_still_blocks() {
+        let blocker = Blocker::from(&MigrationBlocker {
+            code: "not-invented-yet".to_owned(),
+            message: "message".to_owned(),
+            ..Default::default()
+        });
+        assert_eq!(blocker, Blocker::new(BlockerCode::Unknown, "message"));
+        assert!(blocker.code.blocks_writes());
+    }
+}
