@@ -4,8 +4,6 @@ mod brokers;
 mod config_values;
 mod describe_quorum;
 mod error;
-#[cfg(test)]
-mod jvm_tests;
 mod log_reader;
 mod migration;
 mod quorum_status;

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_harness::{Process, free_port, keystore};
+use kraft_bridge_harness::{Process, free_port};
 use kraft_bridge_protocol::rpc::{
     AlterUserScramCredentialsRequest, AlterableConfig, AlterableResource, AnyRequest, AnyResponse,
     CreateDelegationTokenRequest, DescribableResource, DescribeConfigsRequest, ErrorCode,
@@ -18,6 +18,7 @@ use kraft_bridge_protocol::wire::Blob;
 
 use crate::support::{PROGRAM, get, kraft_bridge, tree};
 
+const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/tls");
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// Prefix of every secret.
@@ -46,9 +47,7 @@ struct Node {
 fn start(dir: &Path) -> Node {
     let [plain, secure, metrics] =
         [(); 3].map(|()| SocketAddr::from((Ipv4Addr::LOCALHOST, free_port().unwrap())));
-    let store = dir.join("controller.p12");
-    keystore::create(&store, "canary-store").unwrap();
-    keystore::create_truststore(&dir.join("trust.p12"), &store, "canary-store").unwrap();
+    let store = Path::new(STORES).join("canary.p12");
     let config = dir.join("controller.properties");
     let text = format!(
         "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER,CLIENTS\nlisteners=CONTROLLER://{plain},CLIENTS://{secure}\nlog.dirs={}\ncontroller.quorum.voters=1@{plain}\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL\nssl.keystore.location={}\nssl.keystore.type=PKCS12\nssl.keystore.password=canary-store\nsasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\nlistener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
@@ -103,7 +102,7 @@ impl Node {
              sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
              username=\"alice\" password=\"{password}\";\n\
              ssl.truststore.location={}\nssl.truststore.type=PKCS12\nssl.truststore.password=canary-store\n",
-            dir.join("trust.p12").display()
+            Path::new(STORES).join("trusts-canary.p12").display()
         );
         fs::write(&client, text).unwrap();
         let mut status = kraft_bridge();

@@ -25,6 +25,8 @@ mod offline;
 mod online;
 mod pages;
 mod verify;
+mod network;
+mod zookeeper;
 
 use std::path::{Path, PathBuf};
 

@@ -4,6 +4,7 @@
 //! Compiled for this crate's tests, and for other crates with the `testing` feature.
 
 mod any_cluster;
+pub mod control_requests;
 mod equality;
 mod legacy_broker;
 mod pair;

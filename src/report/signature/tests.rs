@@ -1,6 +1,4 @@
-//! Signatures detect every modification and interoperate with OpenSSL.
-
-use std::process::Command;
+//! Signatures detect every modification.
 
 use super::*;
 use crate::report::document::{ParsedReport, ReportDocument};
@@ -22,18 +20,6 @@ fn signed() -> String {
     serde_json::to_string_pretty(&document).unwrap() + "\n"
 }
 
-/// Runs OpenSSL, which must be installed, and returns its stdout.
-fn openssl(dir: &Path, arguments: &[&str]) -> Vec<u8> {
-    let output = Command::new("openssl").args(arguments).current_dir(dir).output();
-    let output = output.expect("openssl is required: apt-get install openssl");
-    assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    output.stdout
-}
-
 #[test]
 fn signed_report_yields_report_and_signer() {
     sample::assert_fixture("small.signed.json", &signed());
@@ -41,45 +27,6 @@ fn signed_report_yields_report_and_signer() {
     assert_eq!(parsed.report, sample::small());
     let public = PublicKey::read(&fixture("signer.pub.pem")).unwrap();
     assert_eq!(parsed.signer().unwrap(), Some(public));
-}
-
-#[test]
-fn signature_and_fingerprint_match_openssl() {
-    let dir = tempfile::tempdir().unwrap();
-    let report: serde_json::Value = serde_json::from_str(&signed()).unwrap();
-    let value = STANDARD
-        .decode(report["signature"]["value"].as_str().unwrap())
-        .unwrap();
-    let text = serde_json::to_string(&sample::small()).unwrap();
-    fs::write(
-        dir.path().join("signed"),
-        format!("kraft-bridge parity report 1\n{text}"),
-    )
-    .unwrap();
-    fs::write(dir.path().join("value"), &value).unwrap();
-    for name in ["signer.pem", "signer.pub.pem"] {
-        fs::copy(fixture(name), dir.path().join(name)).unwrap();
-    }
-
-    let by_openssl = "pkeyutl -sign -rawin -inkey signer.pem -in signed";
-    let by_openssl = openssl(dir.path(), &by_openssl.split(' ').collect::<Vec<_>>());
-    let verified = "pkeyutl -verify -rawin -pubin -inkey signer.pub.pem -in signed -sigfile value";
-    let verified = openssl(dir.path(), &verified.split(' ').collect::<Vec<_>>());
-    let der = openssl(
-        dir.path(),
-        &["pkey", "-in", "signer.pem", "-pubout", "-outform", "DER"],
-    );
-
-    assert_eq!(by_openssl, value);
-    assert!(String::from_utf8_lossy(&verified).contains("Signature Verified Successfully"));
-    let digest: String = Sha256::digest(&der)
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
-    assert_eq!(
-        PublicKey::read(&fixture("signer.pub.pem")).unwrap().fingerprint(),
-        digest
-    );
 }
 
 #[test]

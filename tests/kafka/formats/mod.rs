@@ -1,4 +1,6 @@
-//! Apache Kafka reads the files that kraft-bridge writes, and the reverse.
+//! Apache Kafka and OpenSSL read what kraft-bridge writes, and the reverse.
 
+mod control_requests;
+mod signature;
 mod migrated_directory;
 mod shared_log;

@@ -1,7 +1,6 @@
 //! Listener tests, with a stub handler and various clients.
 
 mod client;
-mod jvm;
 mod misbehaving;
 mod requests;
 mod sasl;
@@ -11,12 +10,11 @@ mod tls;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use client::TestClient;
 use kraft_bridge_config::{KafkaConfig, ListenerConfig, ListenerLimits, Properties};
-use kraft_bridge_harness::keystore;
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::ScramCredential;
 use kraft_bridge_metadata::records::ScramMechanism;
@@ -27,7 +25,6 @@ use kraft_bridge_protocol::wire::Blob;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use rsasl::mechanisms::scram::tools::{derive_keys, hash_password};
 use sha2::{Digest, Sha256, Sha512};
-use tempfile::TempDir;
 use tokio::sync::watch;
 
 use super::{FeatureInfo, RequestContext, RequestHandler, SocketServer, TokenCredential};
@@ -39,20 +36,9 @@ const TOKEN: &str = "a-token";
 const TOKEN_OWNER: &str = "User:owner";
 const TOKEN_SECRET: &[u8] = b"a token's secret";
 
-/// Key stores named `server` and `other`, and a trust store for each.
-static STORES: LazyLock<TempDir> = LazyLock::new(|| {
-    let dir = tempfile::tempdir().unwrap();
-    for name in ["server", "other"] {
-        let store = dir.path().join(format!("{name}.p12"));
-        keystore::create(&store, STORE_PASSWORD).unwrap();
-        let trust = dir.path().join(format!("trusts-{name}.p12"));
-        keystore::create_truststore(&trust, &store, STORE_PASSWORD).unwrap();
-    }
-    dir
-});
-
+/// Returns the path of a key store, `server.p12` or `other.p12`, or of its trust store, `trusts-….p12`.
 fn store(name: &str) -> String {
-    STORES.path().join(name).display().to_string()
+    format!("{}/../fixtures/tls/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Returns the configuration of a controller with one listener, `CONTROLLER`, and the given extra keys.

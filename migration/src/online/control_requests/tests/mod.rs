@@ -1,13 +1,11 @@
 //! Tests of the contents, order and timing of control requests.
 
-mod cluster;
 mod histories;
-mod jvm;
 mod line;
 
 use std::collections::BTreeSet;
 
-use cluster::Cluster;
+use crate::testing::control_requests::Cluster;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, LeaderAndIsrPartitionError, LeaderAndIsrResponse,

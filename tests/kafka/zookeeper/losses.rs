@@ -5,8 +5,8 @@ use std::time::Duration;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
 
-use crate::common::{RecordingSink, Writer, assert_in_order, assert_same, capture_while, options, start};
-use crate::witness;
+use super::common::{RecordingSink, Writer, assert_in_order, assert_same, capture_while, options, start};
+use super::witness;
 
 /// Returns the index of the server that has a client session.
 fn index_of_server_in_use(servers: &[Zookeeper]) -> usize {

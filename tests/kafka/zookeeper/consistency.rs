@@ -3,10 +3,10 @@
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, DataDir};
 
-use crate::common::{
+use super::common::{
     RecordingSink, Writer, assert_in_order, assert_same, capture, options, start, start_newest,
 };
-use crate::witness;
+use super::witness;
 
 /// Captures a live server, kills it, and compares the capture with its data files.
 fn assert_same_as_files(product: Product, version: &str, chroot: &str) {

@@ -7,8 +7,8 @@ use kraft_bridge_migration::zk::{ConnectOptions, WriteError};
 use kraft_bridge_protocol::Secret;
 use zookeeper_client::{Acl, Acls, AuthId, CreateMode, Permission};
 
-use crate::common::{Server, Writer, capture, options, start};
-use crate::controller::{Controller, create, elect, topic};
+use super::common::{Server, Writer, capture, options, start};
+use super::controller::{Controller, create, elect, topic};
 
 const JAAS: &str = r#"Server {
     org.apache.zookeeper.server.auth.DigestLoginModule required

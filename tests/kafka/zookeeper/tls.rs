@@ -12,7 +12,7 @@ use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, TlsOptions};
 use kraft_bridge_protocol::Secret;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
-use crate::common::{RecordingSink, Server, Writer, capture, options, start};
+use super::common::{RecordingSink, Server, Writer, capture, options, start};
 
 const PASSWORD: &str = "made-up-secret";
 

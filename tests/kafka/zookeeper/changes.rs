@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::common::{Writer, assert_same, capture, capture_while, options, start_newest};
-use crate::witness;
+use super::common::{Writer, assert_same, capture, capture_while, options, start_newest};
+use super::witness;
 
 #[test]
 fn concurrent_changes_are_reread_until_consistent() {

@@ -8,9 +8,10 @@ use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_harness::{Call, Tool, Tools};
 use tokio::task::block_in_place;
 
-use super::{
-    STORE_PASSWORD, SocketServer, StubHandler, TOKEN, TOKEN_OWNER, TOKEN_SECRET, config, server_stores, store,
-};
+use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties};
+use kraft_bridge_network::listener::SocketServer;
+
+use super::handler::{PrincipalEcho, TOKEN, TOKEN_OWNER, TOKEN_SECRET};
 
 const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\nlistener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
      required user_alice=\"alice-password\";\n";
@@ -33,7 +34,7 @@ impl Case {
 
     /// Opens the listener and writes the client properties. Returns the server and `ADDRESS FILE`.
     async fn open(&self, file: &Path) -> (SocketServer, String) {
-        let handler = Arc::new(StubHandler::default());
+        let handler = Arc::new(PrincipalEcho::default());
         let listener = config(self.security, &self.server_keys);
         let server = SocketServer::bind(listener, Arc::clone(&handler)).await.unwrap();
         handler.port.set(server.address().port()).unwrap();
@@ -44,7 +45,7 @@ impl Case {
     }
 }
 
-/// Requests the cluster ID, which the stub handler sets to the client's principal.
+/// Requests the cluster ID, which the handler sets to the client's principal.
 fn cluster_ids(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>> {
     let option = if version == "3.9.2" {
         "--config"
@@ -69,8 +70,8 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         Case::new("PLAINTEXT", "", ""),
         Case::new(
             "SSL",
-            server_stores() + "ssl.client.auth=required",
-            client_stores(),
+            stores("server", "other") + "ssl.client.auth=required",
+            stores("other", "server"),
         ),
         Case::new(
             "SASL_PLAINTEXT",
@@ -84,8 +85,8 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         ),
         Case::new(
             "SASL_SSL",
-            server_stores() + "sasl.enabled.mechanisms=SCRAM-SHA-512",
-            client_stores() + &scram("SCRAM-SHA-512"),
+            stores("server", "other") + "sasl.enabled.mechanisms=SCRAM-SHA-512",
+            stores("other", "server") + &scram("SCRAM-SHA-512"),
         ),
         token_case("SCRAM-SHA-256", TOKEN_SECRET),
         token_case("SCRAM-SHA-512", TOKEN_SECRET),
@@ -144,12 +145,25 @@ fn token_case(mechanism: &str, secret: &[u8]) -> Case {
     )
 }
 
-fn client_stores() -> String {
+/// Returns the configuration of a controller's only listener, with the given extra keys.
+fn config(security: &str, extra: &str) -> ListenerConfig {
+    let text = format!(
+        "node.id=1\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER\n\
+         controller.quorum.voters=1@127.0.0.1:9093\nlisteners=CONTROLLER://127.0.0.1:0\n\
+         listener.security.protocol.map=CONTROLLER:{security}\n{extra}\n"
+    );
+    let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
+    let config = KafkaConfig::decode(properties).unwrap();
+    config.controller_listeners().unwrap().remove(0)
+}
+
+/// Returns the `ssl.*` keys for the key store `own` and the trust store for `peer`.
+fn stores(own: &str, peer: &str) -> String {
+    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/tls");
     format!(
-        "ssl.truststore.location={}\nssl.truststore.type=PKCS12\nssl.truststore.password={STORE_PASSWORD}\n\
-         ssl.keystore.location={}\nssl.keystore.type=PKCS12\nssl.keystore.password={STORE_PASSWORD}\n",
-        store("trusts-server.p12"),
-        store("other.p12")
+        "ssl.keystore.location={dir}/{own}.p12\nssl.truststore.location={dir}/trusts-{peer}.p12\n\
+         ssl.keystore.type=PKCS12\nssl.keystore.password=store-password\n\
+         ssl.truststore.type=PKCS12\nssl.truststore.password=store-password\n"
     )
 }
 

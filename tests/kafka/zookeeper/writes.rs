@@ -2,7 +2,7 @@
 
 use kraft_bridge_migration::zk::{WriteError, ZnodeConflict};
 
-use crate::controller::{Controller, create, log_end, notify, on_each_server, set, text, topic, znodes};
+use super::controller::{Controller, create, log_end, notify, on_each_server, set, text, topic, znodes};
 
 #[test]
 fn log_end_is_recorded_with_last_transaction() {
@@ -21,7 +21,7 @@ fn log_end_is_recorded_with_last_transaction() {
             r#"{"version":0,"kraft_controller_id":3017,"kraft_controller_epoch":17,"kraft_metadata_offset":48213,"kraft_metadata_epoch":17}"#
         );
         controller.apply(&[], Some(log_end(17, 48_300))).unwrap();
-        assert!(text(&crate::controller::znodes(server), "/migration").contains(":48299,"));
+        assert!(text(&super::controller::znodes(server), "/migration").contains(":48299,"));
     });
 }
 

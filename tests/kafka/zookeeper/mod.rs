@@ -1,7 +1,5 @@
 //! Capture and write tests against real ZooKeeper servers, from the oldest used with Kafka to the newest.
 
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
-
 mod changes;
 mod claims;
 mod common;

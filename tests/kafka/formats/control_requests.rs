@@ -9,8 +9,7 @@ use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 
-use super::cluster::Cluster;
-use super::histories::{History, any_steps};
+use kraft_bridge_migration::testing::control_requests::{Cluster, History, any_steps};
 
 const HISTORIES: usize = 200;
 /// The last release with ZooKeeper mode.
@@ -61,7 +60,7 @@ fn kafka_metadata_cache_matches_cluster() {
         }
     }
     let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("told");
+    let file = dir.path().join("requests");
     std::fs::write(&file, script).unwrap();
     let call = Call::new(Tool::CachedMetadata, "").and(file.display().to_string());
     let printed = Tools::new(KAFKA).unwrap().run(&[call]).unwrap().concat();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use kraft_bridge_migration::znode::{Stat, Zxid};
 use zookeeper_async::{WatchedEvent, Watcher, ZooKeeper};
 
-use crate::common::Tree;
+use super::common::Tree;
 
 struct NoopWatcher;
 

@@ -12,8 +12,8 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use tokio::runtime::Runtime;
 
-use crate::common::{RecordingSink, Server, Writer, assert_same, options, read_while, start};
-use crate::witness;
+use super::common::{RecordingSink, Server, Writer, assert_same, options, read_while, start};
+use super::witness;
 
 /// The root of the randomly changed subtree.
 const TOP: &str = "/random";

@@ -9,8 +9,8 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
 use tokio::runtime::Runtime;
 use zookeeper_client::{Acls, CreateMode};
 
-use crate::common::{Server, Tree, Writer, options, start};
-use crate::witness;
+use super::common::{Server, Tree, Writer, options, start};
+use super::witness;
 
 /// Runs `test` on ZooKeeper 3.5, which has no multi-reads or recursive watches, and on the newest version.
 pub(crate) fn on_each_server(test: impl Fn(&Server, &Writer)) {

@@ -7,8 +7,8 @@ use kraft_bridge_migration::znode::ZkTransaction;
 use tokio::runtime::Runtime;
 use tokio::task::block_in_place;
 
-use crate::common::{RecordingSink, Server, Writer, options, start};
-use crate::controller::{Controller, elect, topic};
+use super::common::{RecordingSink, Server, Writer, options, start};
+use super::controller::{Controller, elect, topic};
 
 const TOPICS: usize = 400;
 /// Number of injection points: before and after each of the controller's three writes.

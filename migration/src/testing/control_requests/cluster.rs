@@ -18,8 +18,10 @@ use crate::online::control_requests::{Claim, ClaimedImage};
 /// The quorum epoch.
 const EPOCH: Epoch = Epoch(9);
 
-pub(super) struct Cluster {
-    pub(super) image: MetadataImage,
+/// A metadata log, and the controller that has claimed ZooKeeper controller leadership for it.
+pub struct Cluster {
+    /// The image after all records.
+    pub image: MetadataImage,
     offset: i64,
     controller_epoch: i32,
     inherited: Arc<MetadataImage>,
@@ -31,7 +33,7 @@ fn ids(ids: &[i32]) -> NodeIds {
 
 impl Cluster {
     /// Creates a cluster with these unfenced ZooKeeper-mode brokers.
-    pub(super) fn new<const N: usize>(brokers: [i32; N]) -> Cluster {
+    pub(crate) fn new<const N: usize>(brokers: [i32; N]) -> Cluster {
         let mut cluster = Cluster {
             image: MetadataImage::default(),
             offset: 0,
@@ -45,11 +47,11 @@ impl Cluster {
     }
 
     fn write(&mut self, record: impl Into<MetadataRecord>) {
-        self.image.replay(record.into()).unwrap();
+        self.image.replay(record.into()).expect("the record is valid");
         self.offset += 1;
     }
 
-    pub(super) fn claimed(&self) -> ClaimedImage {
+    pub(crate) fn claimed(&self) -> ClaimedImage {
         ClaimedImage {
             image: Arc::new(self.image.clone()),
             end: OffsetAndEpoch {
@@ -65,7 +67,7 @@ impl Cluster {
     }
 
     /// Sets the migration state in the log.
-    pub(super) fn set_migration_state(&mut self, zk_migration_state: ZkMigrationState) {
+    pub fn set_migration_state(&mut self, zk_migration_state: ZkMigrationState) {
         self.write(ZkMigrationStateRecord {
             zk_migration_state,
             ..Default::default()
@@ -73,18 +75,18 @@ impl Cluster {
     }
 
     /// Simulates a controller failover.
-    pub(super) fn change_leader(&mut self) {
+    pub fn change_leader(&mut self) {
         self.inherited = Arc::new(self.image.clone());
         self.claim();
     }
 
     /// Claims ZooKeeper controller leadership again, with a higher epoch.
-    pub(super) fn claim(&mut self) {
+    pub(crate) fn claim(&mut self) {
         self.controller_epoch += 1;
     }
 
     /// Registers a broker with a new epoch and unfences it.
-    pub(super) fn register(&mut self, broker: i32, is_in_zookeeper_mode: bool) {
+    pub(crate) fn register(&mut self, broker: i32, is_in_zookeeper_mode: bool) {
         self.fence(broker);
         let listener = |name: &str, port| ListenerRecord {
             name: name.to_uppercase(),
@@ -102,11 +104,12 @@ impl Cluster {
         });
     }
 
-    pub(super) fn epoch(&self, broker: i32) -> BrokerEpoch {
+    pub(crate) fn epoch(&self, broker: i32) -> BrokerEpoch {
         self.image.brokers[&NodeId(broker)].broker_epoch
     }
 
-    pub(super) fn is_live(&self, broker: NodeId) -> bool {
+    /// Returns true if the broker is registered and unfenced.
+    pub fn is_live(&self, broker: NodeId) -> bool {
         self.image
             .brokers
             .get(&broker)
@@ -114,7 +117,7 @@ impl Cluster {
     }
 
     /// Fences a live broker and moves its leaderships to other replicas.
-    pub(super) fn fence(&mut self, broker: i32) {
+    pub(crate) fn fence(&mut self, broker: i32) {
         if !self.is_live(NodeId(broker)) {
             return;
         }
@@ -132,7 +135,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn unfence(&mut self, broker: i32) {
+    pub(crate) fn unfence(&mut self, broker: i32) {
         self.set_fenced(broker, FencingChange::Unfence);
     }
 
@@ -145,12 +148,12 @@ impl Cluster {
         });
     }
 
-    pub(super) fn first_live(&self, replicas: &[NodeId]) -> Option<NodeId> {
+    pub(crate) fn first_live(&self, replicas: &[NodeId]) -> Option<NodeId> {
         replicas.iter().copied().find(|id| self.is_live(*id))
     }
 
     /// Creates a topic with one partition per replica list.
-    pub(super) fn create(&mut self, name: &str, partitions: &[&[i32]]) {
+    pub(crate) fn create(&mut self, name: &str, partitions: &[&[i32]]) {
         let topic_id = Uuid::version_4(u128::from(self.offset.cast_unsigned()).to_be_bytes());
         self.write(TopicRecord {
             name: name.to_owned(),
@@ -172,10 +175,10 @@ impl Cluster {
     }
 
     fn id(&self, name: &str) -> Uuid {
-        self.image.topics.get(name).unwrap().id
+        self.image.topics.get(name).expect("the topic exists").id
     }
 
-    pub(super) fn delete(&mut self, name: &str) {
+    pub(crate) fn delete(&mut self, name: &str) {
         let topic_id = self.id(name);
         self.write(RemoveTopicRecord {
             topic_id,
@@ -183,7 +186,7 @@ impl Cluster {
         });
     }
 
-    pub(super) fn elect(&mut self, name: &str, partition: i32, leader: Option<i32>) {
+    pub(crate) fn elect(&mut self, name: &str, partition: i32, leader: Option<i32>) {
         self.write(PartitionChangeRecord {
             partition_id: PartitionId(partition),
             topic_id: self.id(name),
@@ -193,7 +196,7 @@ impl Cluster {
     }
 
     /// Reassigns a partition in a single step.
-    pub(super) fn reassign(&mut self, name: &str, partition: i32, replicas: &[i32]) {
+    pub(crate) fn reassign(&mut self, name: &str, partition: i32, replicas: &[i32]) {
         self.write(PartitionChangeRecord {
             partition_id: PartitionId(partition),
             topic_id: self.id(name),
@@ -205,7 +208,7 @@ impl Cluster {
     }
 
     /// Makes a change that needs no control request.
-    pub(super) fn configure(&mut self) {
+    pub fn configure(&mut self) {
         self.write(ConfigRecord {
             resource_type: ConfigResource::Topic,
             resource_name: "orders".to_owned(),

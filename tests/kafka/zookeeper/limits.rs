@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use kraft_bridge_migration::zk::ZkFollower;
 use tokio::runtime::Runtime;
 
-use crate::common::{RecordingSink, Writer, assert_in_order, capture, options, start_newest};
-use crate::controller::{Controller, elect};
+use super::common::{RecordingSink, Writer, assert_in_order, capture, options, start_newest};
+use super::controller::{Controller, elect};
 
 /// The default `jute.maxbuffer` of ZooKeeper servers.
 const SERVER_JUTE_MAXBUFFER: usize = 0xf_ffff;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use kraft_bridge_harness::Proxy;
 use kraft_bridge_migration::zk::WriteError;
 
-use crate::common::{Server, options};
-use crate::controller::{Controller, create, log_end, notify, on_each_server, text, topic, znodes};
+use super::common::{Server, options};
+use super::controller::{Controller, create, log_end, notify, on_each_server, text, topic, znodes};
 
 #[expect(
     clippy::disallowed_methods,

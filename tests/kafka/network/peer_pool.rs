@@ -10,13 +10,11 @@ use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, ApiVersionsRequest, ErrorCode, FetchPartition, FetchRequest, FetchTopic,
+    AnyRequest, AnyResponse, ApiVersionsRequest, DescribeQuorumPartition, DescribeQuorumRequest, DescribeQuorumTopic, ErrorCode, FetchPartition, FetchRequest, FetchTopic,
     QuorumTopic, VotePartition, VoteRequest, VoteTopic,
 };
 use kraft_bridge_protocol::{Epoch, NodeId};
 use tokio::time::timeout;
-
-use super::describe_quorum::describe_quorum_request;
 
 const PASSWORD: &str = "made-up-secret";
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
@@ -84,6 +82,13 @@ fn settings(dir: &Path, port: u16) -> Properties {
         )
 }
 
+fn describe_quorum() -> AnyRequest {
+    AnyRequest::DescribeQuorum(DescribeQuorumRequest {
+        topics: DescribeQuorumTopic::metadata_log(DescribeQuorumPartition::default()),
+        ..Default::default()
+    })
+}
+
 fn fetch() -> AnyRequest {
     AnyRequest::Fetch(FetchRequest {
         topics: FetchTopic::metadata_log(FetchPartition::default()),
@@ -117,7 +122,7 @@ async fn exercise_peer(version: &str, release: &str) -> Result<AnyResponse, Conn
     let peer = &controller.endpoint;
 
     let described = peers
-        .send(peer, AnyRequest::DescribeQuorum(describe_quorum_request()))
+        .send(peer, describe_quorum())
         .await;
     let AnyResponse::DescribeQuorum(described) = described.unwrap() else {
         panic!("unexpected response type");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kraft_bridge_harness::free_port;
 use kraft_bridge_migration::capture::CaptureError;
 
-use crate::common::{capture, options, start_newest};
+use super::common::{capture, options, start_newest};
 
 #[test]
 fn missing_chroot_is_named() {

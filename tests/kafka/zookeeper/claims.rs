@@ -4,8 +4,8 @@ use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::zk::{LeadershipClaim, WriteError};
 use kraft_bridge_protocol::{Epoch, NodeId};
 
-use crate::common::{Writer, start};
-use crate::controller::{Controller, elect, log_end, on_each_server, text, topic, znodes};
+use super::common::{Writer, start};
+use super::controller::{Controller, elect, log_end, on_each_server, text, topic, znodes};
 
 #[test]
 fn claim_replaces_broker_and_outlives_both_sessions() {
