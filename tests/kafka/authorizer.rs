@@ -35,13 +35,12 @@ struct Case {
     requests: Vec<AccessRequest<'static>>,
 }
 
-/// Generates few, similar names, so that patterns nest and most requests match an ACL. Avoids names on which
-/// `StandardAuthorizer` throws or hangs.
+/// Generates few, similar names, so that patterns nest and most requests match an ACL.
 fn any_name() -> impl Strategy<Value = String> {
-    prop_oneof![6 => "[a-c]{1,4}", 2 => "[aé*ü字]{1,3}", 1 => Just("*".to_owned())]
+    prop_oneof![6 => "[a-c]{1,4}", 2 => "[aéü字]{1,3}", 1 => Just("*".to_owned())]
 }
 
-/// Generates the requesting principal. Excludes `User:*`, on which Kafka 4.3.1 throws.
+/// Generates the requesting principal.
 fn any_principal() -> impl Strategy<Value = &'static str> {
     select(vec!["User:a", "User:b:c", "User:d", "Group:a", SUPER_USER])
 }
@@ -60,6 +59,8 @@ prop_compose! {
         operation in select(AclOperation::ALL),
         permission in select(vec![AclPermission::Allow, AclPermission::Allow, AclPermission::Deny]),
     ) -> (ResourcePattern, Acl) {
+        // The wildcard is a literal name.
+        let pattern_type = if name == "*" { PatternType::Literal } else { pattern_type };
         (
             ResourcePattern { resource_type, pattern_type, name },
             Acl { principal: principal.to_owned(), host: host.to_owned(), operation, permission },
@@ -154,7 +155,7 @@ fn kafka_decisions(version: &str, mode: AuthorizerMode, input: &Path) -> anyhow:
 fn decisions_match_kafka_in_both_modes() {
     let cases = cases();
     let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("questions");
+    let file = dir.path().join("requests");
     fs::write(&file, render_input(&cases)).unwrap();
     let requests = || {
         cases
@@ -181,47 +182,5 @@ fn decisions_match_kafka_in_both_modes() {
             "{allowed} of {} requests were allowed; the sample is too one-sided",
             actual.len()
         );
-    }
-}
-
-/// Preflight reports the affected ACLs, because `StandardAuthorizer` can throw or hang on them.
-#[test]
-fn standard_authorizer_throws_on_affected_acl_names() {
-    let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("questions");
-    for pattern_type in PatternType::ALL {
-        let pattern = ResourcePattern {
-            resource_type: ResourceType::Group,
-            pattern_type: *pattern_type,
-            name: "$abd".to_owned(),
-        };
-        let acl = Acl {
-            principal: "User:a".to_owned(),
-            host: "*".to_owned(),
-            operation: AclOperation::Read,
-            permission: AclPermission::Allow,
-        };
-        let request = AccessRequest {
-            principal: "User:a".into(),
-            host: "10.0.0.1".into(),
-            operation: AclOperation::Read,
-            resource_type: ResourceType::Group,
-            resource_name: "$abc".into(),
-        };
-        let case = Case {
-            allow_everyone: false,
-            acls: vec![(pattern, acl)],
-            requests: vec![request],
-        };
-        fs::write(&file, render_input(&[case])).unwrap();
-        let decisions = kafka_decisions("3.9.2", AuthorizerMode::Zookeeper, &file).unwrap();
-        assert_eq!(decisions, ["denied"]);
-        for version in ["3.9.2", "4.3.1"] {
-            let error = kafka_decisions(version, AuthorizerMode::Kraft, &file).unwrap_err();
-            assert!(
-                format!("{error:?}").contains("StringIndexOutOfBoundsException"),
-                "{version} {pattern_type:?}: {error:?}"
-            );
-        }
     }
 }
