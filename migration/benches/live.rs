@@ -7,14 +7,11 @@
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 #![expect(clippy::print_stdout, reason = "a benchmark prints")]
 
-mod common;
-#[path = "common/peak.rs"]
-mod peak;
-#[path = "common/server.rs"]
-mod server;
-#[path = "common/sinks.rs"]
-mod sinks;
+pub mod common;
 
+use common::peak;
+use common::server;
+use common::sinks;
 use std::error::Error;
 use std::time::Instant;
 

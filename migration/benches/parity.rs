@@ -10,9 +10,7 @@
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 #![expect(clippy::print_stdout, reason = "a benchmark prints")]
 
-mod common;
-#[path = "common/pair.rs"]
-mod pair;
+pub mod common;
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -29,7 +27,7 @@ use kraft_bridge_migration::legacy::{
 use kraft_bridge_migration::parity::{ZookeeperInput, compare, digest, unexplained};
 use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_protocol::Timestamp;
-use pair::{Records, compare_options, set_preferred_leader, timed, wanted};
+use common::pair::{Records, compare_options, set_preferred_leader, timed, wanted};
 
 fn main() -> Result<(), Box<dyn Error>> {
     common::main(prepare, measure)

@@ -10,14 +10,10 @@
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 #![expect(clippy::print_stdout, reason = "a benchmark prints")]
 
-mod common;
-#[path = "common/pair.rs"]
-mod pair;
-#[path = "common/peak.rs"]
-mod peak;
-#[path = "common/server.rs"]
-mod server;
+pub mod common;
 
+use common::peak;
+use common::server;
 use std::collections::BTreeSet;
 use std::error::Error;
 
@@ -29,7 +25,7 @@ use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::parity::{CompareOptions, ZookeeperInput, compare, unexplained};
 use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble};
 use kraft_bridge_protocol::Timestamp;
-use pair::{Records, compare_options, set_preferred_leader, timed, wanted};
+use common::pair::{Records, compare_options, set_preferred_leader, timed, wanted};
 use tokio::runtime::Runtime;
 use zookeeper_client::Client;
 

@@ -1,11 +1,16 @@
 //! Shared benchmark driver. Each measurement runs in its own process, because peak memory is per process.
 
+pub mod pair;
+pub mod peak;
+pub mod server;
+pub mod sinks;
+
 use std::error::Error;
 use std::process::Command;
 
 /// Runs `prepare` for each partition count (the arguments, or 10k, 100k and 1M by default). In a child
 /// started by [`run_in_child`], runs `measure` with the mode and the source instead.
-pub(crate) fn main(
+pub fn main(
     prepare: impl Fn(&str) -> Result<(), Box<dyn Error>>,
     measure: impl Fn(&str, &str) -> Result<(), Box<dyn Error>>,
 ) -> Result<(), Box<dyn Error>> {
@@ -22,7 +27,7 @@ pub(crate) fn main(
 }
 
 /// Runs one measurement of `source` in a child process.
-pub(crate) fn run_in_child(mode: &str, source: &str) -> Result<(), Box<dyn Error>> {
+pub fn run_in_child(mode: &str, source: &str) -> Result<(), Box<dyn Error>> {
     let status = Command::new(std::env::current_exe()?)
         .args([mode, source])
         .status()?;

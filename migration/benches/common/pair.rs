@@ -15,14 +15,14 @@ use kraft_bridge_migration::translate::{Translation, encode};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 
 /// Concatenated encoded records.
-pub(crate) struct Records {
+pub struct Records {
     bytes: Vec<u8>,
     lengths: Vec<usize>,
 }
 
 impl Records {
     /// Translates the cluster to records, applying `change` to each partition.
-    pub(crate) fn from_cluster(
+    pub fn from_cluster(
         cluster: &LegacyCluster,
         release: Release,
         mut change: impl FnMut(&mut PartitionRecord),
@@ -48,7 +48,7 @@ impl Records {
     }
 
     /// Decodes and replays the records.
-    pub(crate) fn replay(&self) -> Result<Replay, Box<dyn Error>> {
+    pub fn replay(&self) -> Result<Replay, Box<dyn Error>> {
         let mut replay = Replay::default();
         let (mut rest, mut offset) = (self.bytes.as_slice(), 0);
         for length in &self.lengths {
@@ -61,12 +61,12 @@ impl Records {
 }
 
 /// Sets the leader to the first replica, as in the synthetic data directory.
-pub(crate) fn set_preferred_leader(partition: &mut PartitionRecord) {
+pub fn set_preferred_leader(partition: &mut PartitionRecord) {
     partition.leader = partition.replicas.first().copied();
 }
 
 /// Returns the KRaft input of the comparison.
-pub(crate) fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> KraftInput<'a> {
+pub fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> KraftInput<'a> {
     KraftInput {
         replay,
         target: "synthetic",
@@ -80,7 +80,7 @@ pub(crate) fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> Kraf
 }
 
 /// Returns options that compare only `kinds`.
-pub(crate) fn compare_options(kinds: impl IntoIterator<Item = Kind>) -> CompareOptions {
+pub fn compare_options(kinds: impl IntoIterator<Item = Kind>) -> CompareOptions {
     CompareOptions {
         kinds: kinds.into_iter().collect(),
         ignore: IgnoreList::default(),
@@ -92,7 +92,7 @@ pub(crate) fn compare_options(kinds: impl IntoIterator<Item = Kind>) -> CompareO
 }
 
 /// Runs `work` and returns its result and the elapsed seconds.
-pub(crate) fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
+pub fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
     let start = Instant::now();
     let result = work();
     (result, start.elapsed().as_secs_f64())

@@ -7,7 +7,7 @@ use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 
 /// Starts a server on a synthetic data directory with the given number of partitions.
-pub(crate) fn start(dir: &Path, partitions: &str) -> Result<Zookeeper, Box<dyn Error>> {
+pub fn start(dir: &Path, partitions: &str) -> Result<Zookeeper, Box<dyn Error>> {
     write_synthetic(&dir.join("zookeeper"), partitions.parse()?)?;
     let options = ZookeeperOptions {
         jvm_arguments: ["-Xmx4g", "-XX:TieredStopAtLevel=4"].map(str::to_owned).into(),

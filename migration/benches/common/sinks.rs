@@ -23,7 +23,7 @@ impl ZnodeSink for NullSink {
 }
 
 /// Calls `measure` with the label and the sink for `mode` (`read` or `decode`).
-pub(crate) fn with_sink(
+pub fn with_sink(
     mode: &str,
     measure: impl Fn(&str, &mut dyn ZnodeSink) -> Result<(), Box<dyn Error>>,
 ) -> Result<(), Box<dyn Error>> {
