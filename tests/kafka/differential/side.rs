@@ -73,7 +73,7 @@ pub(crate) struct Side {
 impl Side {
     /// Formats a directory for `release` and starts kraft-bridge (if `is_bridge`) or Kafka on it.
     pub(crate) fn start(release: &Release, is_bridge: bool, permissions: Permissions) -> Side {
-        let name = if is_bridge { "ours" } else { "Kafka's" };
+        let name = if is_bridge { "kraft-bridge" } else { "Kafka" };
         let dir = tempfile::tempdir().unwrap();
         let port = free_port().unwrap();
         let config = dir.path().join("controller.properties");

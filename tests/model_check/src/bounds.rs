@@ -13,7 +13,7 @@ pub struct Bounds {
     pub epochs: i32,
     /// Maximum number of elections or pre-votes started.
     #[arg(long, default_value_t = 3)]
-    pub stands: u8,
+    pub elections: u8,
     /// Maximum number of leader discovery requests delivered for nodes without a known leader.
     #[arg(long, default_value_t = 0)]
     pub lookups: u8,
@@ -40,7 +40,7 @@ pub struct Bounds {
     pub slow_flushes: bool,
     /// Inject a bug into the nodes to check that it is detected.
     #[arg(long)]
-    pub flaw: Option<InjectedBug>,
+    pub injected_bug: Option<InjectedBug>,
 }
 
 /// A bug injected into the nodes.
@@ -58,7 +58,7 @@ impl Default for Bounds {
         Bounds {
             voters: 3,
             epochs: 2,
-            stands: 3,
+            elections: 3,
             lookups: 0,
             records: 1,
             crashes: 0,
@@ -67,7 +67,7 @@ impl Default for Bounds {
             resignations: 0,
             older: 0,
             slow_flushes: false,
-            flaw: None,
+            injected_bug: None,
         }
     }
 }

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! ```sh
-//! cargo run --release -p kraft-bridge-model-check -- --stands 2 --losses 1
+//! cargo run --release -p kraft-bridge-model-check -- --elections 2 --losses 1
 //! ```
 //!
 //! The checker prints the number of states, and a counterexample for each violated invariant. `cargo test`

@@ -171,13 +171,13 @@ impl Member {
     fn execute_one(&mut self, bounds: &Bounds, effect: Effect, outputs: &mut Vec<NodeOutput>) {
         match effect {
             Effect::PersistQuorumState(mut state) => {
-                if bounds.flaw == Some(InjectedBug::ForgetsVotes) {
+                if bounds.injected_bug == Some(InjectedBug::ForgetsVotes) {
                     state.voted = None;
                 }
                 self.disk.quorum_state = Some(state);
             }
             Effect::Append(bytes) => self.disk.append(&bytes),
-            Effect::Flush if bounds.flaw == Some(InjectedBug::CountsUnflushed) => {
+            Effect::Flush if bounds.injected_bug == Some(InjectedBug::CountsUnflushed) => {
                 let durable_end = self.disk.end();
                 outputs.extend(self.step(bounds, Input::Flushed { durable_end }));
             }

@@ -69,7 +69,7 @@ impl Bounds {
     /// Returns true if the state is within the bounds.
     pub fn contains(&self, quorum: &Quorum) -> bool {
         let is_within = |node: &Member| node.raft.epoch() <= Epoch(self.epochs);
-        quorum.usage.elections <= self.stands && quorum.nodes().all(is_within)
+        quorum.usage.elections <= self.elections && quorum.nodes().all(is_within)
     }
 
     /// Returns all actions enabled in a state.

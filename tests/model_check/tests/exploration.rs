@@ -34,7 +34,7 @@ fn assert_found(invariant: Invariant, bounds: Bounds) {
 fn two_voters_are_safe_with_a_crash() {
     let bounds = Bounds {
         voters: 2,
-        stands: 2,
+        elections: 2,
         crashes: 1,
         slow_flushes: true,
         ..Bounds::default()
@@ -47,7 +47,7 @@ fn two_voters_are_safe_with_a_crash() {
 fn two_voters_are_safe_with_loss_and_no_pre_vote() {
     let bounds = Bounds {
         voters: 2,
-        stands: 2,
+        elections: 2,
         losses: 1,
         older: 1,
         ..Bounds::default()
@@ -60,7 +60,7 @@ fn two_voters_are_safe_with_loss_and_no_pre_vote() {
 fn two_voters_are_safe_with_duplicates_and_resignation() {
     let bounds = Bounds {
         voters: 2,
-        stands: 2,
+        elections: 2,
         duplicates: 1,
         resignations: 1,
         ..Bounds::default()
@@ -73,7 +73,7 @@ fn two_voters_are_safe_with_duplicates_and_resignation() {
 fn three_voters_elect_and_commit_in_any_message_order() {
     let bounds = Bounds {
         epochs: 1,
-        stands: 1,
+        elections: 1,
         ..Bounds::default()
     };
     let exploration = explore(bounds, 10_000);
@@ -84,7 +84,7 @@ fn three_voters_elect_and_commit_in_any_message_order() {
 fn three_voters_elect_despite_loss_duplicate_and_crash() {
     let bounds = Bounds {
         epochs: 1,
-        stands: 1,
+        elections: 1,
         records: 0,
         crashes: 1,
         losses: 1,
@@ -99,10 +99,10 @@ fn three_voters_elect_despite_loss_duplicate_and_crash() {
 fn unpersisted_vote_violates_election_safety() {
     let bounds = Bounds {
         epochs: 1,
-        stands: 2,
+        elections: 2,
         records: 0,
         crashes: 1,
-        flaw: Some(InjectedBug::ForgetsVotes),
+        injected_bug: Some(InjectedBug::ForgetsVotes),
         ..Bounds::default()
     };
     assert_found(Invariant::ElectionSafety, bounds);
@@ -112,9 +112,9 @@ fn unpersisted_vote_violates_election_safety() {
 fn counting_unflushed_records_loses_committed_data() {
     let bounds = Bounds {
         voters: 2,
-        stands: 2,
+        elections: 2,
         crashes: 2,
-        flaw: Some(InjectedBug::CountsUnflushed),
+        injected_bug: Some(InjectedBug::CountsUnflushed),
         ..Bounds::default()
     };
     assert_found(Invariant::LeaderCompleteness, bounds);

@@ -19,13 +19,13 @@ fn is_found(mutant: Mutant, invariant: Invariant, bounds: &Bounds) -> bool {
 fn each_mutant_violates_its_invariant() {
     let two_with_crash = Bounds {
         voters: 2,
-        stands: 2,
+        elections: 2,
         crashes: 1,
         slow_flushes: true,
         ..Bounds::default()
     };
     let three = Bounds {
-        stands: 2,
+        elections: 2,
         ..Bounds::default()
     };
     for (mutant, invariant, bounds) in [

@@ -16,7 +16,7 @@ use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
 pub(crate) use rpc::response_header_bytes;
-pub use rpc::{answer, request};
+pub use rpc::{response, request};
 
 use crate::paths::PATHS;
 
@@ -44,7 +44,7 @@ pub fn capture(bytes: &[u8]) -> Outcome {
 }
 
 /// Reads a capture file with the passphrase of the encrypted seeds.
-pub fn sealed_capture(bytes: &[u8]) -> Outcome {
+pub fn encrypted_capture(bytes: &[u8]) -> Outcome {
     with_temp_file(bytes, |path| {
         let opened = CaptureFile::open(path, Some(PASSPHRASE));
         let read = opened.and_then(|mut capture| capture.read(&mut Discard));
@@ -172,7 +172,7 @@ pub fn segment(bytes: &[u8]) -> Outcome {
 }
 
 /// Reads a KRaft snapshot and decodes its records.
-pub fn checkpoint(bytes: &[u8]) -> Outcome {
+pub fn kraft_snapshot(bytes: &[u8]) -> Outcome {
     with_temp_file(bytes, |path| {
         let read = || BatchFile::open(path)?.for_each_in_snapshot(|_, entry| decode_entry(entry));
         read().map_err(|error| check_read_error(path, &error))

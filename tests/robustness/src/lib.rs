@@ -51,20 +51,20 @@ impl InputKind {
 /// Every kind of input.
 pub const KINDS: [InputKind; 15] = [
     CAPTURE,
-    SEALED_CAPTURE,
+    ENCRYPTED_CAPTURE,
     SNAPSHOT,
     TXN_LOG,
     DATA_DIR,
     ZNODE,
     SEGMENT,
-    CHECKPOINT,
+    KRAFT_SNAPSHOT,
     BATCH,
     CONTROL_RECORD,
     METADATA_RECORD,
     QUORUM_STATE,
     META_PROPERTIES,
     REQUEST,
-    ANSWER,
+    RESPONSE,
 ];
 
 macro_rules! kinds {
@@ -83,7 +83,7 @@ kinds! {
     /// A capture file, plain or compressed.
     CAPTURE = capture, capture;
     /// An encrypted capture file with a known passphrase.
-    SEALED_CAPTURE = sealed_capture, capture;
+    ENCRYPTED_CAPTURE = encrypted_capture, capture;
     /// A ZooKeeper snapshot, plain or compressed.
     SNAPSHOT = snapshot, snapshot;
     /// A ZooKeeper transaction log file.
@@ -95,7 +95,7 @@ kinds! {
     /// A segment of the metadata log.
     SEGMENT = segment, batches;
     /// A KRaft snapshot.
-    CHECKPOINT = checkpoint, batches;
+    KRAFT_SNAPSHOT = kraft_snapshot, batches;
     /// A record batch.
     BATCH = batch, batches;
     /// A control record: four bytes of key, then the value.
@@ -108,6 +108,6 @@ kinds! {
     META_PROPERTIES = meta_properties, noop;
     /// A request to a quorum node, with its header.
     REQUEST = request, noop;
-    /// A response, preceded by two bytes for the API key and version, as split by [`feed::answer`].
-    ANSWER = answer, noop;
+    /// A response, preceded by two bytes for the API key and version, as split by [`feed::response`].
+    RESPONSE = response, noop;
 }

@@ -25,7 +25,7 @@ pub fn capture() -> Vec<Vec<u8>> {
 }
 
 /// Returns an encrypted capture of the cluster in `fixtures/zookeeper`.
-pub fn sealed_capture() -> Vec<Vec<u8>> {
+pub fn encrypted_capture() -> Vec<Vec<u8>> {
     let passphrase = PASSPHRASE;
     let salt = [7; 16];
     vec![captured(SecretsMode::Encrypted { passphrase, salt })]
@@ -181,14 +181,14 @@ pub fn segment() -> Vec<Vec<u8>> {
 }
 
 /// Returns KRaft snapshots written by Kafka.
-pub fn checkpoint() -> Vec<Vec<u8>> {
+pub fn kraft_snapshot() -> Vec<Vec<u8>> {
     contents("logs", |name| name.ends_with(".checkpoint"))
 }
 
 /// Returns the batches of the segments and snapshots.
 pub fn batch() -> Vec<Vec<u8>> {
     let mut batches = Vec::new();
-    for file in [segment(), checkpoint()].concat() {
+    for file in [segment(), kraft_snapshot()].concat() {
         let mut rest = file.as_slice();
         while let Some(length) = rest.first_chunk().and_then(|prefix| batch_length(prefix).ok()) {
             let (batch, after) = rest.split_at(length);
@@ -281,7 +281,7 @@ pub fn request() -> Vec<Vec<u8>> {
 }
 
 /// Returns responses of every version, as encoded by Kafka, without headers.
-pub fn answer() -> Vec<Vec<u8>> {
+pub fn response() -> Vec<Vec<u8>> {
     let without_header = |(name, version, bytes): (&str, i16, Vec<u8>)| {
         let name = name.strip_suffix("Response").unwrap();
         let api = APIS.iter().find(|api| api.name == name).unwrap();

@@ -48,19 +48,19 @@ fn decode_request(content: &[u8]) -> Result<(RequestHeader, AnyRequest), WireErr
 /// # Errors
 ///
 /// Returns the decoder's or the observer's error message.
-pub fn answer(bytes: &[u8]) -> Outcome {
+pub fn response(bytes: &[u8]) -> Outcome {
     let [api_key, version, body @ ..] = bytes else {
         return Err("missing API key and version".to_owned());
     };
     let (api_key, version) = (i16::from(*api_key), i16::from(*version));
-    let answer = AnyResponse::decode(api_key, version, &mut Reader::new(body)).map_err(check_wire_error)?;
+    let response = AnyResponse::decode(api_key, version, &mut Reader::new(body)).map_err(check_wire_error)?;
     if body.len() <= ENCODED_BYTES_MAX {
-        let frame = answer.frame(version, 0).unwrap();
+        let frame = response.frame(version, 0).unwrap();
         let body = &frame[FRAME_LENGTH_BYTES + response_header_bytes(api_key, version)..];
         let decoded = AnyResponse::decode(api_key, version, &mut Reader::new(body)).unwrap();
-        assert_eq!(decoded, answer);
+        assert_eq!(decoded, response);
     }
-    observe(&answer)
+    observe(&response)
 }
 
 /// Returns the size of a response header without tagged fields. ApiVersions never has a tag section.

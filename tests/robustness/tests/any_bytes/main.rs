@@ -14,7 +14,7 @@ use std::sync::LazyLock;
 
 use damage::any_damage;
 use kraft_bridge_protocol::rpc::APIS;
-use kraft_bridge_robustness::{ANSWER, InputKind, KINDS, REQUEST, SEALED_CAPTURE};
+use kraft_bridge_robustness::{RESPONSE, InputKind, KINDS, REQUEST, ENCRYPTED_CAPTURE};
 use memory::{allowed, measurement_lock, peak};
 use proptest::prelude::*;
 
@@ -41,9 +41,9 @@ fn seeds(kind: &InputKind) -> &'static [Vec<u8>] {
 
 fn any_kind() -> impl Strategy<Value = InputKind> {
     // Each encrypted capture costs a key derivation.
-    let cheap = KINDS.into_iter().filter(|kind| kind.name != SEALED_CAPTURE.name);
+    let cheap = KINDS.into_iter().filter(|kind| kind.name != ENCRYPTED_CAPTURE.name);
     prop_oneof![
-        1 => Just(SEALED_CAPTURE),
+        1 => Just(ENCRYPTED_CAPTURE),
         60 => proptest::sample::select(cheap.collect::<Vec<_>>()),
     ]
 }
@@ -75,7 +75,7 @@ fn seeds_cover_every_api_version() {
         .map(|seed| (number(&seed[..2]), number(&seed[2..4])))
         .collect();
     assert_eq!(requests, known);
-    let responses = seeds(&ANSWER).iter();
+    let responses = seeds(&RESPONSE).iter();
     let responses: BTreeSet<_> = responses
         .map(|seed| (i16::from(seed[0]), i16::from(seed[1])))
         .collect();

@@ -40,7 +40,7 @@ pub(crate) fn peak(run: impl FnOnce()) -> usize {
 
 /// Returns the memory limit for an input of `input` bytes.
 pub(crate) fn allowed(kind: &InputKind, input: usize) -> usize {
-    let passphrase = if kind.name == "sealed_capture" {
+    let passphrase = if kind.name == "encrypted_capture" {
         19 * MEBIBYTE
     } else {
         0

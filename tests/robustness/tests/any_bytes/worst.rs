@@ -7,8 +7,8 @@ use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use kraft_bridge_robustness::feed::PASSPHRASE;
 use kraft_bridge_robustness::{
-    BATCH, CAPTURE, CHECKPOINT, CONTROL_RECORD, META_PROPERTIES, METADATA_RECORD, QUORUM_STATE, REQUEST,
-    SEALED_CAPTURE, SEGMENT, SNAPSHOT, TXN_LOG, checksums,
+    BATCH, CAPTURE, KRAFT_SNAPSHOT, CONTROL_RECORD, META_PROPERTIES, METADATA_RECORD, QUORUM_STATE, REQUEST,
+    ENCRYPTED_CAPTURE, SEGMENT, SNAPSHOT, TXN_LOG, checksums,
 };
 
 use crate::feed;
@@ -85,7 +85,7 @@ fn encrypted_capture_with_large_payloads_is_bounded() {
     };
     let half = payloads().swap_remove(2);
     let payloads = [noise(20 * MEBIBYTE), half];
-    assert_eq!(feed(&SEALED_CAPTURE, &capture_of(secrets, &payloads)), Ok(()));
+    assert_eq!(feed(&ENCRYPTED_CAPTURE, &capture_of(secrets, &payloads)), Ok(()));
 }
 
 /// Builds a capture with one frame that declares a decompressed size of `events` bytes.
@@ -342,7 +342,7 @@ fn growing_batches_are_bounded() {
         .flat_map(|size| batch_of(None, &vec![0; *size]))
         .collect();
     assert_eq!(feed(&SEGMENT, &bytes), Ok(()));
-    feed(&CHECKPOINT, &bytes).unwrap_err();
+    feed(&KRAFT_SNAPSHOT, &bytes).unwrap_err();
 }
 
 #[test]

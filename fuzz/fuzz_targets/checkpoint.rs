@@ -1,5 +1,0 @@
-//! Fuzzes the KRaft snapshot (`.checkpoint`) reader.
-
-#![no_main]
-
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| kraft_bridge_robustness::CHECKPOINT.feed_twice(bytes));
