@@ -7,12 +7,11 @@
 
 pub mod common;
 
-use common::peak;
-use common::sinks;
 use std::error::Error;
 use std::path::Path;
 use std::time::Instant;
 
+use common::{peak, sinks};
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_migration::capture::{Capture, DataDir};
 use kraft_bridge_migration::znode::ZnodeSink;

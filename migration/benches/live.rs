@@ -9,12 +9,10 @@
 
 pub mod common;
 
-use common::peak;
-use common::server;
-use common::sinks;
 use std::error::Error;
 use std::time::Instant;
 
+use common::{peak, server, sinks};
 use kraft_bridge_migration::capture::Capture;
 use kraft_bridge_migration::zk::{ConnectOptions, LiveEnsemble};
 use kraft_bridge_migration::znode::ZnodeSink;

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use std::error::Error;
 use std::path::Path;
 
+use common::pair::{Records, compare_options, set_preferred_leader, timed, wanted};
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
@@ -27,7 +28,6 @@ use kraft_bridge_migration::legacy::{
 use kraft_bridge_migration::parity::{ZookeeperInput, compare, digest, unexplained};
 use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_protocol::Timestamp;
-use common::pair::{Records, compare_options, set_preferred_leader, timed, wanted};
 
 fn main() -> Result<(), Box<dyn Error>> {
     common::main(prepare, measure)

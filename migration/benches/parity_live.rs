@@ -12,11 +12,11 @@
 
 pub mod common;
 
-use common::peak;
-use common::server;
 use std::collections::BTreeSet;
 use std::error::Error;
 
+use common::pair::{Records, compare_options, set_preferred_leader, timed, wanted};
+use common::{peak, server};
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
@@ -25,7 +25,6 @@ use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::parity::{CompareOptions, ZookeeperInput, compare, unexplained};
 use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble};
 use kraft_bridge_protocol::Timestamp;
-use common::pair::{Records, compare_options, set_preferred_leader, timed, wanted};
 use tokio::runtime::Runtime;
 use zookeeper_client::Client;
 

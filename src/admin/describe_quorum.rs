@@ -206,7 +206,7 @@ async fn query(server: &Endpoint, settings: &ConnectionSettings) -> Result<Query
 }
 
 /// Builds a DescribeQuorum request for the metadata log.
-pub(super) fn describe_quorum_request() -> DescribeQuorumRequest {
+fn describe_quorum_request() -> DescribeQuorumRequest {
     DescribeQuorumRequest {
         topics: DescribeQuorumTopic::metadata_log(DescribeQuorumPartition::default()),
         ..Default::default()

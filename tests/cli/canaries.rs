@@ -47,7 +47,7 @@ struct Node {
 fn start(dir: &Path) -> Node {
     let [plain, secure, metrics] =
         [(); 3].map(|()| SocketAddr::from((Ipv4Addr::LOCALHOST, free_port().unwrap())));
-    let store = Path::new(STORES).join("canary.p12");
+    let store = Path::new(STORES).join("controller.p12");
     let config = dir.join("controller.properties");
     let text = format!(
         "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER,CLIENTS\nlisteners=CONTROLLER://{plain},CLIENTS://{secure}\nlog.dirs={}\ncontroller.quorum.voters=1@{plain}\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL\nssl.keystore.location={}\nssl.keystore.type=PKCS12\nssl.keystore.password=canary-store\nsasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\nlistener.name.clients.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
@@ -102,7 +102,7 @@ impl Node {
              sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
              username=\"alice\" password=\"{password}\";\n\
              ssl.truststore.location={}\nssl.truststore.type=PKCS12\nssl.truststore.password=canary-store\n",
-            Path::new(STORES).join("trusts-canary.p12").display()
+            Path::new(STORES).join("trusts-controller.p12").display()
         );
         fs::write(&client, text).unwrap();
         let mut status = kraft_bridge();

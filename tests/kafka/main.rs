@@ -21,11 +21,11 @@ mod differential;
 mod fencing;
 mod formats;
 mod mixed_quorum;
+mod network;
 mod offline;
 mod online;
 mod pages;
 mod verify;
-mod network;
 mod zookeeper;
 
 use std::path::{Path, PathBuf};

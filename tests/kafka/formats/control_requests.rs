@@ -4,12 +4,11 @@ use std::fmt::Write;
 
 use itertools::Itertools;
 use kraft_bridge_harness::{Call, Tool, Tools};
+use kraft_bridge_migration::testing::control_requests::{Cluster, History, any_steps};
 use kraft_bridge_protocol::NodeId;
 use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-
-use kraft_bridge_migration::testing::control_requests::{Cluster, History, any_steps};
 
 const HISTORIES: usize = 200;
 /// The last release with ZooKeeper mode.

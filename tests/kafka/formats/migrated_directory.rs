@@ -136,8 +136,7 @@ impl Controller {
         fs::write(&config, text).unwrap();
         let znodes = dir.path().join("capture");
         capture(&znodes);
-        Program::cargo_bin("kraft-bridge")
-            .unwrap()
+        Program::new(crate::PROGRAM)
             .args(["migrate", "--release-version", release, "--from"])
             .arg(znodes)
             .arg("--config")
@@ -226,8 +225,7 @@ fn run_tool(version: &str, dir: &Path, arguments: &[&str]) -> String {
 
 /// Returns a file's data records, as printed by `kraft-bridge dump`.
 fn records(path: &Path) -> Vec<Value> {
-    let output = Program::cargo_bin("kraft-bridge")
-        .unwrap()
+    let output = Program::new(crate::PROGRAM)
         .args(["dump", "--json"])
         .arg(path)
         .assert()

@@ -1,6 +1,6 @@
 //! Apache Kafka and OpenSSL read what kraft-bridge writes, and the reverse.
 
 mod control_requests;
-mod signature;
 mod migrated_directory;
 mod shared_log;
+mod signature;

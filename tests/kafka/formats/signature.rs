@@ -33,9 +33,14 @@ fn signature_and_fingerprint_match_openssl() {
     let document: Value = serde_json::from_slice(&fs::read(dir.join("small.signed.json")).unwrap()).unwrap();
     let signature = document["signature"]["value"].as_str().unwrap();
     let signature = BASE64_STANDARD.decode(signature).unwrap();
-    let report: ParityReport = serde_json::from_slice(&fs::read(fixtures.join("small.json")).unwrap()).unwrap();
+    let report: ParityReport =
+        serde_json::from_slice(&fs::read(fixtures.join("small.json")).unwrap()).unwrap();
     let text = serde_json::to_string(&report).unwrap();
-    fs::write(dir.join("signed"), format!("kraft-bridge parity report 1\n{text}")).unwrap();
+    fs::write(
+        dir.join("signed"),
+        format!("kraft-bridge parity report 1\n{text}"),
+    )
+    .unwrap();
     fs::write(dir.join("value"), &signature).unwrap();
 
     let openssl = |arguments| run(dir, "openssl", arguments);

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use kraft_bridge_harness::{Call, Tool, Tools};
-use tokio::task::block_in_place;
-
 use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties};
+use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_network::listener::SocketServer;
+use tokio::task::block_in_place;
 
 use super::handler::{PrincipalEcho, TOKEN, TOKEN_OWNER, TOKEN_SECRET};
 

@@ -10,8 +10,9 @@ use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, ApiVersionsRequest, DescribeQuorumPartition, DescribeQuorumRequest, DescribeQuorumTopic, ErrorCode, FetchPartition, FetchRequest, FetchTopic,
-    QuorumTopic, VotePartition, VoteRequest, VoteTopic,
+    AnyRequest, AnyResponse, ApiVersionsRequest, DescribeQuorumPartition, DescribeQuorumRequest,
+    DescribeQuorumTopic, ErrorCode, FetchPartition, FetchRequest, FetchTopic, QuorumTopic, VotePartition,
+    VoteRequest, VoteTopic,
 };
 use kraft_bridge_protocol::{Epoch, NodeId};
 use tokio::time::timeout;
@@ -121,9 +122,7 @@ async fn exercise_peer(version: &str, release: &str) -> Result<AnyResponse, Conn
     let (peers, mut lost) = PeerPool::new(&config).unwrap();
     let peer = &controller.endpoint;
 
-    let described = peers
-        .send(peer, describe_quorum())
-        .await;
+    let described = peers.send(peer, describe_quorum()).await;
     let AnyResponse::DescribeQuorum(described) = described.unwrap() else {
         panic!("unexpected response type");
     };

@@ -26,8 +26,7 @@ pub(crate) fn record_offsets(stopped: &StoppedCluster, cluster: &KraftCluster) {
 
 /// Runs `verify` with the data check as `user`, and returns the exit status and the report.
 pub(crate) fn verify(stopped: &StoppedCluster, cluster: &KraftCluster, user: &str) -> (Option<i32>, Value) {
-    let output = assert_cmd::Command::cargo_bin("kraft-bridge")
-        .unwrap()
+    let output = assert_cmd::Command::new(crate::PROGRAM)
         .args(["verify", "--json", "--settle=1s"])
         .args(source(stopped))
         .arg(format!("--target=kafka://{}", cluster.controller_addresses()))

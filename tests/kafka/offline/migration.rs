@@ -88,8 +88,7 @@ impl Clusters {
 
 /// Runs kraft-bridge, which must succeed, and returns its stdout.
 pub(crate) fn kraft_bridge<S: AsRef<std::ffi::OsStr>>(arguments: impl IntoIterator<Item = S>) -> String {
-    let assert = assert_cmd::Command::cargo_bin("kraft-bridge")
-        .unwrap()
+    let assert = assert_cmd::Command::new(crate::PROGRAM)
         .args(arguments)
         .assert()
         .success();

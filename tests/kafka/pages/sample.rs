@@ -79,8 +79,7 @@ fn difference(index: usize) -> Difference {
 
 fn render(report: &Path, page: &Path) -> PathBuf {
     // Exit code 1, because the report is not signed.
-    Command::cargo_bin("kraft-bridge")
-        .unwrap()
+    Command::new(crate::PROGRAM)
         .arg("verify-report")
         .arg(report)
         .arg("--html")

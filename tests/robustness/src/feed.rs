@@ -16,7 +16,7 @@ use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
 pub(crate) use rpc::response_header_bytes;
-pub use rpc::{response, request};
+pub use rpc::{request, response};
 
 use crate::paths::PATHS;
 

@@ -141,8 +141,17 @@ impl History {
                 first,
             } if self.has(topic, partition) => {
                 let topic = TOPICS[topic];
-                let partitions = &self.cluster.image.topics.get(topic).expect("the topic exists").partitions;
-                let (_, state) = partitions.iter().find(|(id, _)| id.0 == partition).expect("the partition exists");
+                let partitions = &self
+                    .cluster
+                    .image
+                    .topics
+                    .get(topic)
+                    .expect("the topic exists")
+                    .partitions;
+                let (_, state) = partitions
+                    .iter()
+                    .find(|(id, _)| id.0 == partition)
+                    .expect("the partition exists");
                 let mut replicas = state.replicas.to_vec();
                 replicas.rotate_left(first % 2);
                 let leader = self.cluster.first_live(&replicas);
@@ -161,7 +170,10 @@ impl History {
                 let id = BROKERS[broker];
                 self.cluster.register(id, true);
                 let epoch = self.cluster.epoch(id);
-                self.brokers.get_mut(&NodeId(id)).expect("a known broker").restart(epoch);
+                self.brokers
+                    .get_mut(&NodeId(id))
+                    .expect("a known broker")
+                    .restart(epoch);
             }
             Step::Claim => self.cluster.claim(),
             Step::Publish => self.publish(),

@@ -10,7 +10,7 @@ mod tls;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::TestClient;
@@ -18,11 +18,11 @@ use kraft_bridge_config::{KafkaConfig, ListenerConfig, ListenerLimits, Propertie
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::ScramCredential;
 use kraft_bridge_metadata::records::ScramMechanism;
+use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, Api, ApiVersion, DescribeClusterResponse, DescribedNode, SupportedFeature,
+    AnyRequest, AnyResponse, Api, ApiVersion, DescribeClusterResponse, SupportedFeature,
 };
 use kraft_bridge_protocol::wire::Blob;
-use kraft_bridge_protocol::{NodeId, Timestamp};
 use rsasl::mechanisms::scram::tools::{derive_keys, hash_password};
 use sha2::{Digest, Sha256, Sha512};
 use tokio::sync::watch;
@@ -103,8 +103,6 @@ pub(super) struct StubHandler {
     token_expires: Timestamp,
     /// Number of pending fetches.
     pending_fetches: watch::Sender<usize>,
-    /// The listener's port, once it is bound.
-    port: OnceLock<u16>,
 }
 
 impl Default for StubHandler {
@@ -125,7 +123,6 @@ impl Default for StubHandler {
             ])),
             token_expires: Timestamp(i64::MAX),
             pending_fetches: watch::Sender::new(0),
-            port: OnceLock::new(),
         }
     }
 }
@@ -218,13 +215,6 @@ impl RequestHandler for StubHandler {
                     "{} {:?} {}",
                     context.listener, context.client_id, context.is_authenticated
                 )),
-                controller_id: Some(NodeId(1)),
-                brokers: vec![DescribedNode {
-                    broker_id: NodeId(1),
-                    host: context.address.ip().to_string(),
-                    port: self.port.get().copied().map_or(0, i32::from),
-                    ..Default::default()
-                }],
                 ..Default::default()
             }),
             AnyRequest::Fetch(_) => {

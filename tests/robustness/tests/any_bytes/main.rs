@@ -14,7 +14,7 @@ use std::sync::LazyLock;
 
 use damage::any_damage;
 use kraft_bridge_protocol::rpc::APIS;
-use kraft_bridge_robustness::{RESPONSE, InputKind, KINDS, REQUEST, ENCRYPTED_CAPTURE};
+use kraft_bridge_robustness::{ENCRYPTED_CAPTURE, InputKind, KINDS, REQUEST, RESPONSE};
 use memory::{allowed, measurement_lock, peak};
 use proptest::prelude::*;
 
@@ -41,7 +41,9 @@ fn seeds(kind: &InputKind) -> &'static [Vec<u8>] {
 
 fn any_kind() -> impl Strategy<Value = InputKind> {
     // Each encrypted capture costs a key derivation.
-    let cheap = KINDS.into_iter().filter(|kind| kind.name != ENCRYPTED_CAPTURE.name);
+    let cheap = KINDS
+        .into_iter()
+        .filter(|kind| kind.name != ENCRYPTED_CAPTURE.name);
     prop_oneof![
         1 => Just(ENCRYPTED_CAPTURE),
         60 => proptest::sample::select(cheap.collect::<Vec<_>>()),

@@ -7,8 +7,8 @@ use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use kraft_bridge_robustness::feed::PASSPHRASE;
 use kraft_bridge_robustness::{
-    BATCH, CAPTURE, KRAFT_SNAPSHOT, CONTROL_RECORD, META_PROPERTIES, METADATA_RECORD, QUORUM_STATE, REQUEST,
-    ENCRYPTED_CAPTURE, SEGMENT, SNAPSHOT, TXN_LOG, checksums,
+    BATCH, CAPTURE, CONTROL_RECORD, ENCRYPTED_CAPTURE, KRAFT_SNAPSHOT, META_PROPERTIES, METADATA_RECORD,
+    QUORUM_STATE, REQUEST, SEGMENT, SNAPSHOT, TXN_LOG, checksums,
 };
 
 use crate::feed;

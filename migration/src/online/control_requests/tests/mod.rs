@@ -5,7 +5,6 @@ mod line;
 
 use std::collections::BTreeSet;
 
-use crate::testing::control_requests::Cluster;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, LeaderAndIsrPartitionError, LeaderAndIsrResponse,
@@ -15,6 +14,7 @@ use kraft_bridge_protocol::{NodeId, Offset};
 use line::line;
 
 use super::{BatchOutcome, ControlRequestBatch, LegacyBrokers, first_error};
+use crate::testing::control_requests::Cluster;
 
 /// Returns the broker's requests, one line each.
 fn sent_to(batches: &[ControlRequestBatch], broker: i32) -> Vec<String> {

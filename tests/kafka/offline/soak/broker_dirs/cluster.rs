@@ -179,7 +179,7 @@ impl Cluster {
     /// Runs `record-offsets` for both stopped brokers.
     pub(crate) fn record_offsets(&self) {
         for config in ["--config=old-1.properties", "--config=old-2.properties"] {
-            let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
+            let mut command = assert_cmd::Command::new(crate::PROGRAM);
             command
                 .current_dir(&self.dir)
                 .args(["record-offsets", config, "--output=offsets"]);
@@ -214,7 +214,7 @@ impl Cluster {
 
     /// Runs a command with ZooKeeper as its source, asserts its exit status, and returns its output.
     fn run(&self, arguments: &[&str], status: i32) -> String {
-        let mut command = assert_cmd::Command::cargo_bin("kraft-bridge").unwrap();
+        let mut command = assert_cmd::Command::new(crate::PROGRAM);
         command.current_dir(&self.dir).args(arguments);
         command.args(["--from", &format!("zk://{}", self.zookeeper.address)]);
         String::from_utf8(command.assert().code(status).get_output().stdout.clone()).unwrap()
