@@ -21,7 +21,16 @@ fn run_seeds(kind: SimulationKind, seeds: u64) -> Summary {
     summary
 }
 
+/// A sample of the three slow tests below, for plain `cargo test`.
 #[test]
+fn first_seeds_are_safe_and_converge() {
+    run_seeds(SimulationKind::Quorum, 100);
+    run_seeds(SimulationKind::Cluster, 15);
+    run_seeds(SimulationKind::Migration, 50);
+}
+
+#[test]
+#[ignore = "slow; ./test runs it"]
 fn quorum_seeds_are_safe_and_converge() {
     let summary = run_seeds(SimulationKind::Quorum, 2000);
     let counts = [
@@ -38,6 +47,7 @@ fn quorum_seeds_are_safe_and_converge() {
 }
 
 #[test]
+#[ignore = "slow; ./test runs it"]
 fn cluster_seeds_are_safe_and_converge() {
     let summary = run_seeds(SimulationKind::Cluster, 300);
     let counts = [
@@ -51,6 +61,7 @@ fn cluster_seeds_are_safe_and_converge() {
 }
 
 #[test]
+#[ignore = "slow; ./test runs it"]
 fn migration_seeds_are_safe_and_converge() {
     let summary = run_seeds(SimulationKind::Migration, 1000);
     let counts = [

@@ -1,0 +1,33 @@
+# Common tasks. The logic is in ./test and packaging/dist, which also work without just.
+
+[private]
+default:
+    @just --list --unsorted
+
+# Install the system packages, Kafka and ZooKeeper that the tests need
+setup:
+    ./test setup
+
+# Check formatting, terminology, lints and documentation
+check:
+    ./test check
+
+# Run the fast tests, which need no JVM, root or network
+test *FILTER:
+    cargo test {{ FILTER }}
+
+# Run the tests against real Kafka and ZooKeeper
+test-kafka *FILTER:
+    ./test kafka {{ FILTER }}
+
+# Run the soak suites, or those whose module path contains FILTER
+soak *FILTER:
+    ./test soak {{ FILTER }}
+
+# Regenerate the config, record and RPC fixtures from Kafka's classes
+fixtures:
+    ./test fixtures
+
+# Build the release archive and its checksums
+dist *ARGUMENTS:
+    packaging/dist {{ ARGUMENTS }}
