@@ -12,6 +12,8 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, BrokerRegistrationRequ
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use tempfile::TempDir;
 
+use crate::KRAFT_BRIDGE;
+
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 /// Number of simulated brokers.
 pub(crate) const BROKERS: i32 = 6;

@@ -1,7 +1,7 @@
 //! Runs an offline migration like an operator: stop, `migrate`, `prepare-broker`, start.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
