@@ -12,13 +12,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod killed {
-    pub(crate) mod disk;
-    pub(crate) mod workload;
-
-    /// Prefix of the stderr lines that are meant for the parent.
-    pub(crate) const PREFIX: &str = "killed: ";
-}
+mod disk;
+mod workload;
 
 use std::env;
 use std::io::{BufRead, BufReader};
@@ -27,9 +22,7 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use killed::PREFIX;
-use killed::disk::{CountedDisk, KillPoint, Moment, StepKind, notify_parent};
-use killed::workload::{ACTIONS, Action, Workload, open, voted};
+use disk::{CountedDisk, KillPoint, Moment, StepKind, notify_parent};
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 use kraft_bridge_raft::log::{Directory, Disk, Log};
@@ -37,7 +30,10 @@ use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError};
 use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::LogDir;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
+use workload::{ACTIONS, Action, Workload, open, voted};
 
+/// Prefix of the stderr lines that are meant for the parent.
+const PREFIX: &str = "killed: ";
 /// Environment variable with the child's step, moment and directory, separated by spaces.
 const CHILD_ENV: &str = "KILLED_AT_EVERY_STEP";
 
