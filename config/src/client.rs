@@ -34,7 +34,7 @@ pub(super) const JAAS: &str = "sasl.jaas.config";
 pub(super) const PROTOCOL: &str = "security.protocol";
 
 /// Unsupported SASL keys, each with its error message.
-const UNSUPPORTED_KEYS: [(&str, &str); 2] = [
+pub const UNSUPPORTED_CLIENT_KEYS: [(&str, &str); 2] = [
     (
         "sasl.client.callback.handler.class",
         "custom Java classes are not supported; set the credentials in sasl.jaas.config",
@@ -206,7 +206,7 @@ fn protocol(properties: &Properties) -> Result<(bool, bool), ConfigError> {
 fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
     let found = UNSUPPORTED_STORE_KEYS
         .into_iter()
-        .chain(UNSUPPORTED_KEYS)
+        .chain(UNSUPPORTED_CLIENT_KEYS)
         .find(|(key, _)| properties.get(key).is_some_and(|value| !value.is_empty()));
     match found {
         Some((key, hint)) => Err(properties.invalid_secret(key, hint)),

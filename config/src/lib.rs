@@ -29,9 +29,9 @@ mod providers;
 mod quorum;
 
 pub use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
-pub use client::{ClientConfig, ClientTls, SaslCredentials, SaslMechanism};
+pub use client::{ClientConfig, ClientTls, SaslCredentials, SaslMechanism, UNSUPPORTED_CLIENT_KEYS};
 pub use controller_listener::{
-    ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion,
+    ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };
 pub use error::ConfigError;
 pub use inter_broker::InterBrokerListener;

@@ -21,7 +21,7 @@ const PLAIN_JAAS: &str = "plain.sasl.jaas.config";
 const PLAIN_USER_PREFIX: &str = "user_";
 
 /// Unsupported listener keys, each with its error message.
-const UNSUPPORTED_KEYS: [(&str, &str); 5] = [
+pub const UNSUPPORTED_LISTENER_KEYS: [(&str, &str); 5] = [
     (
         "principal.builder.class",
         "custom Java classes are not supported; remove this key to use Kafka's default principals. \
@@ -56,7 +56,7 @@ const UNSUPPORTED_KEYS: [(&str, &str); 5] = [
 pub(super) fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
     let found = UNSUPPORTED_STORE_KEYS
         .into_iter()
-        .chain(UNSUPPORTED_KEYS)
+        .chain(UNSUPPORTED_LISTENER_KEYS)
         .find(|(key, _)| {
             let value = properties.get(key).unwrap_or("");
             // Kafka's default principal builder may be set explicitly.

@@ -13,7 +13,7 @@ use crate::{ConfigError, Properties};
 pub const JKS_MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
 
 /// Unsupported ways of configuring certificates, each with the fix.
-pub(crate) const UNSUPPORTED_STORE_KEYS: [(&str, &str); 4] = [
+pub const UNSUPPORTED_STORE_KEYS: [(&str, &str); 4] = [
     (
         "ssl.truststore.certificates",
         "inline certificates are not supported; write them to a file, set ssl.truststore.location to it and \

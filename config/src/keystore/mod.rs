@@ -5,7 +5,7 @@ mod load;
 
 use std::path::PathBuf;
 
-pub(crate) use keys::UNSUPPORTED_STORE_KEYS;
+pub use keys::UNSUPPORTED_STORE_KEYS;
 pub use keys::{DefaultStoreType, JKS_MAGIC, StoreKeys, key_material};
 use kraft_bridge_protocol::Secret;
 pub use load::{KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates};

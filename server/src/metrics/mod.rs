@@ -10,6 +10,8 @@
 //!
 //! Source: KIP-631 (controller metrics) and KIP-595 (quorum metrics).
 
+#[cfg(test)]
+mod reference;
 mod registry;
 mod times;
 

@@ -207,8 +207,12 @@ fn image_metrics(image: &MetadataImage) -> [Sample; 6] {
     [
         count("activebrokercount", "Number of unfenced brokers", brokers(false)),
         count("fencedbrokercount", "Number of fenced brokers", brokers(true)),
-        count("globaltopiccount", "Topics", image.topics.iter().len()),
-        count("globalpartitioncount", "Partitions", partitions(|_| true)),
+        count("globaltopiccount", "Number of topics", image.topics.iter().len()),
+        count(
+            "globalpartitioncount",
+            "Number of partitions",
+            partitions(|_| true),
+        ),
         count(
             "offlinepartitionscount",
             "Number of partitions without a leader",

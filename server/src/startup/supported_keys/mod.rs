@@ -1,69 +1,18 @@
 //! Classifies configuration keys as supported, ignored or unsupported.
 
+#[cfg(test)]
+mod reference;
+mod table;
+
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 use kraft_bridge_controller::{group_limit_keys, inherited_keys};
 
-/// Supported keys, with or without a listener prefix, in addition to `ssl.*`, `sasl.*`, topic defaults and
-/// group limits.
-const SUPPORTED_KEYS: &[&str] = &[
-    "advertised.listeners",
-    "allow.everyone.if.no.acl.found",
-    "authorizer.class.name",
-    "auto.leader.rebalance.enable",
-    "broker.heartbeat.interval.ms",
-    "broker.session.timeout.ms",
-    "connection.failed.authentication.delay.ms",
-    "connections.max.idle.ms",
-    "connections.max.reauth.ms",
-    "control.plane.listener.name",
-    "controller.listener.names",
-    "controller.quorum.auto.join.enable",
-    "controller.quorum.bootstrap.servers",
-    "controller.quorum.election.backoff.max.ms",
-    "controller.quorum.election.timeout.ms",
-    "controller.quorum.fetch.max.bytes",
-    "controller.quorum.fetch.snapshot.max.bytes",
-    "controller.quorum.fetch.timeout.ms",
-    "controller.quorum.request.timeout.ms",
-    "controller.quorum.retry.backoff.ms",
-    "controller.quorum.voters",
-    "controller.socket.timeout.ms",
-    "default.replication.factor",
-    "delegation.token.expiry.check.interval.ms",
-    "delegation.token.expiry.time.ms",
-    "delegation.token.master.key",
-    "delegation.token.max.lifetime.ms",
-    "delegation.token.secret.key",
-    "delete.topic.enable",
-    "inter.broker.listener.name",
-    "leader.imbalance.check.interval.seconds",
-    "listener.security.protocol.map",
-    "listeners",
-    "log.dir",
-    "log.dirs",
-    "max.connections",
-    "max.connections.per.ip",
-    "metadata.log.dir",
-    "metadata.log.max.record.bytes.between.snapshots",
-    "metadata.log.max.snapshot.interval.ms",
-    "metadata.log.segment.bytes",
-    "metadata.log.segment.ms",
-    "metadata.max.idle.interval.ms",
-    "metadata.max.retention.bytes",
-    "metadata.max.retention.ms",
-    "node.id",
-    "num.partitions",
-    "process.roles",
-    "queued.max.request.bytes",
-    "remote.log.storage.system.enable",
-    "security.inter.broker.protocol",
-    "socket.request.max.bytes",
-    "super.users",
-    "unclean.leader.election.interval.ms",
-];
+use self::table::SUPPORTED_KEYS;
 
 /// Policy plugin keys, which would affect the controller's decisions but need a JVM.
 const POLICY_KEYS: [&str; 2] = ["alter.config.policy.class.name", "create.topic.policy.class.name"];
+const POLICY_UNSUPPORTED: &str = "Java policy classes are not supported, so the policy would not be \
+     enforced; remove the key, or use --resign-when-elected to let Apache Kafka controllers lead";
 
 /// Checks that the node is only a controller.
 ///
@@ -89,11 +38,7 @@ pub(crate) fn check_roles(config: &KafkaConfig) -> Result<(), ConfigError> {
 pub(crate) fn check_policies(properties: &Properties) -> Result<(), ConfigError> {
     for key in POLICY_KEYS {
         if properties.string(key)?.is_some() {
-            return Err(properties.invalid(
-                key,
-                "Java policy classes are not supported, so the policy would not be enforced; remove the \
-                 key, or use --resign-when-elected to let Apache Kafka controllers lead",
-            ));
+            return Err(properties.invalid(key, POLICY_UNSUPPORTED));
         }
     }
     Ok(())
@@ -103,18 +48,16 @@ pub(crate) fn check_policies(properties: &Properties) -> Result<(), ConfigError>
 pub(crate) fn ignored_keys(properties: &Properties) -> Vec<&str> {
     let is_supported = |key: &str| {
         let key = unprefixed(key);
-        let prefixes = [
-            "config.providers",
-            "ssl.",
-            "sasl.",
-            "password.encoder.",
-            "zookeeper.",
-        ];
-        prefixes.iter().any(|prefix| key.starts_with(prefix))
-            || SUPPORTED_KEYS.contains(&key)
-            || inherited_keys()
-                .chain(group_limit_keys())
-                .any(|known| known == key)
+        let listed = SUPPORTED_KEYS
+            .iter()
+            .flat_map(|(_, keys)| *keys)
+            .map(|(key, _, _)| *key);
+        let mut known = listed.chain(inherited_keys()).chain(group_limit_keys());
+        known.any(|known| {
+            known
+                .strip_suffix('*')
+                .map_or(known == key, |prefix| key.starts_with(prefix))
+        })
     };
     properties.keys().filter(|key| !is_supported(key)).collect()
 }
