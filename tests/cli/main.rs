@@ -14,6 +14,7 @@ mod finalize;
 mod format;
 mod full_disk;
 mod kafka_logs;
+mod layering;
 mod migrate;
 mod preflight;
 mod prepare_broker;
