@@ -32,13 +32,13 @@ mod status;
 mod verify;
 mod verify_report;
 
-use std::io::{self, IsTerminal};
+use std::io;
 use std::process::ExitCode;
 
 use clap::{FromArgMatches, Parser, Subcommand};
 use kraft_bridge_migration::online::blocker::Blocker;
 
-use crate::output::Output;
+use crate::output::{Output, Terminal};
 
 const AFTER_HELP: &str = "\
 Start with `kraft-bridge preflight`, which changes nothing. Run `kraft-bridge help COMMAND` for a command's \
@@ -156,11 +156,8 @@ fn init_logging(json: bool) {
     let filter = format!("zookeeper_client=error,{directives}");
     let log = tracing_subscriber::fmt()
         .with_env_filter(tracing_subscriber::EnvFilter::new(filter))
+        .with_ansi(Terminal::stderr().color)
         .with_writer(io::stderr);
-    let log = match io::stderr().is_terminal() {
-        true => log,
-        false => log.with_ansi(false),
-    };
     match json {
         true => log.json().flatten_event(true).init(),
         false => log.init(),

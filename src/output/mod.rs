@@ -4,6 +4,7 @@
 //! untrusted text, wrap it and color it.
 
 mod diagnostic;
+mod error;
 pub(crate) mod progress;
 mod table;
 mod terminal;
@@ -18,6 +19,7 @@ use serde::Serialize;
 #[allow(unused_imports)]
 pub(crate) use self::diagnostic::{Diagnostic, Level};
 #[allow(unused_imports)]
+pub(crate) use self::error::error_message;
 pub(crate) use self::table::Column;
 pub(crate) use self::terminal::Terminal;
 
@@ -74,7 +76,17 @@ impl Output {
     /// Prints an error and its causes to stderr.
     pub(crate) fn error(&mut self, error: &anyhow::Error) {
         // A failure to write to stderr cannot be reported.
-        drop(writeln!(io::stderr().lock(), "error: {error:#}"));
+        drop(io::stderr().write_all(error::render(error, Terminal::stderr()).as_bytes()));
+    }
+
+    /// Prints a warning to stderr, for a command whose stdout is data. With `--json`, logs it instead.
+    pub(crate) fn warning(&mut self, message: impl Display) {
+        if self.json {
+            tracing::warn!("{message}");
+        } else {
+            let text = Diagnostic::new(Level::Warning, message).render(Terminal::stderr());
+            drop(io::stderr().write_all(text.as_bytes()));
+        }
     }
 }
 

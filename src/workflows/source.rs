@@ -240,7 +240,7 @@ impl Source {
         }
         std::fs::metadata(path).with_context(|| {
             format!(
-                "--from {} (for an ensemble, use zk://host:2181/chroot)",
+                "--from {} is neither a zk://host:2181/chroot URI nor a readable path",
                 self.from
             )
         })?;
@@ -333,7 +333,8 @@ enum SourceKind {
 ///
 /// Fails if the file cannot be read or its first line is empty.
 pub(crate) fn passphrase(path: &Path) -> anyhow::Result<String> {
-    let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
+    let text = std::fs::read_to_string(path)
+        .with_context(|| format!("cannot read the passphrase from {}", path.display()))?;
     match text.lines().next() {
         Some(line) if !line.is_empty() => Ok(line.to_owned()),
         _ => bail!(

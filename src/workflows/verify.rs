@@ -145,7 +145,8 @@ impl VerifyOptions {
         let kinds = kinds.filter(|kind| self.compares(*kind)).collect();
         let ignore = match &self.ignore {
             Some(path) => {
-                let text = std::fs::read_to_string(path).with_context(|| path.display().to_string())?;
+                let text = std::fs::read_to_string(path)
+                    .with_context(|| format!("cannot read --ignore {}", path.display()))?;
                 IgnoreList::decode(path, &text)?
             }
             None => IgnoreList::default(),

@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use super::outcome;
 use crate::cli::Outcome;
-use crate::output::Output;
+use crate::output::{Output, error_message};
 use crate::report::ReportWriter;
 use crate::verify::KraftMetadata;
 use crate::{Source, VerifyOptions, clock};
@@ -140,8 +140,8 @@ impl WatchState {
 
     fn failed(&self, error: &anyhow::Error) -> FailedLine {
         FailedLine {
-            problem: format!("{error:#}"),
             parity_age_seconds: self.parity_age_seconds(),
+            problem: error_message(error),
         }
     }
 
