@@ -3,7 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
+
+use crate::output::Column::{Left, Right};
+use crate::output::Terminal;
 
 /// Results of all benchmarks.
 #[derive(Debug, Serialize)]
@@ -96,55 +100,67 @@ pub(super) fn rate(events: f64, time: Duration) -> f64 {
     events / time.as_secs_f64().max(f64::EPSILON)
 }
 
-impl fmt::Display for Percentiles {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let millis = |micros: u64| f64::from(u32::try_from(micros).unwrap_or(u32::MAX)) / 1000.0;
-        let (p50, p99, max) = (millis(self.p50), millis(self.p99), millis(self.max));
-        write!(f, "p50 {p50:.2} ms, p99 {p99:.2} ms, max {max:.2} ms")
+impl Percentiles {
+    /// Returns a table row in milliseconds.
+    fn row(self, name: String) -> [String; 4] {
+        let millis = |micros| format!("{:.2} ms", to_f64(micros) / 1000.0);
+        [name, millis(self.p50), millis(self.p99), millis(self.max)]
     }
 }
 
 impl fmt::Display for BenchReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (name, commits) in [("one node", &self.one_node), ("three nodes", &self.three_nodes)] {
-            let times = |times: u64, disk: u64| to_f64(times) / to_f64(disk).max(1.0);
-            let p50 = times(commits.latency.p50, commits.disk.p50);
-            let p99 = times(commits.latency.p99, commits.disk.p99);
-            writeln!(f, "{name:11}: commit latency    {}", commits.latency)?;
-            writeln!(f, "             fdatasync, 4 KiB  {}", commits.disk)?;
-            writeln!(f, "             commit/fdatasync  p50 {p50:.2}x, p99 {p99:.2}x")?;
-            let (unbatched, batched) = (commits.unbatched, commits.batched);
-            writeln!(
-                f,
-                "             records/s         {unbatched:.0} single, {batched:.0} batched"
-            )?;
+        let (mut latencies, mut rates) = (Vec::new(), Vec::new());
+        let records = |name, rate: f64| [name, format!("{rate:.0} records/s")];
+        for (quorum, stats) in [("1 node", self.one_node), ("3 nodes", self.three_nodes)] {
+            let (disk, latency) = (stats.disk, stats.latency);
+            let ratio = |commit, disk| format!("{:.2}x", to_f64(commit) / to_f64(disk).max(1.0));
+            latencies.extend([
+                latency.row(format!("commit, {quorum}")),
+                disk.row("  fdatasync of 4 KiB".to_owned()),
+                [
+                    "  commit / fdatasync".to_owned(),
+                    ratio(latency.p50, disk.p50),
+                    ratio(latency.p99, disk.p99),
+                    String::new(),
+                ],
+            ]);
+            rates.push(records(
+                format!("commit single records, {quorum}"),
+                stats.unbatched,
+            ));
+            rates.push(records(format!("commit batches, {quorum}"), stats.batched));
         }
-        if let Some(failover) = &self.failover {
-            writeln!(f, "failover: SIGKILL to commit  {failover}")?;
-        }
-        let ReplayStats {
-            records,
-            bytes,
-            opened,
-            read,
-            replayed,
-        } = self.replay;
-        writeln!(f, "replay: {records} records, {} MiB", bytes >> 20)?;
+        latencies.extend(
+            self.failover
+                .map(|times| times.row("failover (SIGKILL to commit)".to_owned())),
+        );
+        let (replay, snapshots) = (self.replay, self.snapshots);
+        let log = format!(
+            "{} ({} MiB)",
+            counted(replay.records, "record", "records"),
+            replay.bytes >> 20
+        );
+        let observers = counted(snapshots.observers, "observer", "observers");
+        rates.extend([
+            records(format!("open a log of {log}"), replay.opened),
+            records("read that log".to_owned(), replay.read),
+            records("replay that log".to_owned(), replay.replayed),
+            [
+                format!("send a {} MiB snapshot to {observers}", snapshots.bytes >> 20),
+                format!("{:.2} GB/s", snapshots.served / 1e9),
+            ],
+        ]);
+        let terminal = Terminal::stdout();
         writeln!(
             f,
-            "             records/s         {opened:.0} opened, {read:.0} read, {replayed:.0} replayed"
+            "{}",
+            terminal.table(
+                [Left("latency"), Right("p50"), Right("p99"), Right("max")],
+                latencies
+            )
         )?;
-        let SnapshotStats {
-            observers,
-            bytes,
-            served,
-        } = self.snapshots;
-        let gigabytes = served / 1e9;
-        writeln!(
-            f,
-            "snapshots: {observers} observers, {} MiB each  {gigabytes:.2} GB/s",
-            bytes >> 20
-        )
+        f.write_str(&terminal.table([Left("throughput"), Right("rate")], rates))
     }
 }
 
@@ -168,6 +184,42 @@ mod tests {
             }
         );
         let one = Percentiles::from_samples(vec![Duration::from_millis(3)]);
-        assert_eq!(one.to_string(), "p50 3.00 ms, p99 3.00 ms, max 3.00 ms");
+        assert_eq!(
+            one.row("commit".to_owned()),
+            ["commit", "3.00 ms", "3.00 ms", "3.00 ms"]
+        );
+    }
+
+    #[test]
+    fn text_matches_its_snapshot() {
+        let times = |p50| Percentiles {
+            p50,
+            p99: 3 * p50,
+            max: 10 * p50,
+        };
+        let commits = |p50| CommitStats {
+            disk: times(400),
+            latency: times(p50),
+            unbatched: 52_000.0,
+            batched: 1_800_000.0,
+        };
+        let report = BenchReport {
+            one_node: commits(500),
+            three_nodes: commits(1100),
+            failover: Some(times(250_000)),
+            replay: ReplayStats {
+                records: 1_000_000,
+                bytes: 90 << 20,
+                opened: 9e6,
+                read: 7e6,
+                replayed: 2e6,
+            },
+            snapshots: SnapshotStats {
+                observers: 1,
+                bytes: 60 << 20,
+                served: 1.5e9,
+            },
+        };
+        kraft_bridge_harness::assert_snapshot("fixtures/output/bench.txt", &report.to_string());
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use clap::Args;
 use kraft_bridge_migration::legacy::{ConsumerOffset, LegacyCluster};
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::Outcome;
@@ -44,19 +45,23 @@ impl Offsets {
         let (offsets, omitted): (Vec<_>, Vec<_>) =
             offsets.partition(|offset| is_cleaned_up || is_migrated(cluster, offset));
         if let Some(first) = omitted.first() {
-            tracing::warn!(
-                "Omitted {} offsets whose partitions are not in the migrated cluster, such as {}-{}",
-                omitted.len(),
+            out.warning(format_args!(
+                "omitted {} not in the migrated cluster, such as {}-{}",
+                counted(
+                    omitted.len(),
+                    "offset whose partition is",
+                    "offsets whose partitions are"
+                ),
                 first.topic,
                 first.partition
-            );
+            ));
         }
         for finding in captured
             .findings
             .iter()
             .filter(|finding| finding.path.starts_with("/consumers/"))
         {
-            tracing::warn!("{finding}");
+            out.warning(format_args!("{}: {}", finding.path, finding.problem));
         }
         let several_groups = offsets.iter().any(|offset| offset.group != offsets[0].group);
         out.print(&OffsetsOutput {

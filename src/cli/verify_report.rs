@@ -6,14 +6,16 @@ use std::{fmt, fs};
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_migration::parity::ParityReport;
-use kraft_bridge_protocol::text::Escaped;
 use serde::Serialize;
 
 use super::Outcome;
-use crate::output::Output;
+use crate::output::{Diagnostic, Level, Output};
 use crate::report::{ParsedReport, PublicKey, ReportSummary, embedded_json, is_page, page, write_page};
 
-/// Check the signature of a report written by `verify --json --sign` or `verify --html`.
+/// Check the signature of a report written by `verify --sign`.
+///
+/// Exit status: 0 if the signature is valid, 1 if the report is modified, unsigned or signed with another
+/// key, 2 if the file is not a report.
 #[derive(Debug, Args)]
 pub(crate) struct VerifyReport {
     /// The report, as JSON or HTML.
@@ -140,48 +142,57 @@ impl PageStatus {
     }
 }
 
-impl fmt::Display for VerifyReportOutput<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}: {}", self.file.display(), self.signature)?;
-        match self.page {
-            None => {}
-            Some(PageStatus::Matches) => writeln!(f, "page: matches its embedded data")?,
-            Some(PageStatus::Differs) => writeln!(
-                f,
-                "page: DOES NOT match its embedded data; the displayed content was modified"
-            )?,
-            Some(PageStatus::OtherVersion) => writeln!(
-                f,
-                "page: created by kraft-bridge {}; its embedded data was checked, but not the displayed \
-                 content",
-                Escaped(&self.report.tool_version)
-            )?,
-        }
-        write!(f, "{}", ReportSummary(self.report))
-    }
-}
-
-impl fmt::Display for SignatureStatus {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            SignatureStatus::Trusted { fingerprint } => {
-                write!(f, "valid, signed with the given key\nkey: {fingerprint}")
+impl VerifyReportOutput<'_> {
+    fn conclusion(&self) -> Diagnostic {
+        let file = self.file.display();
+        let (level, verdict) = match &self.signature {
+            SignatureStatus::Invalid { problem } => (Level::Error, format!("not valid: {problem}")),
+            SignatureStatus::OtherKey { .. } => {
+                (Level::Error, "not valid: signed with a different key".to_owned())
             }
-            SignatureStatus::UnknownKey { fingerprint } => write!(
-                f,
-                "the signature is valid, but the signer is unverified; pass --key, or compare the \
-                 fingerprint\nkey: {fingerprint}"
+            _ if self.page == Some(PageStatus::Differs) => {
+                (Level::Error, "not valid: the page was modified".to_owned())
+            }
+            SignatureStatus::NotSigned => (
+                Level::Error,
+                "not signed, so its integrity cannot be verified".to_owned(),
             ),
+            SignatureStatus::UnknownKey { .. } => (
+                Level::Warning,
+                "validly signed, but the signer is unverified".to_owned(),
+            ),
+            SignatureStatus::Trusted { .. } => (Level::Ok, "valid, signed with the given key".to_owned()),
+        };
+        let conclusion = Diagnostic::new(level, format!("{file} is {verdict}"));
+        let conclusion = match &self.signature {
+            SignatureStatus::Trusted { fingerprint } => conclusion.line("key", fingerprint),
+            SignatureStatus::UnknownKey { fingerprint } => conclusion
+                .line("key", fingerprint)
+                .line("fix", "pass --key, or compare this fingerprint with the signer's"),
             SignatureStatus::OtherKey {
                 fingerprint,
                 expected,
-            } => write!(
-                f,
-                "NOT VALID: signed with a different key than the one given\nkey: {fingerprint}\ngiven: \
-                 {expected}"
+            } => conclusion.line("key", fingerprint).line("given", expected),
+            SignatureStatus::NotSigned | SignatureStatus::Invalid { .. } => conclusion,
+        };
+        match self.page {
+            None => conclusion,
+            Some(PageStatus::Matches) => conclusion.line("page", "matches its embedded data"),
+            Some(PageStatus::Differs) => conclusion.line("page", "does not match its embedded data"),
+            Some(PageStatus::OtherVersion) => conclusion.line(
+                "page",
+                format!(
+                    "created by kraft-bridge {}; its embedded data was checked, but not the displayed \
+                     content",
+                    self.report.tool_version
+                ),
             ),
-            SignatureStatus::NotSigned => write!(f, "not signed: the report's integrity cannot be verified"),
-            SignatureStatus::Invalid { problem } => write!(f, "NOT VALID: {problem}"),
         }
+    }
+}
+
+impl fmt::Display for VerifyReportOutput<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", ReportSummary(self.report), self.conclusion())
     }
 }

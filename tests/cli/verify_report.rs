@@ -42,7 +42,7 @@ fn signed_report_is_valid_with_the_signing_key() {
     let (status, output) = verify_report(&fixture("small.signed.json"), &["--key", &public_key()]);
     assert_eq!(status, 0, "{output}");
     assert!(
-        output.contains("valid, signed with the given key\nkey: "),
+        output.contains("valid, signed with the given key\n  key: "),
         "{output}"
     );
     assert!(
@@ -82,17 +82,13 @@ fn modified_wrong_key_and_unsigned_are_distinguished() {
     fs::write(&other, pem).unwrap();
 
     for (file, arguments, expected) in [
-        (&changed, vec![], "NOT VALID: the signature does not match"),
+        (&changed, vec![], "is not valid: the signature does not match"),
         (
             &fixture("small.signed.json"),
             vec!["--key", other.to_str().unwrap()],
-            "NOT VALID: signed with a different key",
+            "is not valid: signed with a different key",
         ),
-        (
-            &fixture("small.json"),
-            vec![],
-            "not signed: the report's integrity",
-        ),
+        (&fixture("small.json"), vec![], "is not signed, so its integrity"),
     ] {
         let (status, output) = verify_report(file, &arguments);
         assert_eq!(status, 1, "{output}");
@@ -126,7 +122,7 @@ fn html_report_with_modified_text_is_invalid() {
     let (status, output) = verify_report(&page, &["--key", &public_key()]);
     assert_eq!(status, 1, "{output}");
     assert!(
-        output.contains("page: DOES NOT match its embedded data"),
+        output.contains("page: does not match its embedded data"),
         "{output}"
     );
 }

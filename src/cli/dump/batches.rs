@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::control::ControlRecord;
+use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, RecordLocation};
 use serde::Serialize;
@@ -127,7 +128,7 @@ impl fmt::Display for BatchLine {
         let kind = if self.control { "control" } else { "data" };
         write!(
             f,
-            "batch at byte {}: {} bytes, offsets {} to {}, epoch {}, timestamp {}, {} {kind} record{}, crc \
+            "batch at byte {}: {} bytes, offsets {} to {}, epoch {}, timestamp {}, {}, crc \
              {}",
             self.position,
             self.length,
@@ -135,8 +136,7 @@ impl fmt::Display for BatchLine {
             self.last_offset,
             self.epoch,
             self.timestamp,
-            self.count,
-            if self.count == 1 { "" } else { "s" },
+            counted(self.count, &format!("{kind} record"), &format!("{kind} records")),
             self.crc,
         )
     }

@@ -19,9 +19,12 @@ use serde::Serialize;
 use super::Outcome;
 use super::random_uuid::random_uuid;
 use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths};
-use crate::output::Output;
+use crate::output::{Diagnostic, Level, Output};
 
-/// Format a node's log directories for a new cluster, like `kafka-storage format`.
+/// Format a node's log directories, like kafka-storage format.
+///
+/// Use it for a new cluster or an online migration. An offline migration does not need it: `migrate` formats
+/// the controllers.
 ///
 /// If the configuration sets zookeeper.metadata.migration.enable=true, the cluster id is read from ZooKeeper
 /// and the release from the brokers registered there. Values given on the command line must match them.
@@ -264,15 +267,19 @@ fn voter(id: NodeId, directory_id: Uuid, endpoints: impl Iterator<Item = (String
 
 impl fmt::Display for FormatOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "formatted node {} of cluster {} with metadata.version {}",
-            self.node_id, self.cluster_id, self.metadata_version
-        )?;
+        let (node, version) = (self.node_id, self.metadata_version);
+        let mut done = Diagnostic::new(
+            Level::Ok,
+            format!("formatted node {node} with metadata.version {version}"),
+        )
+        .line("cluster", &self.cluster_id);
         for Directory { path, directory_id } in &self.directories {
-            writeln!(f, "  {} (directory.id {directory_id})", path.display())?;
+            done = done.line(
+                "directory",
+                format!("{} (directory.id {directory_id})", path.display()),
+            );
         }
-        Ok(())
+        done.fmt(f)
     }
 }
 
