@@ -20,7 +20,9 @@ use super::Outcome;
 use crate::bench;
 use crate::output::Output;
 
-/// Benchmark commits, failover, replay and snapshot transfer on this host's disk.
+/// Benchmark the controller on this host.
+///
+/// Measures commit latency, failover, log replay and snapshot transfer.
 ///
 /// All files are written to one temporary directory, which is removed afterwards.
 #[derive(Debug, Args)]

@@ -16,11 +16,12 @@ use crate::output::Output;
 use crate::output::progress::Progress;
 use crate::workflows::source::passphrase;
 
-/// Save a ZooKeeper-mode cluster's metadata to a file that other commands can read on any host.
+/// Save a cluster's ZooKeeper metadata to a file.
+///
+/// Other commands accept the file as --from, on any host and without access to ZooKeeper. It contains
+/// credentials unless you pass --without-secrets; protect them with --encrypt-with.
 #[derive(Debug, Args)]
 pub(crate) struct Capture {
-    #[command(flatten)]
-    source: SourceArgs,
     /// File to create; must not exist.
     #[arg(long, value_name = "FILE")]
     output: PathBuf,
@@ -30,6 +31,8 @@ pub(crate) struct Capture {
     /// Encrypt the capture with the passphrase on the first line of this file.
     #[arg(long, alias = "seal-with", value_name = "FILE")]
     encrypt_with: Option<PathBuf>,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 #[derive(Serialize)]

@@ -29,7 +29,9 @@ use crate::workflows::source::SourceLocation;
 const NO_CLUSTER: &str =
     "--from contains no Kafka znodes; check the chroot, unless an earlier cleanup has already deleted them";
 
-/// List or permanently delete the znodes that a migrated cluster left in ZooKeeper.
+/// Delete a migrated cluster's znodes from ZooKeeper.
+///
+/// Without --apply, nothing is changed: the command lists what it would delete. Deletion cannot be undone.
 ///
 /// Only Kafka's znodes are deleted. Znodes of other applications are kept and listed, as are znodes that were
 /// never migrated, such as the offsets under /consumers. ACLs that the authorizer stores in a separate
@@ -42,14 +44,11 @@ const NO_CLUSTER: &str =
 pub(crate) struct Cleanup {
     #[command(flatten)]
     quorum: QuorumArgs,
-    #[command(flatten)]
-    source: SourceArgs,
     /// Delete the znodes. Without this flag, nothing is changed.
     #[arg(long, requires = "confirm")]
     apply: bool,
     /// Also delete Kafka's znodes that were never migrated: offsets under /consumers, znodes that the
-    /// migration skipped, and
-    /// znodes that a tool wrote afterwards.
+    /// migration skipped, and znodes that a tool wrote afterwards.
     #[arg(long)]
     delete_unmigrated: bool,
     /// The cluster id, to confirm the deletion.
@@ -60,6 +59,8 @@ pub(crate) struct Cleanup {
         allow_hyphen_values = true
     )]
     confirm: Option<String>,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 /// Output of `cleanup`.

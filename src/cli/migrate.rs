@@ -16,13 +16,15 @@ use crate::{
     Acceptance, Destination, MigrateOptions, MigrateOutput, RecordSummary, Source, WrittenController,
 };
 
-/// Migrate a stopped cluster: write its metadata to the log directories of new KRaft controllers.
+/// Convert a stopped cluster's metadata to KRaft.
 ///
-/// Apache Kafka starts in KRaft mode from these directories.
+/// Runs the preflight checks, writes the metadata to the log directories of the new controllers, then reads
+/// it back and compares it with the source. ZooKeeper is not modified. Unmodified Apache Kafka controllers
+/// start from these directories. Run `prepare-broker` on each broker before starting it in KRaft mode.
+///
+/// Exit status: 0 on success, 1 if there are blockers and nothing was written, 2 on error.
 #[derive(Debug, Args)]
 pub(crate) struct Migrate {
-    #[command(flatten)]
-    source: SourceArgs,
     /// Configuration file that a controller will be started with; repeat for each controller.
     #[arg(
         long,
@@ -45,6 +47,8 @@ pub(crate) struct Migrate {
     /// Run all checks but write nothing.
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 impl Migrate {

@@ -12,18 +12,20 @@ use super::source::SourceArgs;
 use crate::Source;
 use crate::output::Output;
 
-/// Print the ZooKeeper-based consumer offsets (/consumers), which are not migrated.
+/// Export the consumer offsets stored in ZooKeeper, as CSV.
+///
+/// These offsets (/consumers) belong to ZooKeeper-based consumers and are not migrated.
 ///
 /// The output is CSV for `kafka-consumer-groups --reset-offsets --from-file`. With several groups, each line
 /// starts with the group; pass one --group option per group to that tool. Offsets of deleted topics are
 /// omitted, because the tool would otherwise reject the whole file.
 #[derive(Debug, Args)]
 pub(crate) struct Offsets {
-    #[command(flatten)]
-    source: SourceArgs,
     /// Print only this consumer group; can be repeated.
     #[arg(long, value_name = "GROUP")]
     group: Vec<String>,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 #[derive(Serialize)]

@@ -25,8 +25,6 @@ use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, Source};
 /// Exit status: 0 if there are no blockers, 1 if there are.
 #[derive(Debug, Args)]
 pub(crate) struct Preflight {
-    #[command(flatten)]
-    source: SourceArgs,
     /// Oldest Kafka release that will run in the new cluster; cannot be lowered later.
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
@@ -45,6 +43,8 @@ pub(crate) struct Preflight {
     /// repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 impl Preflight {

@@ -10,7 +10,7 @@ use crate::admin::QuorumUri;
 /// Address of a quorum and the client configuration for it.
 #[derive(Debug, Args)]
 pub(super) struct QuorumArgs {
-    /// Controller listeners: kafka://host:9093,host2:9093.
+    /// Controller listeners of some or all controllers, as kafka://host:9093,host2:9093.
     #[arg(value_name = "QUORUM")]
     pub(super) quorum: QuorumUri,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.

@@ -20,11 +20,13 @@ use crate::clock;
 use crate::data_check::{BrokerOffsets, FORMAT_VERSION};
 use crate::output::Output;
 
-/// Record a stopped broker's partition and consumer group offsets, for the data check of `verify`.
+/// Record a stopped broker's offsets for `verify --offsets`.
+///
+/// Records the end offset of each replica and the offsets of consumer groups, so that `verify` can show that
+/// no messages were lost.
 ///
 /// Run it on every broker's host after all brokers have stopped, and before any starts in KRaft mode. It does
-/// not
-/// modify the log directories. Collect the files in one directory and pass that to `verify --offsets`.
+/// not modify the log directories. Collect the files in one directory and pass that to `verify --offsets`.
 #[derive(Debug, Args)]
 pub(crate) struct RecordOffsets {
     /// The broker's server.properties, old or new; only log.dirs is used.

@@ -18,8 +18,8 @@ use crate::output::Output;
 /// ZooKeeper-mode cluster while the brokers keep running, and writes every change to both KRaft and ZooKeeper
 /// until the migration is finalized.
 ///
-/// Runs until SIGTERM or SIGINT; a leader resigns before it exits. Logs to stderr, at the level set by
-/// RUST_LOG.
+/// Runs until SIGTERM or SIGINT; a leader resigns before it exits. Logs to stderr, by default only warnings
+/// and errors; set RUST_LOG=info to also log elections and the progress of a migration.
 #[derive(Debug, Args)]
 pub(crate) struct Serve {
     /// Controller configuration file, in Apache Kafka's format.

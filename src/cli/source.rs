@@ -9,10 +9,10 @@ use crate::Source;
 
 /// Arguments that specify the ZooKeeper-mode cluster to read.
 #[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Source")]
 pub(crate) struct SourceArgs {
     /// The ZooKeeper-mode cluster: zk://host1:2181,host2:2181/chroot, a broker's server.properties, a
-    /// ZooKeeper
-    /// data directory, a ZooKeeper snapshot file, or a file created by `capture`.
+    /// ZooKeeper data directory, a ZooKeeper snapshot file, or a file created by `capture`.
     #[arg(long, value_name = "SOURCE")]
     from: String,
     /// A ZooKeeper-mode broker's server.properties, for settings that are not in the source: the password

@@ -16,7 +16,7 @@ use crate::admin;
 use crate::admin::{MigrationRequestError, QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
 use crate::output::{Column, Diagnostic, Level, Output, Terminal};
 
-/// Show the metadata quorum's leader, voters, observers and replication lag.
+/// Show the quorum's leader, voters, lag and migration state.
 ///
 /// Prints the same data as `kafka-metadata-quorum describe` with --status and --replication. From Kafka 3.7
 /// on, any one controller is enough; list all of them if the leader may be down.

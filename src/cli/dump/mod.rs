@@ -33,7 +33,7 @@ use crate::output::{LineWriter, Output};
 /// Placeholder for a secret.
 const REDACTED: &str = "[redacted]";
 
-/// Print a Kafka metadata file, a ZooKeeper file, or the metadata log of a live quorum.
+/// Print a Kafka or ZooKeeper metadata file, or a live log.
 ///
 /// Detects these file types by name and content: metadata log segments and snapshots, bootstrap.checkpoint,
 /// quorum-state, meta.properties, captures, and ZooKeeper snapshots and transaction logs. Secrets are

@@ -31,3 +31,43 @@ fn examples_parse_as_printed() {
         }
     }
 }
+
+/// Returns the `--help` of the program and of each command, in the order of [`GROUPS`], at 80 columns.
+fn help_texts() -> Vec<(String, String)> {
+    let names = GROUPS
+        .iter()
+        .flat_map(|group| group.commands)
+        .map(|(name, _)| Some(*name));
+    let invocations = [None].into_iter().chain(names);
+    let texts = invocations.map(|name| {
+        let words: Vec<&str> = ["kraft-bridge"].into_iter().chain(name).collect();
+        let help = command()
+            .term_width(80)
+            .try_get_matches_from(words.iter().chain(&["--help"]));
+        (words.join(" "), help.unwrap_err().to_string())
+    });
+    texts.collect()
+}
+
+#[test]
+fn help_fits_80_columns() {
+    for (_, text) in help_texts() {
+        // clap does not wrap the usage line.
+        for line in text.lines().filter(|line| !line.starts_with("Usage:")) {
+            assert!(line.chars().count() <= 80, "{line}");
+        }
+    }
+}
+
+#[test]
+fn commands_page_is_current() {
+    let mut page = "# Commands\n\n\
+        <!-- Generated from src/cli. Run `UPDATE_DOCS=1 cargo test` to update this page. -->\n\n\
+        This page contains the `--help` of every command.\n"
+        .to_owned();
+    for (invocation, text) in help_texts() {
+        let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
+        page += &format!("\n## {invocation}\n\n```text\n{}\n```\n", lines.join("\n"));
+    }
+    kraft_bridge_harness::assert_snapshot("docs/commands.md", &page);
+}

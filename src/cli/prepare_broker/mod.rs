@@ -43,8 +43,6 @@ use crate::workflows::source::CapturedCluster;
 /// If the broker was started in KRaft mode without this step, --apply restores its -stray directories.
 #[derive(Debug, Args)]
 pub(crate) struct PrepareBroker {
-    #[command(flatten)]
-    source: Option<SourceArgs>,
     /// The server.properties that the broker will be started with in KRaft mode.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
@@ -65,6 +63,8 @@ pub(crate) struct PrepareBroker {
     /// can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]", conflicts_with = "undo")]
     accept: Vec<Acceptance>,
+    #[command(flatten)]
+    source: Option<SourceArgs>,
 }
 
 #[derive(Serialize)]

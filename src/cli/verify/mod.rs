@@ -18,15 +18,16 @@ use crate::output::Output;
 use crate::report::ReportWriter;
 use crate::{DataCheckOptions, Source, VerifyOptions};
 
-/// Compare the metadata in ZooKeeper and KRaft field by field; with --offsets, also check messages and
-/// groups.
+/// Compare the metadata in ZooKeeper and KRaft.
+///
+/// Compares topics, partitions, configs, ACLs, quotas, credentials and tokens field by field, and changes
+/// nothing. With --offsets, also checks that messages and consumer group offsets survived an offline
+/// migration.
 ///
 /// Exit status: 0 if they are equal or all differences are explained, 1 if they differ, 2 if they could not
 /// be compared.
 #[derive(Debug, Args)]
 pub(crate) struct Verify {
-    #[command(flatten)]
-    source: SourceArgs,
     /// The KRaft metadata: a live quorum (kafka://host:9093,host2:9093), a metadata log directory, a snapshot
     /// or segment file, a controller's configuration file, or a directory created by `migrate --output`.
     #[arg(long, alias = "with", value_name = "TARGET")]
@@ -53,6 +54,8 @@ pub(crate) struct Verify {
     #[arg(long, value_name = "N", requires = "watch", value_parser = clap::value_parser!(u64).range(1..))]
     passes: Option<u64>,
     #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
     data: DataCheckArgs,
@@ -60,6 +63,7 @@ pub(crate) struct Verify {
 
 /// Options for writing and signing a report, in addition to stdout.
 #[derive(Debug, Args)]
+#[command(next_help_heading = "Report")]
 struct ReportArgs {
     /// Also write the report as a self-contained HTML page.
     #[arg(long, value_name = "FILE")]
