@@ -44,7 +44,7 @@ pub enum ConfigError {
         prefix: String,
         /// The key.
         key: &'static str,
-        /// The value, or `[redacted]`.
+        /// The value, `[redacted]` or `[not set]`.
         value: String,
         /// The problem and its fix.
         problem: String,

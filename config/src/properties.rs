@@ -190,6 +190,11 @@ impl Properties {
         self.values.keys().map(String::as_str)
     }
 
+    /// Returns `FILE: KEY`, with the key's listener prefix if it is set with one.
+    pub(crate) fn origin(&self, key: &str) -> String {
+        format!("{}: {}{key}", self.path.display(), self.effective_prefix(key))
+    }
+
     /// Builds the error for a missing key.
     pub fn missing(&self, key: &'static str, hint: impl Into<String>) -> ConfigError {
         ConfigError::Missing {
@@ -206,7 +211,7 @@ impl Properties {
             path: self.path.clone(),
             prefix: self.effective_prefix(key).to_owned(),
             key,
-            value: self.get(key).unwrap_or("").to_owned(),
+            value: self.get(key).unwrap_or("[not set]").to_owned(),
             problem: problem.into(),
         }
     }

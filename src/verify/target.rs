@@ -110,7 +110,18 @@ impl LogFiles {
             .extension()
             .is_some_and(|extension| extension == "properties")
         {
-            return Ok(LogFiles::Directory(KafkaConfig::load(path)?.metadata_log_dir));
+            let config = KafkaConfig::load(path)?;
+            if !config.metadata_log_dir.exists() {
+                let mut keys = ["metadata.log.dir", "log.dirs", "log.dir"].into_iter();
+                let key = keys.find(|key| config.properties.get(key).is_some());
+                let problem =
+                    "the metadata log directory does not exist; run this command on the controller's host";
+                return Err(config
+                    .properties
+                    .invalid(key.unwrap_or("log.dirs"), problem)
+                    .into());
+            }
+            return Ok(LogFiles::Directory(config.metadata_log_dir));
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let owned = path.to_owned();

@@ -71,6 +71,7 @@ pub fn key_material(
     };
     let password = properties.string(keys.password)?;
     Ok(Some(KeyMaterial {
+        origin: Some(properties.origin(keys.location)),
         kind: kind(properties, keys, default_type, &path)?,
         path,
         password: password.map(|text| Secret(text.to_owned())),

@@ -44,6 +44,14 @@ pub enum KeyMaterialError {
         /// Description of the problem and its remedy.
         problem: String,
     },
+    /// Another of these errors, for a store that a configuration file names.
+    #[error("{origin}={error}")]
+    Configured {
+        /// The configuration file and the key.
+        origin: String,
+        /// The error, whose message starts with the path of the store.
+        error: Box<KeyMaterialError>,
+    },
 }
 
 /// Returns the certificates of a trust store, in PEM.
@@ -52,6 +60,10 @@ pub enum KeyMaterialError {
 ///
 /// [`KeyMaterialError`] with the path of the file.
 pub fn load_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
+    read_trust_store(material).map_err(|error| with_origin(material, error))
+}
+
+fn read_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
     match material.kind {
         KeyMaterialKind::Pem => read_text(material),
         KeyMaterialKind::Pkcs12 => {
@@ -81,6 +93,10 @@ pub fn load_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialErr
 ///
 /// [`KeyMaterialError`] with the path of the file.
 pub fn load_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
+    read_key_store(material).map_err(|error| with_origin(material, error))
+}
+
+fn read_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
     match material.kind {
         KeyMaterialKind::Pem => {
             let text = read_text(material)?;
@@ -102,6 +118,16 @@ pub fn load_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMat
             let certificates = certificates_to_pem(chain.chain());
             Ok((certificates, to_pem("PRIVATE KEY", chain.key())))
         }
+    }
+}
+
+fn with_origin(material: &KeyMaterial, error: KeyMaterialError) -> KeyMaterialError {
+    match material.origin.clone() {
+        Some(origin) => KeyMaterialError::Configured {
+            origin,
+            error: Box::new(error),
+        },
+        None => error,
     }
 }
 
@@ -255,6 +281,7 @@ mod tests {
 
     fn pem(path: PathBuf, password: Option<&str>) -> KeyMaterial {
         KeyMaterial {
+            origin: None,
             path,
             kind: KeyMaterialKind::Pem,
             password: password.map(|text| Secret(text.to_owned())),
@@ -289,6 +316,7 @@ mod tests {
         std::fs::write(&path, [&JKS_MAGIC[..], &[0, 0, 0, 2]].concat()).unwrap();
         for kind in [KeyMaterialKind::Pem, KeyMaterialKind::Pkcs12] {
             let material = KeyMaterial {
+                origin: None,
                 kind,
                 ..pem(path.clone(), None)
             };
@@ -343,6 +371,7 @@ mod tests {
         let path = dir.path().join("node.p12");
         std::fs::write(&path, store.writer(PASSWORD).write().unwrap()).unwrap();
         let material = KeyMaterial {
+            origin: None,
             kind: KeyMaterialKind::Pkcs12,
             ..pem(path, Some(PASSWORD))
         };

@@ -5,14 +5,15 @@ mod load;
 
 use std::path::PathBuf;
 
-pub use keys::UNSUPPORTED_STORE_KEYS;
-pub use keys::{DefaultStoreType, JKS_MAGIC, StoreKeys, key_material};
+pub use keys::{DefaultStoreType, JKS_MAGIC, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
 use kraft_bridge_protocol::Secret;
 pub use load::{KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates};
 
 /// A key store or trust store.
 #[derive(Clone, Debug)]
 pub struct KeyMaterial {
+    /// The configuration file and key that name the store, as `FILE: KEY`; `None` if no file does.
+    pub origin: Option<String>,
     /// Path of the store file.
     pub path: PathBuf,
     /// File format.

@@ -43,6 +43,10 @@ impl OnlineMigrationConfig {
         if !Self::is_enabled(config)? {
             return Ok(None);
         }
+        if properties.string("zookeeper.connect")?.is_none() {
+            let hint = "an online migration needs it; set it to the brokers' value, including the chroot";
+            return Err(properties.missing("zookeeper.connect", hint));
+        }
         let mut zookeeper = connect_options(properties, ZkClientRole::Broker)?;
         if acl_store(properties, &zookeeper)?.is_some() {
             return Err(properties.invalid(

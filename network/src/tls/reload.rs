@@ -330,6 +330,7 @@ mod tests {
         fn try_new(content: &str) -> Result<Fixture, TlsError> {
             let dir = tempfile::tempdir().unwrap();
             let [identity, trust] = ["node.pem", "trust.pem"].map(|name| KeyMaterial {
+                origin: None,
                 path: dir.path().join(name),
                 kind: KeyMaterialKind::Pem,
                 password: None,

@@ -263,6 +263,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), store.pem()).unwrap();
         let material = KeyMaterial {
+            origin: None,
             path: file.path().to_owned(),
             kind: KeyMaterialKind::Pem,
             password: None,

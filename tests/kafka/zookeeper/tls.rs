@@ -52,6 +52,7 @@ fn start_tls(
 
 fn material(path: &Path, kind: KeyMaterialKind, password: Option<&str>) -> Option<KeyMaterial> {
     Some(KeyMaterial {
+        origin: None,
         path: path.to_owned(),
         kind,
         password: password.map(|text| Secret(text.to_owned())),

@@ -84,9 +84,8 @@ impl DataDir {
     fn list(&self) -> Result<Files, CaptureError> {
         let files = Files::list(&self.data_dir, &self.log_dir)?;
         if files.snapshots.is_empty() && files.logs.is_empty() {
-            return Err(CaptureError::Corrupt {
+            return Err(CaptureError::Incomplete {
                 path: self.data_dir.clone(),
-                offset: 0,
                 problem: "not a ZooKeeper data directory: it contains no snapshot.* or log.* files"
                     .to_owned(),
             });
