@@ -15,6 +15,7 @@ mod format;
 mod full_disk;
 mod kafka_logs;
 mod layering;
+mod messages;
 mod migrate;
 mod preflight;
 mod prepare_broker;
