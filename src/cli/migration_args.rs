@@ -95,7 +95,7 @@ impl ActionOutput {
 
     fn render(&self, terminal: Terminal) -> String {
         let possible = format!("the migration can be {}; nothing was changed", self.participle);
-        // Neutral, because a rollback that is in progress has a blocker but will complete.
+        // The controller can still report a blocker after the operation has completed.
         let failure = match self.result {
             Some(done) => done.to_owned(),
             None => format!("the migration is not {}", self.participle),

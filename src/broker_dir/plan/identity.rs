@@ -143,7 +143,7 @@ fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Re
     if found.node_id != Some(node.id) {
         let owner = found
             .node_id
-            .map_or_else(|| "nobody".to_owned(), |owner| format!("node {owner}"));
+            .map_or_else(|| "an unknown node".to_owned(), |owner| format!("node {owner}"));
         let problem = format!(
             "the directory belongs to {owner}, but the configuration is for node {}",
             node.id

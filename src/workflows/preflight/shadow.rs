@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::NodeId;
@@ -70,7 +71,7 @@ impl ShadowStatus {
                     response
                         .blockers
                         .iter()
-                        .map(|sent| kraft_bridge_migration::online::blocker::Blocker::from(sent).to_string()),
+                        .map(|sent| Blocker::from(sent).to_string()),
                 )
                 .collect(),
         })
