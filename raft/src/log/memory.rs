@@ -23,6 +23,11 @@ pub enum DiskFault {
     SyncFails,
 }
 
+impl DiskFault {
+    /// The message of every I/O error that [`DiskFault::Crash`] causes.
+    pub const CRASH_MESSAGE: &str = "the host has crashed";
+}
+
 /// The unsynced changes that survive a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CrashOutcome {
@@ -241,7 +246,7 @@ impl MemoryDisk {
 }
 
 fn crashed() -> io::Error {
-    io::Error::other("the host has crashed")
+    io::Error::other(DiskFault::CRASH_MESSAGE)
 }
 
 impl Disk for MemoryDisk {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
-use kraft_bridge_raft::log::{CrashOutcome, Flush};
+use kraft_bridge_raft::log::{CrashOutcome, DiskFault, Flush};
 use kraft_bridge_raft::node::NodeError;
 use kraft_bridge_raft::quorum::{AppendError, AppendId, LeaderAndEpoch, RoleName};
 
@@ -72,7 +72,7 @@ impl World {
         self.hosts[index].record_durable_state();
         let termination = self.random.pick(&[Termination::Killed, Termination::PowerCut]);
         // A simulated power loss must not be treated as a plain kill.
-        let is_power_loss = error.to_string().contains("the host has crashed");
+        let is_power_loss = error.to_string().contains(DiskFault::CRASH_MESSAGE);
         self.terminate(
             index,
             if is_power_loss {
