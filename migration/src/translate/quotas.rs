@@ -30,11 +30,13 @@ fn parts(entity: &QuotaEntity) -> Vec<QuotaEntityPart> {
 }
 
 fn part(entity_type: &str, name: &QuotaName) -> QuotaEntityPart {
-    let entity_name = match name {
+    let mut entity_name = match name {
         QuotaName::Default => None,
-        QuotaName::Named(name) if mutant!(CopiesSanitizedNames) => Some(sanitizer::encode(name)),
         QuotaName::Named(name) => Some(name.clone()),
     };
+    if mutant!(CopiesSanitizedNames) {
+        entity_name = entity_name.map(|name| sanitizer::encode(&name));
+    }
     QuotaEntityPart {
         entity_type: entity_type.to_owned(),
         entity_name,

@@ -211,11 +211,10 @@ impl Raft {
 
     /// Truncates the log to the point at which it diverges from the leader's.
     pub(super) fn handle_diverging_epoch(&mut self, diverging: OffsetAndEpoch) -> ResponseOutcome {
-        let end = self.log.truncation_offset(diverging);
-        let end = match mutant!(CutsCommitted) {
-            true => Offset(self.high_watermark.0 - 1).min(end).max(self.log.start),
-            false => end,
-        };
+        let mut end = self.log.truncation_offset(diverging);
+        if mutant!(CutsCommitted) {
+            end = Offset(self.high_watermark.0 - 1).min(end).max(self.log.start);
+        }
         if self.would_lose_committed(end) {
             return ResponseOutcome::Failed;
         }
@@ -265,10 +264,10 @@ impl Raft {
             self.extend_outline(&bytes);
             self.emit(Effect::Append(bytes));
         }
-        let known = match mutant!(TrustsHighWatermark) {
-            true => high_watermark,
-            false => high_watermark.min(self.log.end),
-        };
+        let mut known = high_watermark;
+        if !mutant!(TrustsHighWatermark) {
+            known = known.min(self.log.end);
+        }
         // A leader that has not committed in its epoch reports −1.
         self.is_high_watermark_known |= known >= Offset(0);
         self.raise_high_watermark(known);

@@ -126,28 +126,24 @@ impl Raft {
             // This is the only error that brokers retry quietly and with a backoff.
             return Err(ErrorCode::BrokerNotAvailable);
         }
-        Ok(
-            match self.log.fetch_position(requested.fetch_offset, last_epoch) {
-                FetchPosition::Valid => FetchOutcome::Records(RecordRange {
-                    from: requested.fetch_offset,
-                    end: self.readable_end(),
-                    bytes_max,
-                }),
-                FetchPosition::Diverging(_) if mutant!(HidesDivergence) => {
-                    FetchOutcome::Records(RecordRange {
-                        from: requested.fetch_offset.min(self.log.end),
-                        end: self.log.end,
-                        bytes_max,
-                    })
-                }
-                FetchPosition::Diverging(diverging) => FetchOutcome::Diverging(EpochEndOffset {
-                    epoch: diverging.epoch,
-                    end_offset: diverging.offset,
-                    ..Default::default()
-                }),
-                FetchPosition::Snapshot(id) => FetchOutcome::Snapshot(id.into()),
-            },
-        )
+        let mut from = requested.fetch_offset;
+        let mut position = self.log.fetch_position(from, last_epoch);
+        if mutant!(HidesDivergence) && matches!(position, FetchPosition::Diverging(_)) {
+            (position, from) = (FetchPosition::Valid, from.min(self.readable_end()));
+        }
+        Ok(match position {
+            FetchPosition::Valid => FetchOutcome::Records(RecordRange {
+                from,
+                end: self.readable_end(),
+                bytes_max,
+            }),
+            FetchPosition::Diverging(diverging) => FetchOutcome::Diverging(EpochEndOffset {
+                epoch: diverging.epoch,
+                end_offset: diverging.offset,
+                ..Default::default()
+            }),
+            FetchPosition::Snapshot(id) => FetchOutcome::Snapshot(id.into()),
+        })
     }
 
     /// Checks that this node is the leader of `epoch`.

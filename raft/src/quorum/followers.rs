@@ -82,15 +82,22 @@ impl Raft {
         let Role::Leader(leader) = &self.role else { return };
         let local = self.config.replica;
         let is_voter = self.is_voter();
-        let end_offset = |voter: ReplicaKey| match voter.id == local.id && is_voter {
-            true if mutant!(LeaderCountsUndurable) => Some(self.log.end),
-            true => Some(self.durable_end),
-            false => leader.replicas.get(&voter).and_then(|progress| progress.end),
+        let mut local_end = self.durable_end;
+        if mutant!(LeaderCountsUndurable) {
+            local_end = self.log.end;
+        }
+        let end_offset = |voter: ReplicaKey| {
+            if voter.id == local.id && is_voter {
+                return Some(local_end);
+            }
+            leader.replicas.get(&voter).and_then(|progress| progress.end)
         };
-        let voters = match self.voters.latest_offset() {
-            Some(latest) if mutant!(CountsByOldVoters) => self.voters.before(latest).1,
-            _ => self.voters.current(),
-        };
+        let mut voters = self.voters.current();
+        if mutant!(CountsByOldVoters)
+            && let Some(latest) = self.voters.latest_offset()
+        {
+            voters = self.voters.before(latest).1;
+        }
         let mut ends: Vec<Option<Offset>> = voters.keys().map(end_offset).collect();
         if mutant!(CountsObservers) {
             let observers = leader

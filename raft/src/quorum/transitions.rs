@@ -38,10 +38,10 @@ impl Raft {
                 QuorumStateFormat::StaticVoters(_) => Uuid::ZERO,
             },
         });
+        if mutant!(LeadsOldEpochOn) && state.leader == Some(self.local_id()) {
+            return self.become_leader(&BTreeSet::new());
+        }
         match state.leader {
-            Some(leader) if leader == self.local_id() && mutant!(LeadsOldEpochOn) => {
-                self.become_leader(&BTreeSet::new());
-            }
             Some(leader) if leader == self.local_id() => self.become_resigned(Vec::new()),
             Some(leader) => match self.voter_endpoint(leader).cloned() {
                 Some(endpoint) => self.become_follower(self.epoch, leader, endpoint),

@@ -216,10 +216,11 @@ impl LegacyBrokers {
             SyncState::InFlight(id, sent) if *id == batch_id => {
                 let sent = sent.clone();
                 broker.full_request_failed = outcome == BatchOutcome::FullRequestFailed;
-                match outcome {
-                    BatchOutcome::Done => broker.acknowledge(sent),
-                    BatchOutcome::Uncertain if mutant!(TrustsLostErrands) => broker.acknowledge(sent),
-                    BatchOutcome::Uncertain | BatchOutcome::FullRequestFailed => broker.invalidate(),
+                let is_trusted = mutant!(TrustsLostErrands) && outcome == BatchOutcome::Uncertain;
+                if outcome == BatchOutcome::Done || is_trusted {
+                    broker.acknowledge(sent);
+                } else {
+                    broker.invalidate();
                 }
             }
             // Stale outcome of a batch for an earlier registration.

@@ -177,8 +177,8 @@ impl DriverState {
         let copied = copied || (mutant!(TrustsLeftovers) && is_marked);
         // Leadership was released, but the log does not record that yet.
         let is_released = migration.is_some_and(|znode| znode.is_rolled_back());
-        match self.unsafe_state(copied, migration) {
-            _ if mutant!(TrustsLeftovers) => {}
+        let unsafe_state = self.unsafe_state(copied, migration);
+        match unsafe_state.filter(|_| !mutant!(TrustsLeftovers)) {
             // Do not remove znodes that another quorum wrote.
             Some(UnsafeStateError::OtherQuorum { .. }) if self.is_rolling_back => return DriverStep::Leave,
             Some(error) => return DriverStep::Halt(error),

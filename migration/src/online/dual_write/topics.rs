@@ -30,8 +30,10 @@ impl Planner<'_> {
         }
         // A topic with the same name but another id is a different topic: delete the old one first.
         let mut steps: Vec<ZkTransaction> = self.delete(name, zookeeper, is_deleting);
+        if mutant!(DeletesByName) && kraft.is_some() && zookeeper.is_some() {
+            return pack(steps);
+        }
         match kraft {
-            Some(_) if mutant!(DeletesByName) && zookeeper.is_some() => {}
             Some(new) => steps.extend(self.create(name, new)),
             None => steps.push(self.topic_configs(name)),
         }
@@ -113,12 +115,15 @@ impl Planner<'_> {
         for id in stale.states.union(&stale.epochs) {
             let old = zookeeper.partitions.get(id);
             let old = old.and_then(|partition| partition.state.as_ref());
+            if mutant!(SetsMissingStates)
+                && let (None, Some(new)) = (old, kraft.partitions.get(id))
+            {
+                let data = encode_state(&project::state(new), self.options.controller_epoch);
+                let path = state_path(name, *id);
+                steps.push(vec![ZnodeOp::Set { path, data }]);
+                continue;
+            }
             match kraft.partitions.get(id) {
-                Some(new) if mutant!(SetsMissingStates) && old.is_none() => {
-                    let data = encode_state(&project::state(new), self.options.controller_epoch);
-                    let path = state_path(name, *id);
-                    steps.push(vec![ZnodeOp::Set { path, data }]);
-                }
                 Some(new) => steps.extend(self.state(name, *id, old, new, stale.states.contains(id))),
                 None => {
                     let path = format!("{path}/partitions/{id}");

@@ -31,10 +31,10 @@ impl Planner<'_> {
                 self.assume_user(user);
             }
             let known = observed.quotas.contains_key(entity);
-            let path = match quota_path(entity) {
-                path if mutant!(WritesUnsanitizedNames) => path.replace("%20", " "),
-                path => path,
-            };
+            let mut path = quota_path(entity);
+            if mutant!(WritesUnsanitizedNames) {
+                path = path.replace("%20", " ");
+            }
             let mut txn = self.configs(path, &new, known);
             // After a rollback, brokers would read the old values from an alias.
             for alias in observed.aliases.get(entity).into_iter().flatten() {

@@ -162,15 +162,14 @@ impl ControllerZnodes {
         // Delete instead of overwrite: a broker's znode is ephemeral and would vanish with its session.
         let before = (self.controller.is_some() || self.has_empty_controller).then(|| delete(CONTROLLER));
         let created = create(CONTROLLER, znode(leader).encode(now));
+        // Increment it instead of using the quorum epoch: brokers reject a lower controller epoch.
+        let mut controller_epoch = self.controller_epoch;
+        controller_epoch.value += 1;
+        if mutant!(LowersControllerEpochs) {
+            controller_epoch.value = leader.epoch.0;
+        }
         Ok(ClaimStep {
-            guard: Guard::Write(Versioned {
-                // Increment it instead of using the quorum epoch: brokers reject a lower controller epoch.
-                value: match mutant!(LowersControllerEpochs) {
-                    true => leader.epoch.0,
-                    false => self.controller_epoch.value + 1,
-                },
-                ..self.controller_epoch
-            }),
+            guard: Guard::Write(controller_epoch),
             migration: None,
             txn: before.into_iter().chain([created]).collect(),
         })
@@ -263,11 +262,10 @@ fn znode(leader: QuorumLeader) -> ControllerZnode {
     }
 }
 
-fn stamped(migration: MigrationZnode, leader: QuorumLeader) -> MigrationZnode {
-    let migration = match mutant!(ForgetsProgress) && migration.kraft_controller_epoch != leader.epoch.0 {
-        true => MigrationZnode::INITIAL,
-        false => migration,
-    };
+fn stamped(mut migration: MigrationZnode, leader: QuorumLeader) -> MigrationZnode {
+    if mutant!(ForgetsProgress) && migration.kraft_controller_epoch != leader.epoch.0 {
+        migration = MigrationZnode::INITIAL;
+    }
     MigrationZnode {
         kraft_controller: Some(leader.node),
         kraft_controller_epoch: leader.epoch.0,

@@ -30,7 +30,8 @@ impl Multi<'_> {
     }
 
     fn writes(&self) -> Vec<MultiOp<'_>> {
-        let expected = |version| if mutant!(WritesAnyVersion) { -1 } else { version };
+        let any_version = mutant!(WritesAnyVersion).then_some(-1);
+        let expected = |version| any_version.unwrap_or(version);
         let guard = match self.guard {
             Guard::Check(version) => MultiOp::Check(CONTROLLER_EPOCH, expected(version)),
             Guard::Write(Versioned { value, version }) => {

@@ -62,9 +62,15 @@ pub(super) fn parts(
                 parts.append(&mut all_topics());
                 parts.extend(ImagePart::NON_TOPIC);
             }
-            Scope::Topic(name) if mutant!(KeepsWhatIsGone) && cluster.live_topic(name).is_none() => {}
-            Scope::Topic(name) if mutant!(TrustsKnownTopics) && image.topics.get(name).is_some() => {}
-            Scope::Topic(name) => drop(parts.insert(ImagePart::Topic(name.clone()))),
+            Scope::Topic(name) => {
+                if mutant!(KeepsWhatIsGone) && cluster.live_topic(name).is_none() {
+                    continue;
+                }
+                if mutant!(TrustsKnownTopics) && image.topics.get(name).is_some() {
+                    continue;
+                }
+                parts.insert(ImagePart::Topic(name.clone()));
+            }
             Scope::Kind(kind) => match kind {
                 Kind::Topics | Kind::Partitions | Kind::TopicConfigs => parts.append(&mut all_topics()),
                 Kind::BrokerConfigs => drop(parts.insert(ImagePart::BrokerConfigs)),

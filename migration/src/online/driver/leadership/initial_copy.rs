@@ -150,13 +150,11 @@ impl<H: MigrationHost> LeadershipState<H> {
         let Some(cache) = &self.cache else { return Ok(()) };
         let cluster = cache.cluster();
         let current = host.with_image(|image, _| (target(image), parts(&self.pending, cluster, image)));
-        let (target, parts) = current.ok_or(MigrationStepError::NotController)?;
+        let (target, mut parts) = current.ok_or(MigrationStepError::NotController)?;
         let target = target?;
-        let parts = if is_last && mutant!(ForgetsLateChanges) {
-            BTreeSet::new()
-        } else {
-            parts
-        };
+        if mutant!(ForgetsLateChanges) && is_last {
+            parts.clear();
+        }
         let translation = Translation::for_live_cluster(cluster, &host.config().cluster_id, &target);
         let mut chunks = into_chunks(&translation, parts);
         let mut chunk = chunks.next().transpose()?.unwrap_or_default();

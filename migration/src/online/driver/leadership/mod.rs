@@ -363,21 +363,19 @@ impl<H: MigrationHost> LeadershipState<H> {
             if let Err(WriteError::Mismatch { path, .. }) = &written {
                 self.conflicts.add(&txns, path);
             }
-            match written {
-                // Brokers need leadership updates, however long this write stays blocked.
-                Err(WriteError::Rejected { path, problem }) => {
-                    let needs_reread =
-                        write_partial(cache, session, &txns, &path, &mut self.conflicts).await?;
-                    // All further deletions come from this leader.
-                    (self.brokers_may_be_ahead, self.has_reconciled) = (true, true);
-                    host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
-                    if needs_reread && let Some(cache) = self.cache.take() {
-                        cache.close().await;
-                    }
-                    return Err(WriteError::Rejected { path, problem }.into());
+            // Brokers need leadership updates, however long this write stays blocked.
+            if let Err(WriteError::Rejected { path, problem }) = written {
+                let needs_reread = write_partial(cache, session, &txns, &path, &mut self.conflicts).await?;
+                // All further deletions come from this leader.
+                (self.brokers_may_be_ahead, self.has_reconciled) = (true, true);
+                host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
+                if needs_reread && let Some(cache) = self.cache.take() {
+                    cache.close().await;
                 }
-                written if !mutant!(ForgetsFailedWrites) => written?,
-                _ => {}
+                return Err(WriteError::Rejected { path, problem }.into());
+            }
+            if !mutant!(ForgetsFailedWrites) {
+                written?;
             }
             self.conflicts = ConflictingPaths::default();
         }
@@ -477,8 +475,10 @@ fn leadership_check<H: MigrationHost>(host: &H, epoch: Epoch) -> impl AsyncFn() 
 
 /// Returns the backoff after a step that failed after `elapsed`.
 fn retry_backoff(error: &DriverError, elapsed: Duration) -> Duration {
+    if mutant!(StopsAfterErrors) {
+        return Duration::from_hours(1000);
+    }
     match error {
-        _ if mutant!(StopsAfterErrors) => Duration::from_hours(1000),
         // Not a failure: the write only has to be planned again.
         DriverError::Write(WriteError::Mismatch { .. }) => Duration::ZERO,
         // The time spent waiting for unreachable servers counts toward the backoff.
