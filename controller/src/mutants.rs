@@ -3,37 +3,37 @@
 
 kraft_bridge_protocol::mutants! {
     /// Accepts requests with a stale broker epoch.
-    TakesOldRuns,
+    AcceptsStaleBrokerEpoch,
     /// Accepts an ISR change with a stale partition epoch.
-    TrustsOldPartitionEpochs,
+    AcceptsStalePartitionEpoch,
     /// Accepts an ISR change from any broker, in any leader epoch.
-    TrustsOldLeaders,
+    AcceptsStaleLeader,
     /// Adds brokers to an ISR that are fenced or have a stale broker epoch.
-    AdmitsFencedMembers,
+    AddsFencedToIsr,
     /// Fences a broker without moving its leaderships.
-    FencesLeaders,
+    KeepsFencedLeaders,
     /// Elects a replica that is not in the ISR.
     ElectsOutOfSync,
     /// Elects a fenced broker.
     ElectsFenced,
     /// Unfences a broker before it has replayed its own registration.
-    UnfencesUncaught,
+    UnfencesBeforeCatchUp,
     /// Does not create sessions for unfenced brokers on activation.
-    ForgetsSessions,
+    SkipsInitialSessions,
     /// Responds to a heartbeat without renewing the session.
     IgnoresHeartbeats,
     /// Completes a reassignment before the adding replicas are in sync.
-    EndsReassignmentsEarly,
+    CompletesReassignmentEarly,
     /// Allocates overlapping producer id blocks.
-    HandsOutIdsTwice,
+    OverlapsProducerIds,
     /// Removes the last ISR member although no other replica is eligible.
     EmptiesIsrs,
     /// Keeps a broker in the ELR although it may have lost records.
-    KeepsLostEligible,
+    KeepsUncleanInElr,
     /// Keeps a removed replica in the ELR, as Kafka 4.3 does.
-    KeepsGoneEligible,
+    KeepsRemovedInElr,
     /// Reports a topic as deleted without deleting it.
-    KeepsDeletedTopics,
+    SkipsTopicDeletion,
     /// Elects leaders while the ZooKeeper-mode controller is still active.
-    LeadsBeforeTheCopy,
+    ElectsBeforeCopy,
 }

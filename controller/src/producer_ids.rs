@@ -24,7 +24,7 @@ pub(crate) fn allocate(
     }
     let last = draft.image.producer_ids.as_ref();
     let start = last.map_or(ProducerId(0), |last| last.next_producer_id);
-    let size = BLOCK_SIZE - i32::from(mutant!(HandsOutIdsTwice));
+    let size = BLOCK_SIZE - i32::from(mutant!(OverlapsProducerIds));
     let Some(next) = start.0.checked_add(i64::from(size)) else {
         return error_response(ErrorCode::UnknownServerError);
     };

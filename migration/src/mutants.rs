@@ -14,48 +14,48 @@ kraft_bridge_protocol::mutants! {
     LowersControllerEpochs,
     /// A controller that loses its connection after claiming leadership cannot claim it again, because its
     /// epoch is not higher than the stored one (Kafka 3.9's code).
-    DisownsClaims,
+    RejectsOwnClaim,
     /// Claiming leadership discards the offset up to which ZooKeeper is in sync.
-    ForgetsProgress,
+    ResetsMigrationOffset,
     /// A new active controller writes only subsequent changes (KAFKA-15010).
     SkipsReconciliation,
     /// The migration never resumes after a crash between the copy and its record in ZooKeeper (Kafka 3.9's
     /// code).
-    AwaitsMarkedCopies,
+    WaitsForMigrationZnode,
     /// Nothing is retried after an error (KAFKA-16563).
     StopsAfterErrors,
     /// Changes whose write failed are dropped, while later ones are written (Kafka 3.9.2).
-    ForgetsFailedWrites,
+    DropsFailedWrites,
     /// A re-elected controller keeps the state of its previous epoch.
-    KeepsOldTenures,
+    KeepsStaleLeadership,
     /// Another quorum's `/migration` is accepted as proof of a copy into this log (KAFKA-17146).
-    TrustsLeftovers,
+    TrustsOtherQuorum,
     /// Changes between the copy and the leadership claim are not copied.
-    ForgetsLateChanges,
+    SkipsLateChanges,
     /// Topics deleted after they were copied stay in the log.
-    KeepsWhatIsGone,
+    KeepsDeletedTopics,
     /// A topic that is in the log is not copied again, although it may have been recreated.
-    TrustsKnownTopics,
+    SkipsKnownTopics,
     /// Znodes that ZooKeeper was missing before the copy are not written after it.
-    ForgetsDebts,
+    DropsDeferredWrites,
     /// Topics pending deletion are copied as live topics (KAFKA-15605).
-    CopiesDoomedTopics,
+    CopiesPendingDeletions,
     /// Producer ids restart at the block that was already allocated (KAFKA-15552).
     ReissuesProducerIds,
     /// New partitions and replicas are not written to the topic znode (KAFKA-15003).
-    ForgetsAssignments,
+    SkipsAssignments,
     /// A topic without config overrides gets no config znode (KAFKA-16003).
-    ForgetsEmptyConfigs,
+    SkipsEmptyConfigs,
     /// Only the first of a resource's remaining ACL entries is written back (pull request 15327).
-    WritesFirstAclAlone,
+    WritesOnlyFirstAcl,
     /// A recreated topic is deleted by name after its creation (Kafka 3.9's code).
     DeletesByName,
     /// Brokers are not notified of config changes (KAFKA-16428).
-    TellsNobody,
+    SkipsNotifications,
     /// When ZooKeeper rejects two writes because of conflicts, the second conflict overwrites the first.
-    ForgetsRefusals,
+    OverwritesConflicts,
     /// After a connection loss, the deletion of a znode that was written but not read back goes unnoticed.
-    ForgetsOwnWrites,
+    SkipsReadBack,
     /// ACLs are omitted from the copy (KAFKA-14796).
     CopiesNoAcls,
     /// User and client names are copied in their sanitized form (KAFKA-16222).
@@ -64,17 +64,17 @@ kraft_bridge_protocol::mutants! {
     /// (KAFKA-16411).
     WritesUnsanitizedNames,
     /// A new active controller does not reconcile topic configs (KAFKA-15004).
-    OverlooksTopicConfigs,
+    SkipsTopicConfigs,
     /// A new active controller does not write ACLs of resources that exist only in the log (KAFKA-15009).
-    OverlooksNewAcls,
+    SkipsNewAcls,
     /// A new active controller does not write quotas of entities that exist only in the log (KAFKA-15017).
-    OverlooksNewQuotas,
+    SkipsNewQuotas,
     /// Removing a client's last quota leaves it in ZooKeeper (Kafka 3.9.2).
     KeepsLastQuotas,
     /// A missing partition state znode is set instead of created, which fails forever (Kafka 3.9.2).
     SetsMissingStates,
     /// The rollback completes before all acknowledged changes are written to ZooKeeper (Kafka 3.9.2).
-    GoesBackUndrained,
+    RollsBackUndrained,
     /// Control requests without a response are treated as acknowledged.
-    TrustsLostErrands,
+    TrustsLostRequests,
 }

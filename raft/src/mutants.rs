@@ -11,35 +11,35 @@ kraft_bridge_protocol::mutants! {
     /// Half of the voters, rounded down, are enough to commit.
     CommitsByMinority,
     /// A leader counts its own unflushed records toward the high watermark.
-    LeaderCountsUndurable,
+    CountsUnflushedRecords,
     /// The election state is not persisted before the response is sent.
-    ForgetsElectionState,
+    SkipsQuorumStateWrite,
     /// A follower with a diverging log also truncates committed records.
-    CutsCommitted,
+    TruncatesCommitted,
     /// A fetched snapshot is installed without discarding the old log.
-    InstallsBesideLog,
+    KeepsLogAfterSnapshot,
     /// Observers are counted as voters.
     CountsObservers,
     /// A follower sends the next fetch before flushing its log.
     FetchesBeforeFlush,
     /// A restarted leader remains the leader of its old epoch.
-    LeadsOldEpochOn,
+    ResumesLeadership,
     /// A leader does not resign when the voters stop fetching.
-    LeadsWithoutMajority,
+    SkipsCheckQuorum,
     /// Starting a pre-vote increments the epoch.
-    PreVoteBeginsEpoch,
+    PreVoteBumpsEpoch,
     /// The leader does not report the diverging epoch to a follower.
     HidesDivergence,
     /// A response is handled after leaving the role that sent the request.
-    TakesStaleAnswers,
+    AcceptsStaleResponses,
     /// A follower adopts a high watermark beyond its log end offset.
     TrustsHighWatermark,
     /// Two voters are removed at once.
     RemovesTwoVoters,
     /// A voter change starts before the previous one is committed.
-    ChangesUncommitted,
+    OverlapsVoterChanges,
     /// A voter set takes effect only once it is committed.
-    CountsByOldVoters,
+    CountsPreviousVoters,
     /// Directory ids are ignored when comparing voters.
-    IgnoresDirectories,
+    IgnoresDirectoryIds,
 }

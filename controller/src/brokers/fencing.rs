@@ -14,7 +14,7 @@ const REGISTRATION_CHANGES: MetadataVersion = MetadataVersion(6);
 
 /// Removes a broker from all ISRs, then fences it.
 pub(crate) fn fence(draft: &mut Draft<'_>, broker: NodeId) {
-    if !mutant!(FencesLeaders) {
+    if !mutant!(KeepsFencedLeaders) {
         partitions::remove_from_isrs(draft, broker);
     }
     set_fenced(draft, broker, true);

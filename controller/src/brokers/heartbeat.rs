@@ -90,7 +90,7 @@ fn state(broker: &BrokerRegistration) -> State {
 
 /// Returns true if the broker has replayed its registration, whose offset is the broker epoch.
 fn is_caught_up(request: &BrokerHeartbeatRequest) -> bool {
-    request.current_metadata_offset.0 >= request.broker_epoch.0 || mutant!(UnfencesUncaught)
+    request.current_metadata_offset.0 >= request.broker_epoch.0 || mutant!(UnfencesBeforeCatchUp)
 }
 
 fn next_state(

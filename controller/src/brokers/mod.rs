@@ -31,7 +31,7 @@ use crate::draft::Draft;
 /// Checks that the broker is registered with this broker epoch.
 pub(crate) fn check_epoch(draft: &Draft<'_>, broker: NodeId, epoch: BrokerEpoch) -> Result<(), ErrorCode> {
     let registration = draft.image.brokers.get(&broker);
-    let is_known =
-        registration.is_some_and(|registration| registration.broker_epoch == epoch || mutant!(TakesOldRuns));
+    let is_known = registration
+        .is_some_and(|registration| registration.broker_epoch == epoch || mutant!(AcceptsStaleBrokerEpoch));
     is_known.then_some(()).ok_or(ErrorCode::StaleBrokerEpoch)
 }

@@ -35,7 +35,7 @@ impl Sessions {
             timeout,
             ..Sessions::default()
         };
-        for broker in brokers.filter(|broker| !broker.fenced && !mutant!(ForgetsSessions)) {
+        for broker in brokers.filter(|broker| !broker.fenced && !mutant!(SkipsInitialSessions)) {
             sessions.touch(broker.broker_id, broker.broker_epoch, Offset(-1), now);
         }
         sessions

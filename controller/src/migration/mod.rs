@@ -281,7 +281,7 @@ fn append_missing(draft: &mut Draft<'_>, partial: &PartialImage) -> Result<(), C
 /// Removes and returns the topics while the ZooKeeper-mode controller still manages them, so that fencing a
 /// broker does not elect leaders. The caller must restore them.
 pub(crate) fn take_zk_owned_topics(image: &mut MetadataImage) -> Option<Topics> {
-    let is_zk_owned = is_pre_migration(image) && !mutant!(LeadsBeforeTheCopy);
+    let is_zk_owned = is_pre_migration(image) && !mutant!(ElectsBeforeCopy);
     is_zk_owned.then(|| std::mem::take(&mut image.topics))
 }
 

@@ -115,7 +115,7 @@ fn recovery(requested: &AlterPartition) -> Result<LeaderRecovery, ErrorCode> {
 
 /// An epoch ahead of this controller's means that a newer controller exists (KAFKA-14154).
 fn check_epochs(current: &Partition, leader: NodeId, requested: &AlterPartition) -> Result<(), ErrorCode> {
-    if mutant!(TrustsOldLeaders) {
+    if mutant!(AcceptsStaleLeader) {
         return Ok(());
     }
     if requested.leader_epoch > current.leader_epoch || requested.partition_epoch > current.partition_epoch {
@@ -127,7 +127,7 @@ fn check_epochs(current: &Partition, leader: NodeId, requested: &AlterPartition)
     if current.leader != Some(leader) {
         return Err(ErrorCode::InvalidRequest);
     }
-    if requested.partition_epoch < current.partition_epoch && !mutant!(TrustsOldPartitionEpochs) {
+    if requested.partition_epoch < current.partition_epoch && !mutant!(AcceptsStalePartitionEpoch) {
         return Err(ErrorCode::InvalidUpdateVersion);
     }
     Ok(())
@@ -169,7 +169,7 @@ fn check_members(draft: &Draft<'_>, isr: &[InSyncReplica]) -> Result<(), ErrorCo
             epoch_matches && !broker.fenced && !broker.in_controlled_shutdown
         })
     };
-    if isr.iter().all(is_eligible) || mutant!(AdmitsFencedMembers) {
+    if isr.iter().all(is_eligible) || mutant!(AddsFencedToIsr) {
         Ok(())
     } else {
         Err(ErrorCode::IneligibleReplica)

@@ -116,7 +116,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// Like [`Self::without`], but also removes the broker from the ELR because it may have lost records.
     pub(crate) fn without_unclean(self, broker: NodeId) -> PartitionChangeBuilder<'a> {
         let mut change = self.without(broker);
-        if !mutant!(KeepsLostEligible) {
+        if !mutant!(KeepsUncleanInElr) {
             change.unclean = Some(broker);
         }
         change
@@ -180,7 +180,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             true => replicas.iter().all(|id| isr.contains(id)),
             false => adding.all(|id| isr.contains(id)),
         };
-        if !replicas.is_empty() && !isr.is_empty() && (are_in_sync || mutant!(EndsReassignmentsEarly)) {
+        if !replicas.is_empty() && !isr.is_empty() && (are_in_sync || mutant!(CompletesReassignmentEarly)) {
             (self.replicas, self.isr) = (replicas, isr);
             (self.adding, self.removing) = Default::default();
         }
@@ -202,7 +202,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         let mut eligible: NodeIds = self.eligible.iter().chain(former_isr).copied().collect();
         // Unlike Kafka, drop removed replicas: they have lost their records, even if they are added again.
         eligible.retain(|id| {
-            (self.replicas.contains(id) || mutant!(KeepsGoneEligible))
+            (self.replicas.contains(id) || mutant!(KeepsRemovedInElr))
                 && !self.isr.contains(id)
                 && self.unclean != Some(*id)
         });

@@ -153,7 +153,7 @@ fn delete_one(
     draft.check_record_limit()?;
     let topic = draft.image.topics.get(&name);
     quota.consume(topic.map_or(0, |topic| topic.partitions.len()))?;
-    if mutant!(KeepsDeletedTopics) {
+    if mutant!(SkipsTopicDeletion) {
         return Ok((name, id));
     }
     let overrides = draft.image.configs.get(ConfigResource::Topic, &name);

@@ -77,7 +77,7 @@ pub(super) fn check_nested(data: &[u8], sink: &mut FindingSink<'_>) {
 /// Encodes the entries of one resource as a znode payload.
 pub(crate) fn encode(acls: &BTreeSet<Acl>) -> Vec<u8> {
     let mut entries: Vec<Value> = acls.iter().map(encode_entry).collect();
-    if mutant!(WritesFirstAclAlone) {
+    if mutant!(WritesOnlyFirstAcl) {
         entries.truncate(1);
     }
     json!({"version": 1, "acls": entries}).to_string().into_bytes()

@@ -116,7 +116,7 @@ impl LegacyCluster {
     }
 
     fn is_pending_deletion(&self, name: &str) -> bool {
-        self.pending_deletions.contains(name) && !mutant!(CopiesDoomedTopics)
+        self.pending_deletions.contains(name) && !mutant!(CopiesPendingDeletions)
     }
 }
 

@@ -258,7 +258,7 @@ impl Log {
         let kept = self.segment_index(end);
         let offset = self.segments[kept].end_after_truncation(end)?;
         let high_watermark = self.high_watermark;
-        if offset < high_watermark && !mutant!(CutsCommitted) {
+        if offset < high_watermark && !mutant!(TruncatesCommitted) {
             return Err(LogError::BelowHighWatermark {
                 offset,
                 high_watermark,

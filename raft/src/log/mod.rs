@@ -200,7 +200,7 @@ impl Log {
             "the epoch must not decrease"
         );
         self.mutate(|log| {
-            if mutant!(ForgetsElectionState) {
+            if mutant!(SkipsQuorumStateWrite) {
                 log.quorum_state = Some(state);
                 return Ok(());
             }

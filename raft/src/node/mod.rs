@@ -325,7 +325,7 @@ impl Node {
         match read_controls(&*file.file(), Path::new(&file_names::snapshot(id))) {
             Ok(controls) => {
                 self.log.freeze_snapshot(&file)?;
-                if !mutant!(InstallsBesideLog) {
+                if !mutant!(KeepsLogAfterSnapshot) {
                     self.log.truncate_to_snapshot(id)?;
                 }
                 Ok(Input::SnapshotInstalled { id, controls })

@@ -212,7 +212,7 @@ impl Raft {
     /// Truncates the log to the point at which it diverges from the leader's.
     pub(super) fn handle_diverging_epoch(&mut self, diverging: OffsetAndEpoch) -> ResponseOutcome {
         let mut end = self.log.truncation_offset(diverging);
-        if mutant!(CutsCommitted) {
+        if mutant!(TruncatesCommitted) {
             end = Offset(self.high_watermark.0 - 1).min(end).max(self.log.start);
         }
         if self.would_lose_committed(end) {
@@ -227,7 +227,7 @@ impl Raft {
 
     /// Returns true, and emits a fatal error, if truncating to `end` would remove committed records.
     pub(super) fn would_lose_committed(&mut self, end: Offset) -> bool {
-        let is_lost = end < self.high_watermark && !mutant!(CutsCommitted);
+        let is_lost = end < self.high_watermark && !mutant!(TruncatesCommitted);
         if is_lost {
             self.emit(Effect::Fail(FatalError::CommittedRecordsLost {
                 epoch: self.epoch,

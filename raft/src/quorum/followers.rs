@@ -83,7 +83,7 @@ impl Raft {
         let local = self.config.replica;
         let is_voter = self.is_voter();
         let mut local_end = self.durable_end;
-        if mutant!(LeaderCountsUndurable) {
+        if mutant!(CountsUnflushedRecords) {
             local_end = self.log.end;
         }
         let end_offset = |voter: ReplicaKey| {
@@ -93,7 +93,7 @@ impl Raft {
             leader.replicas.get(&voter).and_then(|progress| progress.end)
         };
         let mut voters = self.voters.current();
-        if mutant!(CountsByOldVoters)
+        if mutant!(CountsPreviousVoters)
             && let Some(latest) = self.voters.latest_offset()
         {
             voters = self.voters.before(latest).1;

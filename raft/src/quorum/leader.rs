@@ -222,7 +222,7 @@ impl Raft {
             leader.unacknowledged = others.clone();
             leader.expire_observers(voters, now);
         }
-        if others.is_empty() || mutant!(LeadsWithoutMajority) {
+        if others.is_empty() || mutant!(SkipsCheckQuorum) {
             // Without other voters there is no quorum to check.
             leader.check_quorum_deadline = now + timeouts.fetch * 3 / 2;
         }

@@ -82,7 +82,7 @@ impl Outbox {
     /// Clears all requests and backoffs. Returns the ids of the requests.
     pub(super) fn clear(&mut self) -> Vec<RequestId> {
         self.backoff.clear();
-        if mutant!(TakesStaleAnswers) {
+        if mutant!(AcceptsStaleResponses) {
             return self.in_flight.keys().copied().collect();
         }
         std::mem::take(&mut self.in_flight).into_keys().collect()

@@ -40,7 +40,7 @@ impl Raft {
         leader: Option<NodeId>,
         endpoint: Option<Endpoint>,
     ) -> ResponseOutcome {
-        if epoch < self.epoch && mutant!(TakesStaleAnswers) {
+        if epoch < self.epoch && mutant!(AcceptsStaleResponses) {
             return ResponseOutcome::Payload;
         }
         if epoch < self.epoch || error == ErrorCode::UnknownLeaderEpoch {

@@ -38,7 +38,7 @@ impl Raft {
                 QuorumStateFormat::StaticVoters(_) => Uuid::ZERO,
             },
         });
-        if mutant!(LeadsOldEpochOn) && state.leader == Some(self.local_id()) {
+        if mutant!(ResumesLeadership) && state.leader == Some(self.local_id()) {
             return self.become_leader(&BTreeSet::new());
         }
         match state.leader {
@@ -158,7 +158,7 @@ impl Raft {
             counts_unsupported,
             attempts,
         };
-        let epoch_bump = i32::from(mutant!(PreVoteBeginsEpoch));
+        let epoch_bump = i32::from(mutant!(PreVoteBumpsEpoch));
         self.enter(Epoch(self.epoch.0 + epoch_bump), Role::Prospective(prospective));
         self.count_pre_votes();
     }

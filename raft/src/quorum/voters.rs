@@ -124,7 +124,7 @@ impl VoterSet {
     /// Returns true if `replica` is a voter. The directory ids must match unless the voter's is zero.
     pub fn contains(&self, replica: ReplicaKey) -> bool {
         self.get(replica.id).is_some_and(|voter| {
-            let is_any = voter.directory == Uuid::ZERO || mutant!(IgnoresDirectories);
+            let is_any = voter.directory == Uuid::ZERO || mutant!(IgnoresDirectoryIds);
             is_any || voter.directory == replica.directory
         })
     }

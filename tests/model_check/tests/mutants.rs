@@ -33,9 +33,9 @@ fn each_mutant_violates_its_invariant() {
         (Mutant::VotesForShorterLogs, Invariant::LeaderCompleteness, &three),
         (Mutant::CommitsByMinority, Invariant::CommittedIsDurable, &three),
         (Mutant::HidesDivergence, Invariant::CommittedIsDurable, &three),
-        (Mutant::TakesStaleAnswers, Invariant::ElectionSafety, &three),
+        (Mutant::AcceptsStaleResponses, Invariant::ElectionSafety, &three),
         (
-            Mutant::LeaderCountsUndurable,
+            Mutant::CountsUnflushedRecords,
             Invariant::CommittedIsDurable,
             &two_with_crash,
         ),
@@ -45,7 +45,7 @@ fn each_mutant_violates_its_invariant() {
             &two_with_crash,
         ),
         (
-            Mutant::LeadsOldEpochOn,
+            Mutant::ResumesLeadership,
             Invariant::ElectionSafety,
             &two_with_crash,
         ),

@@ -46,7 +46,7 @@ impl Mutant {
     fn kind(self) -> SimulationKind {
         match self {
             Mutant::Raft(_) => SimulationKind::Quorum,
-            Mutant::Controller(controller::Mutant::LeadsBeforeTheCopy) => SimulationKind::Migration,
+            Mutant::Controller(controller::Mutant::ElectsBeforeCopy) => SimulationKind::Migration,
             Mutant::Controller(_) => SimulationKind::Cluster,
             Mutant::Migration(_) => SimulationKind::Migration,
         }

@@ -14,15 +14,15 @@ fn mutants_are_detected_within_100_seeds() {
         Mutant::Raft(Raft::VotesTwice),
         Mutant::Raft(Raft::CommitsOldEpochs),
         Mutant::Raft(Raft::CommitsByMinority),
-        Mutant::Raft(Raft::ForgetsElectionState),
-        Mutant::Raft(Raft::LeadsOldEpochOn),
+        Mutant::Raft(Raft::SkipsQuorumStateWrite),
+        Mutant::Raft(Raft::ResumesLeadership),
         Mutant::Raft(Raft::HidesDivergence),
-        Mutant::Controller(Controller::FencesLeaders),
+        Mutant::Controller(Controller::KeepsFencedLeaders),
         Mutant::Controller(Controller::IgnoresHeartbeats),
-        Mutant::Controller(Controller::KeepsDeletedTopics),
+        Mutant::Controller(Controller::SkipsTopicDeletion),
         Mutant::Migration(Migration::WritesAnyVersion),
         Mutant::Migration(Migration::SkipsReconciliation),
-        Mutant::Migration(Migration::TrustsLeftovers),
+        Mutant::Migration(Migration::TrustsOtherQuorum),
     ];
     for result in test_mutants(&mutants, 100, 2) {
         assert!(result.found.is_some(), "{result}");

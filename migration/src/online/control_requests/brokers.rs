@@ -216,7 +216,7 @@ impl LegacyBrokers {
             SyncState::InFlight(id, sent) if *id == batch_id => {
                 let sent = sent.clone();
                 broker.full_request_failed = outcome == BatchOutcome::FullRequestFailed;
-                let is_trusted = mutant!(TrustsLostErrands) && outcome == BatchOutcome::Uncertain;
+                let is_trusted = mutant!(TrustsLostRequests) && outcome == BatchOutcome::Uncertain;
                 if outcome == BatchOutcome::Done || is_trusted {
                     broker.acknowledge(sent);
                 } else {

@@ -94,7 +94,8 @@ impl<H: MigrationHost> MigrationDriver<H> {
     /// Executes the next step. `leader_epoch` is set if this node is the active controller and has replayed
     /// all earlier epochs.
     pub async fn advance(&mut self, leader_epoch: Option<Epoch>) -> MigrationProgress {
-        let keeps_state = mutant!(KeepsOldTenures) && self.leadership.is_some() && leader_epoch.is_some();
+        let keeps_state =
+            mutant!(KeepsStaleLeadership) && self.leadership.is_some() && leader_epoch.is_some();
         if self.leadership.as_ref().map(|leadership| leadership.epoch) != leader_epoch && !keeps_state {
             if let Some(leadership) = &mut self.leadership {
                 leadership.close(&self.host).await;

@@ -174,18 +174,18 @@ impl DriverState {
             return DriverStep::Halt(UnsafeStateError::OtherCluster);
         }
         let is_marked = migration.is_some_and(|znode| znode.log_end().is_some());
-        let copied = copied || (mutant!(TrustsLeftovers) && is_marked);
+        let copied = copied || (mutant!(TrustsOtherQuorum) && is_marked);
         // Leadership was released, but the log does not record that yet.
         let is_released = migration.is_some_and(|znode| znode.is_rolled_back());
         let unsafe_state = self.unsafe_state(copied, migration);
-        match unsafe_state.filter(|_| !mutant!(TrustsLeftovers)) {
+        match unsafe_state.filter(|_| !mutant!(TrustsOtherQuorum)) {
             // Do not remove znodes that another quorum wrote.
             Some(UnsafeStateError::OtherQuorum { .. }) if self.is_rolling_back => return DriverStep::Leave,
             Some(error) => return DriverStep::Halt(error),
             None if self.is_rolling_back && (!copied || is_released) => return DriverStep::Release,
             None => {}
         }
-        if mutant!(AwaitsMarkedCopies) && copied && !is_marked && !self.has_claimed {
+        if mutant!(WaitsForMigrationZnode) && copied && !is_marked && !self.has_claimed {
             return DriverStep::Wait;
         }
         match (copied, self.has_claimed) {

@@ -65,7 +65,7 @@ impl ConflictingPaths {
     /// request.
     pub(super) fn add(&mut self, txns: &[ZkTransaction], path: &str) -> bool {
         let before = self.len();
-        if mutant!(ForgetsRefusals) {
+        if mutant!(OverwritesConflicts) {
             *self = ConflictingPaths::default();
         }
         let affected = txns
@@ -137,7 +137,7 @@ impl<F: IncrementalCapture> ZkCache<F> {
     pub(super) fn begin(&mut self) {
         if !self.background.is_busy() {
             let mut written = std::mem::take(&mut self.state.written);
-            if mutant!(ForgetsOwnWrites) {
+            if mutant!(SkipsReadBack) {
                 written.clear();
             }
             self.background.begin(&written, &std::mem::take(&mut self.reread));

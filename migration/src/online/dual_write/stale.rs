@@ -80,13 +80,13 @@ impl Stale {
         for scope in scopes {
             diff.for_scope(scope, &kinds, &mut stale);
         }
-        if mutant!(OverlooksTopicConfigs) && scopes.contains(&Scope::All) {
+        if mutant!(SkipsTopicConfigs) && scopes.contains(&Scope::All) {
             stale.topics.values_mut().for_each(|topic| topic.configs = false);
         }
-        if mutant!(OverlooksNewAcls) && scopes.contains(&Scope::All) {
+        if mutant!(SkipsNewAcls) && scopes.contains(&Scope::All) {
             stale.acls.retain(|pattern| observed.acls.contains_key(pattern));
         }
-        if mutant!(OverlooksNewQuotas) && scopes.contains(&Scope::All) {
+        if mutant!(SkipsNewQuotas) && scopes.contains(&Scope::All) {
             stale
                 .clients
                 .retain(|entity| observed.quotas.contains_key(entity));

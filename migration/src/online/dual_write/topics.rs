@@ -71,7 +71,7 @@ impl Planner<'_> {
         let mut topic = self.write(path, encode_topic(&project::topic(kraft)), false);
         let configs = self.wanted.topic_configs(name).cloned().unwrap_or_default();
         let known = self.observed.topic_configs.contains_key(name);
-        if !(mutant!(ForgetsEmptyConfigs) && configs.is_empty()) {
+        if !(mutant!(SkipsEmptyConfigs) && configs.is_empty()) {
             let path = topic_config_path(name);
             topic.extend(match self.options.brokers_may_be_ahead {
                 true => self.configs(path, &configs, known),
@@ -104,7 +104,7 @@ impl Planner<'_> {
     ) -> Vec<ZkTransaction> {
         let path = topic_path(name);
         let mut steps = Vec::new();
-        if stale.assignment && !mutant!(ForgetsAssignments) {
+        if stale.assignment && !mutant!(SkipsAssignments) {
             steps.push(self.write(path.clone(), encode_topic(&project::topic(kraft)), true));
         }
         self.assume_present(&path);

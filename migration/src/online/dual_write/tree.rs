@@ -48,7 +48,7 @@ impl Planner<'_> {
 
     /// Returns a change notification. Put it in the transaction of the change, so that it cannot be lost.
     pub(super) fn notify(&mut self, prefix: &str, data: Vec<u8>) -> ZkTransaction {
-        if mutant!(TellsNobody) {
+        if mutant!(SkipsNotifications) {
             return ZkTransaction::new();
         }
         let mut txn = self.create_ancestors(prefix);

@@ -263,7 +263,7 @@ fn znode(leader: QuorumLeader) -> ControllerZnode {
 }
 
 fn stamped(mut migration: MigrationZnode, leader: QuorumLeader) -> MigrationZnode {
-    if mutant!(ForgetsProgress) && migration.kraft_controller_epoch != leader.epoch.0 {
+    if mutant!(ResetsMigrationOffset) && migration.kraft_controller_epoch != leader.epoch.0 {
         migration = MigrationZnode::INITIAL;
     }
     MigrationZnode {

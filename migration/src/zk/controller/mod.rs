@@ -114,7 +114,7 @@ impl<E: Ensemble> ControllerSession<E> {
         next: impl Fn(&ControllerZnodes) -> Result<Option<ClaimStep>, WriteError>,
     ) -> Result<LeadershipClaim, WriteError> {
         self.claim_state = None;
-        if mutant!(DisownsClaims) && self.read_znodes().await?.is_held_by(leader) {
+        if mutant!(RejectsOwnClaim) && self.read_znodes().await?.is_held_by(leader) {
             let QuorumLeader { node, epoch } = leader;
             return Err(WriteError::Superseded { node, epoch });
         }

@@ -90,7 +90,7 @@ impl Raft {
         let Role::Leader(leader) = &self.role else {
             return Err(self.not_leader());
         };
-        if mutant!(ChangesUncommitted) {
+        if mutant!(OverlapsVoterChanges) {
             return Ok(());
         }
         if leader.change.is_some() {
@@ -121,7 +121,7 @@ impl Raft {
     /// Checks that the current voter set is committed.
     pub(super) fn check_voters_committed(&self) -> Result<(), VoterChangeError> {
         let message = "the latest voter set is not committed yet";
-        let is_committed = self.are_voters_committed() || mutant!(ChangesUncommitted);
+        let is_committed = self.are_voters_committed() || mutant!(OverlapsVoterChanges);
         is_committed
             .then_some(())
             .ok_or(VoterChangeError::retriable(message))

@@ -63,10 +63,10 @@ pub(super) fn parts(
                 parts.extend(ImagePart::NON_TOPIC);
             }
             Scope::Topic(name) => {
-                if mutant!(KeepsWhatIsGone) && cluster.live_topic(name).is_none() {
+                if mutant!(KeepsDeletedTopics) && cluster.live_topic(name).is_none() {
                     continue;
                 }
-                if mutant!(TrustsKnownTopics) && image.topics.get(name).is_some() {
+                if mutant!(SkipsKnownTopics) && image.topics.get(name).is_some() {
                     continue;
                 }
                 parts.insert(ImagePart::Topic(name.clone()));

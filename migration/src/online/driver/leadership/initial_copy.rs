@@ -152,7 +152,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         let current = host.with_image(|image, _| (target(image), parts(&self.pending, cluster, image)));
         let (target, mut parts) = current.ok_or(MigrationStepError::NotController)?;
         let target = target?;
-        if mutant!(ForgetsLateChanges) && is_last {
+        if mutant!(SkipsLateChanges) && is_last {
             parts.clear();
         }
         let translation = Translation::for_live_cluster(cluster, &host.config().cluster_id, &target);

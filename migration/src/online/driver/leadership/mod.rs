@@ -315,7 +315,7 @@ impl<H: MigrationHost> LeadershipState<H> {
 
     async fn write_pending(&mut self, host: &H) -> Result<(), DriverError> {
         // The copy may have been committed even though this node got an error for it.
-        if !mutant!(ForgetsDebts) {
+        if !mutant!(DropsDeferredWrites) {
             self.pending.append(&mut self.deferred);
         }
         let Some((image, end)) = host.committed(&mut self.pending) else {
@@ -328,7 +328,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         if is_rollback && !self.versions_caught_up {
             self.pending.insert(Scope::All);
         }
-        if mutant!(GoesBackUndrained) && is_rollback {
+        if mutant!(RollsBackUndrained) && is_rollback {
             self.pending.clear();
         }
         let config = host.config();
@@ -374,7 +374,7 @@ impl<H: MigrationHost> LeadershipState<H> {
                 }
                 return Err(WriteError::Rejected { path, problem }.into());
             }
-            if !mutant!(ForgetsFailedWrites) {
+            if !mutant!(DropsFailedWrites) {
                 written?;
             }
             self.conflicts = ConflictingPaths::default();
