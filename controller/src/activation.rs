@@ -12,9 +12,9 @@ use crate::migration::{self, MigrationConfigError};
 use crate::settings::ControllerSettings;
 
 /// The result of activating a controller.
-pub struct Activation {
+pub struct Activation<C = Controller> {
     /// The new controller.
-    pub controller: Controller,
+    pub controller: C,
     /// Batches that must be appended before any others.
     pub batches: Vec<BatchBuilder>,
     /// True if the batches abort a transaction that a previous leader left open.

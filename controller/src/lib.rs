@@ -7,10 +7,10 @@
 //!                      └─────────────────────────────────────────────────┘
 //! ```
 //!
-//! The state machine performs no I/O: the caller passes in the time and an RNG seed. The caller appends each
-//! decision's batches in order, each one atomically, and sends a response only after all earlier records are
-//! committed. When the node loses leadership, the state machine is dropped, and any change that is not in the
-//! log is lost.
+//! The state machine performs no I/O: the caller passes in the time and an RNG seed. [`ActiveController`]
+//! binds it to a leader epoch, and [`DeferredQueue`] holds back each response until all earlier records are
+//! committed. When the node loses leadership, both are dropped, and any change that is not in the log is
+//! lost.
 //!
 //! Modules have the same names as the corresponding record modules: `brokers`, `partitions`, `topics`,
 //! `configs`.
@@ -22,11 +22,13 @@ extern crate kraft_bridge_protocol;
 
 mod acls;
 mod activation;
+mod active;
 mod brokers;
 mod configs;
 mod controller;
 mod controllers;
 mod decision;
+mod deferred;
 mod delta_boundary;
 mod distinct;
 mod draft;
@@ -48,6 +50,7 @@ mod topics;
 
 pub use acls::describe_acls;
 pub use activation::{Activation, ActivationError};
+pub use active::{ActiveController, ControllerConfig, Leadership};
 pub use brokers::fast_heartbeat_response;
 pub use configs::{
     ConfigDescriber, group_limit_keys, inherited_keys, inheriting_topic_config, is_accepted_by_brokers,
@@ -55,6 +58,7 @@ pub use configs::{
 };
 pub use controller::Controller;
 pub use decision::Decision;
+pub use deferred::{DeferredQueue, Effect};
 pub use delta_boundary::is_delta_boundary;
 pub use draft::InvalidRecordError;
 pub use features::QuorumMembers;

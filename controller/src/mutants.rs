@@ -36,4 +36,8 @@ kraft_bridge_protocol::mutants! {
     SkipsTopicDeletion,
     /// Elects leaders while the ZooKeeper-mode controller is still active.
     ElectsBeforeCopy,
+    /// Sends a response without waiting for its records to be committed.
+    RespondsBeforeCommit,
+    /// Treats a batch as committed although it was rejected or leadership was lost.
+    IgnoresFailedCommits,
 }

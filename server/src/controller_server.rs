@@ -5,6 +5,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_controller::ControllerConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::online::driver::DriverConfig;
 use kraft_bridge_migration::zk::{ConnectOptions, Outage};
@@ -156,8 +157,10 @@ impl ControllerServer {
         tokio::spawn(registration.run());
         let event_loop = ControllerEventLoop {
             keeps_leadership: keeps_leadership,
-            settings,
-            bootstrap: bootstrap::read(dir)?,
+            config: ControllerConfig {
+                settings,
+                bootstrap: bootstrap::read(dir)?,
+            },
             clock,
             heartbeat_timeout: settings::heartbeat_timeout(&config.properties)?,
             times: times.clone(),

@@ -1,29 +1,23 @@
-//! Holds back each response until the records it depends on are committed.
+//! Connects the controller's [`DeferredQueue`] to the Raft driver and to the waiting clients.
 //!
-//! Kafka's counterpart is `DeferredEventQueue`.
+//! The event loop appends batches. A separate task awaits their outcomes and sends the responses, so that a
+//! slow decision does not delay them.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use kraft_bridge_controller::{DeferredQueue, Effect};
 use kraft_bridge_migration::online::driver::MigrationStepError;
 use kraft_bridge_protocol::batch::BatchBuilder;
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{Epoch, Offset};
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 
 use super::event_loop::ControllerReply;
-use crate::raft::driver::{CommitError, RaftEvent, RaftHandle};
-
-/// Maximum number of batches and responses that wait for a commit.
-const DEFERRED_MAX: usize = 4096;
-/// Maximum size of the uncommitted batches, below the Raft leader's own limit.
-const UNCOMMITTED_BYTES_MAX: usize = 32 * 1024 * 1024;
+use crate::raft::driver::{CommitError, RaftHandle};
 
 /// The recipient of a decision's outcome.
 pub(super) enum Responder {
-    /// No recipient: a timer triggered the decision.
-    Timer,
     /// A client, with its request and the prepared response.
     Request(Box<(oneshot::Sender<ControllerReply>, AnyRequest, AnyResponse)>),
     /// The migration task.
@@ -31,17 +25,15 @@ pub(super) enum Responder {
 }
 
 impl Responder {
-    /// Sends the response. `committed` is the decision's end offset, or `None` if it was not committed.
-    pub(super) fn respond(self, committed: Option<Offset>) {
+    /// Sends the response, unless the recipient has stopped waiting. `committed` is the decision's end
+    /// offset, or `None` if it was not committed.
+    fn respond(self, committed: Option<Offset>) {
         match self {
-            Responder::Timer => {}
             Responder::Request(deferred) => {
                 let (reply, request, response) = *deferred;
                 drop(reply.send(match committed {
                     Some(_) => ControllerReply::Committed(response),
-                    None => {
-                        ControllerReply::NotController(error_response(&request, ErrorCode::NotController))
-                    }
+                    None => ControllerReply::not_controller(&request),
                 }));
             }
             Responder::Migration(reply) => {
@@ -51,96 +43,91 @@ impl Responder {
     }
 }
 
-/// The uncommitted decisions of the active controller in one epoch.
+/// Receives the outcome of one append.
+type AppendOutcome = oneshot::Receiver<Result<Offset, CommitError>>;
+
+/// The uncommitted decisions of the active controller in one epoch. If it is dropped, the responses to
+/// appended batches are still sent.
 pub(super) struct DeferredResponses {
-    pub(super) epoch: Epoch,
-    raft: RaftHandle,
-    committed: Arc<AtomicI64>,
-    queue: mpsc::Sender<Deferred>,
-    memory: Arc<Semaphore>,
+    shared: Arc<Shared>,
+    /// The pending appends in order. The queue limits their number.
+    outcomes: mpsc::UnboundedSender<AppendOutcome>,
 }
 
-/// A queue entry, in decision order.
-enum Deferred {
-    /// The commit result of a batch, and the memory permit that it holds until then.
-    Batch(
-        oneshot::Receiver<Result<Offset, CommitError>>,
-        OwnedSemaphorePermit,
-    ),
-    /// A response that depends on all earlier batches.
-    Response(Responder),
+/// The state that the event loop shares with the responding task.
+struct Shared {
+    epoch: Epoch,
+    raft: RaftHandle,
+    queue: Mutex<DeferredQueue<Responder>>,
+    /// Signals that an append has completed, so that the queue may have room again.
+    completed: Notify,
 }
 
 impl DeferredResponses {
     /// Creates the queue for `epoch`, starting at log end offset `end`. Responses are sent from a task on
     /// `runtime`.
     pub(super) fn new(raft: RaftHandle, epoch: Epoch, end: Offset, runtime: &Handle) -> DeferredResponses {
-        let committed = Arc::new(AtomicI64::new(end.0));
-        let (queue, receiver) = mpsc::channel(DEFERRED_MAX);
-        runtime.spawn(complete_in_order(
-            receiver,
-            Arc::clone(&committed),
-            raft.clone(),
-            epoch,
-        ));
-        DeferredResponses {
+        let shared = Arc::new(Shared {
             epoch,
             raft,
-            committed,
-            queue,
-            memory: Arc::new(Semaphore::new(UNCOMMITTED_BYTES_MAX)),
-        }
+            queue: Mutex::new(DeferredQueue::new(end)),
+            completed: Notify::new(),
+        });
+        let (outcomes, receiver) = mpsc::unbounded_channel();
+        runtime.spawn(Arc::clone(&shared).complete_in_order(receiver));
+        DeferredResponses { shared, outcomes }
     }
 
     /// Returns the end offset of the last batch that is known to be committed.
     pub(super) fn committed(&self) -> Offset {
-        Offset(self.committed.load(Ordering::Relaxed))
+        self.shared.queue().committed()
     }
 
     /// Appends a decision's batches and defers its response. Waits while too much is uncommitted.
-    pub(super) async fn append(&self, batches: Vec<BatchBuilder>, responder: Responder) {
-        for batch in batches {
-            let bytes = u32::try_from(batch.length().min(UNCOMMITTED_BYTES_MAX)).unwrap_or(u32::MAX);
-            let permit = Arc::clone(&self.memory).acquire_many_owned(bytes).await;
-            let permit = permit.expect("the semaphore is never closed");
-            let committed = self.raft.append(self.epoch, batch).await;
-            self.defer(Deferred::Batch(committed, permit)).await;
+    pub(super) async fn append(&self, batches: Vec<BatchBuilder>, responder: Option<Responder>) {
+        let shared = &*self.shared;
+        let effect = shared.queue().push(batches, responder);
+        shared.execute(effect).await;
+        loop {
+            let (batch, is_full) = {
+                let mut queue = shared.queue();
+                (queue.next_append(), queue.is_full())
+            };
+            match batch {
+                // The receiving task runs until this sender is dropped.
+                Some(batch) => drop(self.outcomes.send(shared.raft.append(shared.epoch, batch).await)),
+                None if is_full => shared.completed.notified().await,
+                None => return,
+            }
         }
-        self.defer(Deferred::Response(responder)).await;
-    }
-
-    async fn defer(&self, deferred: Deferred) {
-        // The receiving task runs until this queue is dropped.
-        drop(self.queue.send(deferred).await);
     }
 }
 
-/// Sends responses in decision order, each once the preceding batches are committed.
-async fn complete_in_order(
-    mut queue: mpsc::Receiver<Deferred>,
-    committed: Arc<AtomicI64>,
-    raft: RaftHandle,
-    epoch: Epoch,
-) {
-    let mut failed = false;
-    while let Some(deferred) = queue.recv().await {
-        let (outcome, _permit) = match deferred {
-            Deferred::Batch(outcome, permit) => (outcome.await, permit),
-            Deferred::Response(responder) => {
-                let end = Offset(committed.load(Ordering::Relaxed));
-                responder.respond((!failed).then_some(end));
-                continue;
+impl Shared {
+    fn queue(&self) -> MutexGuard<'_, DeferredQueue<Responder>> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reports the outcome of each append to the queue, in append order.
+    async fn complete_in_order(self: Arc<Self>, mut outcomes: mpsc::UnboundedReceiver<AppendOutcome>) {
+        while let Some(outcome) = outcomes.recv().await {
+            let outcome = outcome.await.unwrap_or(Err(CommitError::Stopped));
+            let effects = self.queue().complete(outcome.ok());
+            if let (Err(error), [Effect::Resign, ..]) = (outcome, &effects[..]) {
+                tracing::warn!(%error, epoch = %self.epoch, "Failed to commit a batch; resigning");
             }
-        };
-        match outcome.unwrap_or(Err(CommitError::Stopped)) {
-            Ok(end) => committed.store(end.0, Ordering::Relaxed),
-            Err(error) if !failed => {
-                // All later decisions depend on the lost batch.
-                failed = true;
-                tracing::warn!(%error, %epoch, "Failed to commit a batch; resigning");
-                drop(raft.0.send(RaftEvent::Resign(epoch)).await);
+            self.execute(effects).await;
+            self.completed.notify_one();
+        }
+    }
+
+    async fn execute(&self, effects: impl IntoIterator<Item = Effect<Responder>>) {
+        for effect in effects {
+            match effect {
+                Effect::Respond(responder, end) => responder.respond(Some(end)),
+                Effect::Fail(responder) => responder.respond(None),
+                Effect::Resign => self.raft.resign(self.epoch).await,
             }
-            Err(_) => {}
         }
     }
 }
@@ -152,6 +139,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
+    use crate::raft::RaftEvent;
 
     fn batch_of(bytes: usize) -> BatchBuilder {
         let mut batch = BatchBuilder::with_capacity(bytes);
@@ -172,12 +160,41 @@ mod tests {
             }
         });
         let queue = DeferredResponses::new(RaftHandle(raft), Epoch(1), Offset(0), &Handle::current());
-        let batches = (0..3).map(|_| batch_of(UNCOMMITTED_BYTES_MAX / 2)).collect();
+        let batches = (0..3).map(|_| batch_of(16 * 1024 * 1024)).collect();
         let (reply, response) = oneshot::channel();
 
-        let appending = queue.append(batches, Responder::Migration(reply));
+        let appending = queue.append(batches, Some(Responder::Migration(reply)));
         timeout(Duration::from_secs(30), appending).await.unwrap();
 
         assert_eq!(response.await.unwrap().unwrap(), Offset(3));
+    }
+
+    #[tokio::test]
+    async fn leadership_loss_fails_only_the_uncommitted_decisions() {
+        let (raft, mut node) = mpsc::channel(4);
+        let queue = DeferredResponses::new(RaftHandle(raft), Epoch(1), Offset(0), &Handle::current());
+        let mut responses = Vec::new();
+        for _ in 0..2 {
+            let (reply, response) = oneshot::channel();
+            queue
+                .append(vec![batch_of(1)], Some(Responder::Migration(reply)))
+                .await;
+            responses.push(response);
+        }
+
+        drop(queue);
+        for outcome in [Ok(Offset(1)), Err(CommitError::Unknown)] {
+            let Some(RaftEvent::Append(_, _, reply)) = node.recv().await else {
+                panic!("expected an append")
+            };
+            reply.send(outcome).unwrap();
+        }
+
+        assert!(matches!(responses.remove(0).await, Ok(Ok(Offset(1)))));
+        assert!(matches!(
+            responses.remove(0).await,
+            Ok(Err(MigrationStepError::NotController))
+        ));
+        assert!(matches!(node.recv().await, Some(RaftEvent::Resign(Epoch(1)))));
     }
 }

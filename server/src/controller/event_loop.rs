@@ -12,11 +12,13 @@
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use kraft_bridge_controller::{Activation, ActivationError, Controller, ControllerSettings, Decision};
+use kraft_bridge_controller::{
+    Activation, ActivationError, ActiveController, Controller, ControllerConfig, Decision, Leadership,
+};
 use kraft_bridge_metadata::authorizer::Requester;
-use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::online::driver::{ControllerCommand, MigrationStepError};
 use kraft_bridge_network::clock::Clock;
+use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
 use kraft_bridge_protocol::{Epoch, Now, Offset};
 use tokio::runtime::Handle;
@@ -27,7 +29,7 @@ use super::deferred::{DeferredResponses, Responder};
 use crate::loader::SharedImage;
 use crate::metrics::QueueTimes;
 use crate::raft::RaftStatus;
-use crate::raft::driver::{RaftEvent, RaftHandle};
+use crate::raft::driver::RaftHandle;
 
 /// Capacity of the event queue. Senders wait when it is full.
 const QUEUE_CAPACITY: usize = 1024;
@@ -64,6 +66,24 @@ pub(crate) enum MigrationStep {
     Rollback,
 }
 
+impl MigrationStep {
+    /// Returns the only epoch in which the step is valid, or `None` if it is valid in any.
+    fn epoch(&self) -> Option<Epoch> {
+        match self {
+            MigrationStep::Command(epoch, _) => Some(*epoch),
+            MigrationStep::Finalize | MigrationStep::Rollback => None,
+        }
+    }
+
+    fn apply(self, controller: &mut Controller) -> Result<Vec<BatchBuilder>, MigrationStepError> {
+        match self {
+            MigrationStep::Command(_, command) => command.apply(controller),
+            MigrationStep::Finalize => controller.finalize().map_err(MigrationStepError::rejected),
+            MigrationStep::Rollback => controller.begin_rollback().map_err(MigrationStepError::rejected),
+        }
+    }
+}
+
 /// The outcome of a request to the controller.
 #[derive(Debug)]
 pub(crate) enum ControllerReply {
@@ -71,6 +91,13 @@ pub(crate) enum ControllerReply {
     Committed(AnyResponse),
     /// The error response of a node that is not the active controller, or lost leadership before the commit.
     NotController(AnyResponse),
+}
+
+impl ControllerReply {
+    /// Returns the `NOT_CONTROLLER` response to `request`.
+    pub(super) fn not_controller(request: &AnyRequest) -> ControllerReply {
+        ControllerReply::NotController(error_response(request, ErrorCode::NotController))
+    }
 }
 
 /// A handle for submitting events to this node's controller.
@@ -153,9 +180,7 @@ impl ControllerEventReceiver {
 pub(crate) struct ControllerEventLoop {
     /// Whether to stay leader when elected, instead of resigning.
     pub(crate) keeps_leadership: bool,
-    pub(crate) settings: ControllerSettings,
-    /// The records to write to an empty log.
-    pub(crate) bootstrap: Vec<MetadataRecord>,
+    pub(crate) config: ControllerConfig,
     /// The clock that the queue timestamps requests with.
     pub(crate) clock: Clock,
     /// Queue time after which a broker heartbeat counts as timed out.
@@ -171,25 +196,34 @@ pub(crate) struct ControllerEventLoop {
 }
 
 /// The state of the active controller for one epoch.
-struct ActiveController {
-    controller: Controller,
+struct Active {
+    controller: ActiveController,
     deferred: DeferredResponses,
+}
+
+/// The reason that a leader cannot become the active controller.
+#[derive(Debug, thiserror::Error)]
+enum ActivateError {
+    #[error(transparent)]
+    Log(#[from] ActivationError),
+    #[error("failed to get random bytes: {0}")]
+    Random(getrandom::Error),
 }
 
 impl ControllerEventLoop {
     /// Runs until the node stops.
     pub(crate) async fn run(mut self, mut receiver: ControllerEventReceiver) {
-        let mut active: Option<ActiveController> = None;
+        let mut active: Option<Active> = None;
         loop {
             let leader_epoch = *self.leader_epoch.borrow_and_update();
-            if active.as_ref().map(|active| active.deferred.epoch) != leader_epoch {
+            if active.as_ref().map(|active| active.controller.epoch()) != leader_epoch {
                 active = None;
             }
             let mut timeout = IDLE_INTERVAL;
             if let Some(epoch) = leader_epoch {
                 if !self.keeps_leadership {
                     tracing::info!(%epoch, "Resigning leadership because of --resign-when-elected");
-                    drop(self.raft.0.send(RaftEvent::Resign(epoch)).await);
+                    self.raft.resign(epoch).await;
                 } else if active.is_none() {
                     active = self.activate(epoch).await;
                     timeout = CATCH_UP_INTERVAL;
@@ -214,12 +248,12 @@ impl ControllerEventLoop {
 
     /// Activates the controller for `epoch`. Returns `None` if earlier epochs are not replayed yet or
     /// activation fails.
-    async fn activate(&self, epoch: Epoch) -> Option<ActiveController> {
-        let (activation, end) = match self.create_controller(epoch)? {
-            Ok(activation) => activation,
+    async fn activate(&self, epoch: Epoch) -> Option<Active> {
+        let (activation, end) = match self.create_controller(epoch) {
+            Ok(activation) => activation?,
             Err(error) => {
                 tracing::error!(%epoch, %error, "Failed to activate the controller; resigning");
-                drop(self.raft.0.send(RaftEvent::Resign(epoch)).await);
+                self.raft.resign(epoch).await;
                 return None;
             }
         };
@@ -230,8 +264,8 @@ impl ControllerEventLoop {
             tracing::info!(%epoch, "The log is empty; writing the records from bootstrap.checkpoint");
         }
         let deferred = DeferredResponses::new(self.raft.clone(), epoch, end, &self.runtime);
-        deferred.append(activation.batches, Responder::Timer).await;
-        Some(ActiveController {
+        deferred.append(activation.batches, None).await;
+        Some(Active {
             controller: activation.controller,
             deferred,
         })
@@ -239,14 +273,24 @@ impl ControllerEventLoop {
 
     /// Creates the controller and returns it with the log end offset, or `None` until earlier epochs are
     /// replayed.
-    fn create_controller(&self, epoch: Epoch) -> Option<Result<(Activation, Offset), ActivationError>> {
+    fn create_controller(
+        &self,
+        epoch: Epoch,
+    ) -> Result<Option<(Activation<ActiveController>, Offset)>, ActivateError> {
         let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
-        let start = self.status.borrow().leader.epoch_start?;
-        let end = loaded.end.filter(|end| end.offset > start)?.offset;
-        let mut seed = [0; 8];
-        getrandom::fill(&mut seed).ok()?;
-        let seed = u64::from_le_bytes(seed);
-        let now = self.clock.elapsed();
+        let (Some(start), Some(end)) = (self.status.borrow().leader.epoch_start, loaded.end) else {
+            return Ok(None);
+        };
+        let (leadership, end) = (Leadership { epoch, start }, end.offset);
+        let (now, seed) = (
+            self.clock.elapsed(),
+            getrandom::u64().map_err(ActivateError::Random)?,
+        );
+        let activation =
+            ActiveController::activate(&self.config, leadership, (&loaded.replay, end), now, seed);
+        let Some(activation) = activation? else {
+            return Ok(None);
+        };
         if loaded.replay.image().features.is_rolled_back() {
             tracing::warn!(
                 %epoch,
@@ -256,26 +300,23 @@ impl ControllerEventLoop {
         } else {
             tracing::info!(%epoch, offset = %end, "Became active controller");
         }
-        let settings = self.settings.clone();
-        let activation = Controller::activate(settings, &loaded.replay, end, &self.bootstrap, now, seed);
-        Some(activation.map(|activation| (activation, end)))
+        Ok(Some((activation, end)))
     }
 
     /// Runs the timers that are due at time `at`.
-    async fn tick(&self, active: &mut ActiveController, at: Duration) {
+    async fn tick(&self, active: &mut Active, at: Duration) {
         let now = Now {
             elapsed: at,
             ..self.clock.now()
         };
         let batches = active.controller.tick(now);
-        active.deferred.append(batches, Responder::Timer).await;
+        active.deferred.append(batches, None).await;
     }
 
-    /// Processes a request and records its latency. Timers that were due at its arrival run first, so that a
-    /// busy queue cannot starve them. Later timers wait, since timely heartbeats may still be queued.
-    async fn process(&self, mut active: Option<&mut ActiveController>, queued: QueuedRequest) {
+    /// Processes a request, after the timers that were due at its arrival, and records its latency.
+    async fn process(&self, mut active: Option<&mut Active>, queued: QueuedRequest) {
         if let Some(active) = &mut active
-            && active.controller.deadline() < queued.arrived
+            && active.controller.is_overdue(queued.arrived)
         {
             self.tick(active, queued.arrived).await;
         }
@@ -289,7 +330,7 @@ impl ControllerEventLoop {
     }
 
     /// Passes a request to the controller, or responds with `NOT_CONTROLLER`.
-    async fn handle_request(&self, active: Option<&mut ActiveController>, queued: QueuedRequest) {
+    async fn handle_request(&self, active: Option<&mut Active>, queued: QueuedRequest) {
         let QueuedRequest {
             requester,
             version,
@@ -297,57 +338,46 @@ impl ControllerEventLoop {
             reply,
             ..
         } = queued;
-        let quorum = match request {
-            AnyRequest::UpdateFeatures(_) => self.raft.quorum().await,
-            _ => None,
-        };
-        let decided = active.and_then(|active| {
-            let ActiveController {
-                controller, deferred, ..
-            } = &mut *active;
-            controller.advance_log_end(deferred.committed());
-            if let Some(quorum) = quorum {
-                controller.set_quorum(quorum);
-            }
-            let decision = controller.handle(self.clock.now(), &*requester, version, &request)?;
-            Some((&*deferred, decision))
-        });
-        match decided {
-            Some((deferred, Decision { batches, response })) => {
-                let response = Responder::Request(Box::new((reply, request, response)));
-                deferred.append(batches, response).await;
-            }
+        let Some(Active { controller, deferred }) = active else {
             // The client may have disconnected.
-            None => drop(reply.send(ControllerReply::NotController(error_response(
-                &request,
-                ErrorCode::NotController,
-            )))),
+            return drop(reply.send(ControllerReply::not_controller(&request)));
+        };
+        if matches!(request, AnyRequest::UpdateFeatures(_))
+            && let Some(quorum) = self.raft.quorum().await
+        {
+            controller.set_quorum(quorum);
+        }
+        match controller.handle(
+            deferred.committed(),
+            self.clock.now(),
+            &*requester,
+            version,
+            &request,
+        ) {
+            Some(Decision { batches, response }) => {
+                let responder = Responder::Request(Box::new((reply, request, response)));
+                deferred.append(batches, Some(responder)).await;
+            }
+            None => drop(reply.send(ControllerReply::not_controller(&request))),
         }
     }
 
     /// Applies a migration step, or fails it if this node is not the active controller.
     async fn migrate(
         &self,
-        active: Option<&mut ActiveController>,
+        active: Option<&mut Active>,
         step: MigrationStep,
         reply: oneshot::Sender<Result<Offset, MigrationStepError>>,
     ) {
-        let Some(active) = active else {
-            return Responder::Migration(reply).respond(None);
-        };
-        let ActiveController {
-            controller, deferred, ..
-        } = active;
-        controller.advance_log_end(deferred.committed());
-        let batches = match step {
-            MigrationStep::Command(epoch, command) if epoch == deferred.epoch => command.apply(controller),
-            MigrationStep::Command(..) => Err(MigrationStepError::NotController),
-            MigrationStep::Finalize => controller.finalize().map_err(MigrationStepError::rejected),
-            MigrationStep::Rollback => controller.begin_rollback().map_err(MigrationStepError::rejected),
-        };
-        match batches {
-            Ok(batches) => deferred.append(batches, Responder::Migration(reply)).await,
+        let Some(Active { controller, deferred }) = active else {
             // The caller may have stopped waiting.
+            return drop(reply.send(Err(MigrationStepError::NotController)));
+        };
+        let batches = controller.run(deferred.committed(), step.epoch(), |controller| {
+            step.apply(controller)
+        });
+        match batches.unwrap_or(Err(MigrationStepError::NotController)) {
+            Ok(batches) => deferred.append(batches, Some(Responder::Migration(reply))).await,
             Err(error) => drop(reply.send(Err(error))),
         }
     }
@@ -355,12 +385,13 @@ impl ControllerEventLoop {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_controller::ControllerSettings;
     use kraft_bridge_protocol::NodeId;
     use kraft_bridge_protocol::rpc::BrokerHeartbeatRequest;
 
     use super::*;
     use crate::controller::registration::InternalRequester;
-    use crate::raft::driver;
+    use crate::raft::{RaftEvent, driver};
     use crate::testing::{replay, status};
 
     /// Starts an active controller that writes a no-op record every 10 ms. Returns its handle, its Raft
@@ -381,11 +412,13 @@ mod tests {
         let (epoch_tx, leader_epoch) = watch::channel(Some(epoch));
         let event_loop = ControllerEventLoop {
             keeps_leadership: true,
-            settings: ControllerSettings {
-                idle_interval: Some(Duration::from_millis(10)),
-                ..ControllerSettings::new(node_id, "c")
+            config: ControllerConfig {
+                settings: ControllerSettings {
+                    idle_interval: Some(Duration::from_millis(10)),
+                    ..ControllerSettings::new(node_id, "c")
+                },
+                bootstrap: Vec::new(),
             },
-            bootstrap: Vec::new(),
             clock,
             heartbeat_timeout: Duration::MAX,
             times: QueueTimes::default(),

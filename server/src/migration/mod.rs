@@ -32,7 +32,7 @@ use tokio::time::timeout;
 use crate::controller::event_loop::ControllerHandle;
 use crate::loader::SharedImage;
 use crate::raft::RaftStatus;
-use crate::raft::driver::{RaftEvent, RaftHandle};
+use crate::raft::driver::RaftHandle;
 
 /// Rate limit for background reads of ZooKeeper. It is a fraction of a server's capacity, so other clients
 /// are not affected.
@@ -86,7 +86,7 @@ impl MigrationTask {
                 // Another controller may have the correct `zookeeper.connect`, and ZooKeeper-mode brokers
                 // wait for one that does. Resign only once, so that the quorum keeps a leader if none does.
                 has_resigned = true;
-                drop(host.raft.0.send(RaftEvent::Resign(epoch)).await);
+                host.raft.resign(epoch).await;
             }
             host.progress.send_replace(MigrationTaskProgress {
                 driver: driver_progress,

@@ -117,6 +117,11 @@ impl RaftHandle {
         committed
     }
 
+    /// Resigns leadership of `epoch`. Does nothing if the epoch has ended or the node has stopped.
+    pub(crate) async fn resign(&self, epoch: Epoch) {
+        drop(self.0.send(RaftEvent::Resign(epoch)).await);
+    }
+
     /// Reads committed records; see [`committed`]. Returns `None` if the node has stopped.
     pub(crate) async fn read(&self, from: Option<Offset>) -> Option<Result<CommittedChunk, LogError>> {
         let (reply, receiver) = oneshot::channel();

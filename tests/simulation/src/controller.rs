@@ -1,12 +1,12 @@
-//! The active controller on the leader's host. It activates once all earlier epochs are replayed, and defers
-//! each response until its records are committed.
+//! Runs the server's [`ActiveController`] and [`DeferredQueue`] on the leader's host, and checks their
+//! responses, fencing decisions and image.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use kraft_bridge_controller::{Activation, Controller, ControllerSettings, Decision};
+use kraft_bridge_controller::{ActiveController, Controller, Decision, DeferredQueue, Effect, Leadership};
 use kraft_bridge_metadata::authorizer::Requester;
-use kraft_bridge_metadata::records::{AclOperation, MetadataRecord, ResourceType};
+use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode};
 use kraft_bridge_protocol::{BrokerEpoch, Epoch, NodeId, Offset};
@@ -17,15 +17,6 @@ use crate::invariants::Violation;
 use crate::ledger::AppendStatus;
 use crate::replica::metadata;
 use crate::world::World;
-
-/// The configuration shared by all controllers in a simulation.
-#[derive(Debug)]
-pub struct ControllerConfig {
-    /// The controller settings. The node id is overridden per host.
-    pub settings: ControllerSettings,
-    /// The bootstrap records for an empty log.
-    pub bootstrap: Vec<MetadataRecord>,
-}
 
 /// A callback that receives the committed end offset, or `None` if the controller resigned first.
 type Reply = Box<dyn FnOnce(&mut World, Option<Offset>)>;
@@ -39,7 +30,7 @@ impl Requester for SuperUser {
     }
 
     fn principal(&self) -> &str {
-        "User:somebody"
+        "User:admin"
     }
 
     fn client_id(&self) -> Option<&str> {
@@ -51,36 +42,31 @@ impl Requester for SuperUser {
     }
 }
 
-/// An active controller.
+/// An active controller, and the observations that its invariants need.
 pub(crate) struct SimController {
-    epoch: Epoch,
-    controller: Controller,
-    /// End offset of its last committed record.
-    committed: Offset,
-    deferred: VecDeque<Deferred>,
+    controller: ActiveController,
+    /// Each reply is queued with the number of batches decided up to and including its own.
+    deferred: DeferredQueue<(usize, Reply)>,
+    /// Ids of the appends whose outcome is pending, in order.
+    appends: VecDeque<u64>,
+    decided_batches: usize,
+    acknowledged_batches: usize,
     /// The time of the last contact with each broker.
     contacts: BTreeMap<NodeId, Duration>,
     activated_at: Duration,
-    has_failed: bool,
     /// Whether the image was compared with the log since the last decision.
     is_compared: bool,
 }
 
-/// A response that waits for its records to be committed.
-struct Deferred {
-    appends: VecDeque<u64>,
-    reply: Option<Reply>,
-}
-
 impl std::fmt::Debug for SimController {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(out, "the controller of epoch {}", self.epoch)
+        write!(out, "the controller of epoch {}", self.epoch())
     }
 }
 
 impl SimController {
     pub(crate) fn epoch(&self) -> Epoch {
-        self.epoch
+        self.controller.epoch()
     }
 
     /// Returns the next timer deadline, on the host's clock.
@@ -90,10 +76,10 @@ impl SimController {
 
     /// Returns true if all decisions are committed.
     pub(crate) fn is_idle(&self) -> bool {
-        self.deferred.is_empty()
+        self.deferred.is_idle()
     }
 
-    pub(crate) fn controller(&self) -> &Controller {
+    pub(crate) fn controller(&self) -> &ActiveController {
         &self.controller
     }
 
@@ -113,75 +99,62 @@ impl SimController {
 }
 
 impl World {
-    /// Activates or deactivates the controller to match Raft leadership, and sends completed responses.
+    /// Reports completed appends to the controller, and activates or drops it to match Raft leadership.
     pub(crate) fn update_controller(&mut self, index: usize) -> Result<(), Violation> {
-        if self.controller_config.is_none() {
-            return Ok(());
-        }
-        let host = &mut self.hosts[index];
-        let leader_term = leadership(host);
-        let Some(process) = &mut host.process else {
+        self.complete_appends(index)?;
+        let leadership = leadership(&self.hosts[index]);
+        let Some(process) = &mut self.hosts[index].process else {
             return Ok(());
         };
-        let epoch = leader_term.map(|(epoch, _)| epoch);
-        if let Some(previous) = process.controller.take_if(|active| Some(active.epoch) != epoch) {
-            self.record(index, "leaves", || format!("{previous:?} resigns"));
-            let replies = previous
-                .deferred
-                .into_iter()
-                .filter_map(|deferred| deferred.reply);
-            replies.for_each(|reply| reply(self, None));
+        let epoch = leadership.map(|leadership| leadership.epoch);
+        if let Some(previous) = process.controller.take_if(|active| Some(active.epoch()) != epoch) {
+            self.record(index, "deactivated", || format!("drops {previous:?}"));
         }
-        let process = self.hosts[index].process.as_ref();
-        if let Some((epoch, start)) = leader_term
-            && process
-                .is_some_and(|process| process.controller.is_none() && process.replica.end.offset > start)
+        if let Some(leadership) = leadership
+            && self.hosts[index].controller().is_none()
         {
-            self.activate_controller(index, epoch)?;
+            self.activate_controller(index, leadership)?;
         }
-        self.complete_deferred(index)
+        self.send_appends(index)?;
+        self.compare_images(index)
     }
 
-    fn activate_controller(&mut self, index: usize, epoch: Epoch) -> Result<(), Violation> {
-        let seed = self.random.number();
-        let config = self
-            .controller_config
-            .as_ref()
-            .expect("a controller config is set");
+    fn activate_controller(&mut self, index: usize, leadership: Leadership) -> Result<(), Violation> {
         let host = &mut self.hosts[index];
-        let (now, node) = (host.clock.now(self.time).elapsed, host.key().id);
-        let Some(process) = &mut host.process else {
+        let (now, node_id) = (host.clock.now(self.time).elapsed, host.key().id);
+        let (Some(config), Some(process)) = (&self.controller_config, &mut host.process) else {
             return Ok(());
         };
-        let replay = process.replica.metadata();
-        let end = process.replica.end.offset;
-        let settings = ControllerSettings {
-            node_id: node,
-            ..config.settings.clone()
+        let mut config = config.clone();
+        config.settings.node_id = node_id;
+        let (replay, end) = (process.replica.metadata(), process.replica.end.offset);
+        // Only an activation that succeeds consumes a random number.
+        let mut random = self.random.clone();
+        let activation = ActiveController::activate(&config, leadership, (replay, end), now, random.number())
+            .map_err(|error| {
+                Violation::new(
+                    "a controller can activate on any committed log",
+                    error.to_string(),
+                )
+            })?;
+        let Some(activation) = activation else {
+            return Ok(());
         };
-        let activation = Controller::activate(settings, replay, end, &config.bootstrap, now, seed);
-        let Activation {
-            controller, batches, ..
-        } = activation.map_err(|error| {
-            Violation::new(
-                "a controller can activate on any committed log",
-                error.to_string(),
-            )
-        })?;
+        self.random = random;
         process.controller = Some(SimController {
-            epoch,
-            controller,
-            committed: end,
-            deferred: VecDeque::new(),
+            controller: activation.controller,
+            deferred: DeferredQueue::new(end),
+            appends: VecDeque::new(),
+            decided_batches: 0,
+            acknowledged_batches: 0,
             contacts: BTreeMap::new(),
             activated_at: now,
-            has_failed: false,
             is_compared: false,
         });
-        self.record(index, "takes over", || {
+        self.record(index, "activated", || {
             format!("becomes active controller at offset {end}")
         });
-        self.append_decision(index, epoch, batches, None)
+        self.push_decision(index, activation.batches, None)
     }
 
     /// Handles a controller request. `reply` gets `None` if the host is not the active controller or resigns
@@ -193,20 +166,31 @@ impl World {
         reply: impl FnOnce(&mut World, Option<AnyResponse>) + 'static,
     ) -> Result<(), Violation> {
         let now = self.hosts[index].clock.now(self.time);
+        if self
+            .controller_mut(index)
+            .is_some_and(|active| active.controller.is_overdue(now.elapsed))
+        {
+            self.tick_controller(index)?;
+        }
         let Some(process) = &mut self.hosts[index].process else {
             return Ok(());
         };
-        let Some(active) = process.controller.as_mut().filter(|active| !active.has_failed) else {
-            reply(self, None);
-            return Ok(());
-        };
-        active.controller.advance_log_end(active.committed);
-        let versions = request.api().known.as_ref().expect("the API is implemented");
-        let decision = active
-            .controller
-            .handle(now, &SuperUser, *versions.end(), request);
-        // Before the initial copy and during a rollback, most requests are left to the ZooKeeper controller.
-        let Some(Decision { batches, response }) = decision else {
+        let version = *request
+            .api()
+            .known
+            .as_ref()
+            .expect("the API is implemented")
+            .end();
+        let decided = process.controller.as_mut().and_then(|active| {
+            let committed = active.deferred.committed();
+            Some((
+                active
+                    .controller
+                    .handle(committed, now, &SuperUser, version, request)?,
+                active,
+            ))
+        });
+        let Some((Decision { batches, response }, active)) = decided else {
             reply(self, None);
             return Ok(());
         };
@@ -221,39 +205,31 @@ impl World {
             }
             active.contacts.insert(broker, now.elapsed);
         }
-        let epoch = active.epoch;
-        self.record(index, "decides", || {
+        self.record(index, "decision", || {
             let records: usize = batches.iter().map(BatchBuilder::count).sum();
             format!("generates {records} records: {response:?}")
         });
         let reply = |world: &mut World, end: Option<Offset>| reply(world, end.map(|_| response));
-        self.append_decision(index, epoch, batches, Some(Box::new(reply)))
+        self.push_decision(index, batches, Some(Box::new(reply)))
     }
 
-    /// Runs a controller operation that is not triggered by a request. `reply` gets the committed end offset,
-    /// or `None` as for a request. If the operation fails, `reply` is dropped and the error is returned.
+    /// Runs a controller operation that is not a request; see [`ActiveController::run`]. `reply` gets the
+    /// committed end offset, or `None` as for a request. If the operation fails, `reply` is dropped and the
+    /// error is returned.
     pub(crate) fn run_controller_step<E>(
         &mut self,
         index: usize,
+        epoch: Option<Epoch>,
         step: impl FnOnce(&mut Controller) -> Result<Vec<BatchBuilder>, E>,
         reply: impl FnOnce(&mut World, Option<Offset>) + 'static,
     ) -> Result<Option<E>, Violation> {
-        let active = self.hosts[index]
-            .process
-            .as_mut()
-            .and_then(|process| process.controller.as_mut());
-        let Some(active) = active.filter(|active| !active.has_failed) else {
-            reply(self, None);
-            return Ok(None);
-        };
-        active.controller.advance_log_end(active.committed);
-        let epoch = active.epoch;
-        match step(&mut active.controller) {
-            Ok(batches) => self
-                .append_decision(index, epoch, batches, Some(Box::new(reply)))
-                .map(|()| None),
-            Err(error) => Ok(Some(error)),
+        let active = self.controller_mut(index);
+        match active.and_then(|active| active.controller.run(active.deferred.committed(), epoch, step)) {
+            Some(Ok(batches)) => self.push_decision(index, batches, Some(Box::new(reply)))?,
+            Some(Err(error)) => return Ok(Some(error)),
+            None => reply(self, None),
         }
+        Ok(None)
     }
 
     /// Fires the controller's timers and checks its fencing decisions.
@@ -296,85 +272,101 @@ impl World {
                 problem,
             ));
         }
-        let epoch = active.epoch;
-        match batches.is_empty() {
-            true => Ok(()),
-            false => self.append_decision(index, epoch, batches, None),
-        }
+        self.push_decision(index, batches, None)
     }
 
-    /// Appends a decision's batches and defers its response.
-    fn append_decision(
+    fn controller_mut(&mut self, index: usize) -> Option<&mut SimController> {
+        self.hosts[index].process.as_mut()?.controller.as_mut()
+    }
+
+    /// Queues a decision and appends its batches.
+    fn push_decision(
         &mut self,
         index: usize,
-        epoch: Epoch,
         batches: Vec<BatchBuilder>,
         reply: Option<Reply>,
     ) -> Result<(), Violation> {
-        let mut appends = VecDeque::new();
-        let mut is_rejected = false;
-        let batches: Vec<_> = batches
-            .into_iter()
-            .map(|batch| (self.next_append(), batch))
-            .collect();
-        appends.extend(batches.iter().map(|(append, _)| *append));
-        let Some(active) = self.controller_mut(index, epoch) else {
-            return Ok(());
-        };
-        active.deferred.push_back(Deferred { appends, reply });
+        let active = self
+            .controller_mut(index)
+            .expect("this controller made the decision");
+        active.decided_batches += batches.len();
         active.is_compared = false;
-        for (append, batch) in batches {
+        let reply = reply.map(|reply| (active.decided_batches, reply));
+        let effect = active.deferred.push(batches, reply);
+        self.execute(index, effect)?;
+        self.send_appends(index)?;
+        self.compare_images(index)
+    }
+
+    fn send_appends(&mut self, index: usize) -> Result<(), Violation> {
+        while let Some(batch) = self
+            .controller_mut(index)
+            .and_then(|active| active.deferred.next_append())
+        {
+            let append = self.next_append();
+            let active = self
+                .controller_mut(index)
+                .expect("this controller returned the batch");
+            active.appends.push_back(append);
+            let (id, epoch) = (AppendId(append), active.epoch());
             self.ledger.begin(append, batch.count());
             let batch = batch.values().map(|record| metadata(append, record)).collect();
-            self.record(index, "append", || {
-                format!("is asked to append decision {append}")
-            });
-            let id = AppendId(append);
+            self.record(index, "append", || format!("appends batch {append}"));
             self.step(index, Input::Append { id, epoch, batch })?;
-            is_rejected |= self.ledger.status(append) == AppendStatus::Rejected;
         }
-        if is_rejected && let Some(active) = self.controller_mut(index, epoch) {
-            active.has_failed = true;
-            return self.step(index, Input::Resign { epoch });
-        }
-        self.complete_deferred(index)
+        Ok(())
     }
 
-    fn controller_mut(&mut self, index: usize, epoch: Epoch) -> Option<&mut SimController> {
-        let seat = self.hosts[index].process.as_mut()?.controller.as_mut();
-        seat.filter(|seat| seat.epoch == epoch)
+    /// Reports the outcomes of the oldest appends in order, like the server's Raft driver.
+    fn complete_appends(&mut self, index: usize) -> Result<(), Violation> {
+        loop {
+            let epoch = leadership(&self.hosts[index]).map(|leadership| leadership.epoch);
+            let process = self.hosts[index].process.as_mut();
+            let Some(active) = process.and_then(|process| process.controller.as_mut()) else {
+                return Ok(());
+            };
+            let end = match active.appends.front().map(|append| self.ledger.status(*append)) {
+                Some(AppendStatus::Acknowledged(_, end)) => Some(end),
+                Some(AppendStatus::Rejected) => None,
+                Some(_) if epoch != Some(active.epoch()) => None,
+                _ => return Ok(()),
+            };
+            active.appends.pop_front();
+            active.acknowledged_batches += usize::from(end.is_some());
+            let effects = active.deferred.complete(end);
+            self.execute(index, effects)?;
+        }
     }
 
-    /// Sends the responses whose records are committed, in order.
-    fn complete_deferred(&mut self, index: usize) -> Result<(), Violation> {
-        let Some(active) = self.hosts[index]
-            .process
-            .as_mut()
-            .and_then(|process| process.controller.as_mut())
-        else {
-            return Ok(());
-        };
-        let mut replies = Vec::new();
-        while let Some(deferred) = active.deferred.front_mut() {
-            while let Some(append) = deferred.appends.front()
-                && let AppendStatus::Acknowledged(_, end) = self.ledger.status(*append)
-            {
-                deferred.appends.pop_front();
-                active.committed = end;
+    fn execute(
+        &mut self,
+        index: usize,
+        effects: impl IntoIterator<Item = Effect<(usize, Reply)>>,
+    ) -> Result<(), Violation> {
+        let active = self
+            .controller_mut(index)
+            .expect("this controller returned the effects");
+        let (epoch, acknowledged) = (active.epoch(), active.acknowledged_batches);
+        for effect in effects {
+            match effect {
+                Effect::Respond((decided, _), _) if decided > acknowledged => {
+                    let problem = format!("host{index} responds after {acknowledged} of {decided} batches");
+                    return Err(Violation::new(
+                        "a response follows the commit of all earlier records",
+                        problem,
+                    ));
+                }
+                Effect::Respond((_, reply), end) => {
+                    self.record(index, "respond", || {
+                        format!("sends a response that depends on offset {end}")
+                    });
+                    reply(self, Some(end));
+                }
+                Effect::Fail((_, reply)) => reply(self, None),
+                Effect::Resign => self.step(index, Input::Resign { epoch })?,
             }
-            if !deferred.appends.is_empty() {
-                break;
-            }
-            let reply = active.deferred.pop_front().and_then(|deferred| deferred.reply);
-            replies.extend(reply.map(|reply| (reply, active.committed)));
         }
-        for (reply, end) in replies {
-            self.record(index, "gives", || {
-                format!("sends a response that depends on offset {end}")
-            });
-            reply(self, Some(end));
-        }
-        self.compare_images(index)
+        Ok(())
     }
 
     /// Checks that the controller's image matches the replayed log.
@@ -387,7 +379,7 @@ impl World {
         else {
             return Ok(());
         };
-        if active.is_compared || !active.is_idle() || replica.end.offset < active.committed {
+        if active.is_compared || !active.is_idle() || replica.end.offset < active.deferred.committed() {
             return Ok(());
         }
         active.is_compared = true;
@@ -399,12 +391,15 @@ impl World {
     }
 }
 
-/// Returns the epoch in which a host is the leader, and the epoch's start offset.
-pub(crate) fn leadership(host: &Host) -> Option<(Epoch, Offset)> {
+/// Returns the epoch in which a host is the leader.
+pub(crate) fn leadership(host: &Host) -> Option<Leadership> {
     let node_id = host.key().id;
     let known = host.process.as_ref()?.known_leader?;
     let start = known.epoch_start.filter(|_| known.leader == Some(node_id))?;
-    host.is_leader().then_some((known.epoch, start))
+    host.is_leader().then_some(Leadership {
+        epoch: known.epoch,
+        start,
+    })
 }
 
 /// Returns the broker id and epoch of a successful heartbeat or registration.

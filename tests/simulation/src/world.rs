@@ -17,7 +17,6 @@ use kraft_bridge_raft::node::Outgoing;
 use kraft_bridge_raft::quorum::{CallId, Input, RequestFailure, RequestId, VoterSet};
 
 use crate::cluster::{Cluster, ClusterEvent};
-use crate::controller::ControllerConfig;
 use crate::faults::{Fault, Repair};
 use crate::history::History;
 use crate::host::{DurableState, Host, host_at, voter};
@@ -28,6 +27,7 @@ use crate::random::Random;
 use crate::replica;
 use crate::scenario::Scenario;
 use crate::snapshots::PendingSnapshot;
+use kraft_bridge_controller::ControllerConfig;
 
 /// Maximum number of steps without time advancing before a busy loop is reported.
 const STEPS_IN_PLACE_MAX: u32 = 10_000;

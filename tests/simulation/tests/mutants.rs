@@ -20,6 +20,8 @@ fn mutants_are_detected_within_100_seeds() {
         Mutant::Controller(Controller::KeepsFencedLeaders),
         Mutant::Controller(Controller::IgnoresHeartbeats),
         Mutant::Controller(Controller::SkipsTopicDeletion),
+        Mutant::Controller(Controller::RespondsBeforeCommit),
+        Mutant::Controller(Controller::IgnoresFailedCommits),
         Mutant::Migration(Migration::WritesAnyVersion),
         Mutant::Migration(Migration::SkipsReconciliation),
         Mutant::Migration(Migration::TrustsOtherQuorum),

@@ -30,10 +30,10 @@ use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
 use metadata_log::MetadataLog;
 use plan::ClusterPlan;
 
-use crate::controller::ControllerConfig;
 use crate::invariants::Violation;
 use crate::random::Random;
 use crate::world::{Event, World};
+use kraft_bridge_controller::ControllerConfig;
 
 /// A topic id and partition index.
 type PartitionKey = (Uuid, PartitionId);

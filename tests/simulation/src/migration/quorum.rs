@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_controller::{Controller, ControllerSettings};
+use kraft_bridge_controller::{Controller, ControllerConfig, ControllerSettings};
 use kraft_bridge_metadata::records::{FeatureLevelRecord, ZkMigrationState};
 use kraft_bridge_migration::online::driver::{ControllerCommand, MigrationStepError};
 use kraft_bridge_protocol::Epoch;
@@ -13,7 +13,7 @@ use kraft_bridge_protocol::rpc::AnyRequest;
 use super::brokers::{HEARTBEAT_INTERVAL, METADATA_VERSION, SESSION_TIMEOUT, controller_registration};
 use super::driver_host::{CommandResult, DriverTask, NodeStatus};
 use super::world::{Event, World};
-use crate::controller::{self, ControllerConfig};
+use crate::controller;
 use crate::faults::Repair;
 use crate::host::{self, CLUSTER_ID, Host};
 use crate::invariants::Violation;
@@ -121,7 +121,7 @@ impl World {
     ) -> Result<Option<E>, Violation> {
         let is_awake = |index: &usize| self.quorum.hosts[*index].paused_until <= self.quorum.time;
         match self.active().filter(is_awake) {
-            Some(index) => self.quorum.run_controller_step(index, step, |_, _| ()),
+            Some(index) => self.quorum.run_controller_step(index, None, step, |_, _| ()),
             None => Ok(None),
         }
     }
@@ -134,17 +134,13 @@ impl World {
         command: ControllerCommand,
         result: CommandResult,
     ) -> Result<(), Violation> {
-        let is_current = self.quorum.hosts[index]
-            .controller()
-            .is_some_and(|active| active.epoch() == epoch);
-        let step = |controller: &mut Controller| match is_current {
-            true => command.apply(controller),
-            false => Err(MigrationStepError::NotController),
-        };
+        let step = |controller: &mut Controller| command.apply(controller);
         let slot = result.clone();
-        let error = self.quorum.run_controller_step(index, step, move |_, end| {
-            slot.fill(end.ok_or(MigrationStepError::NotController));
-        })?;
+        let error = self
+            .quorum
+            .run_controller_step(index, Some(epoch), step, move |_, end| {
+                slot.fill(end.ok_or(MigrationStepError::NotController));
+            })?;
         if let Some(error) = error {
             result.fill(Err(error));
         }
@@ -198,9 +194,9 @@ impl World {
 /// Returns the Raft status of a host's process, if it is running.
 fn node_status(host: &Host) -> Option<NodeStatus> {
     let replayed = host.process.as_ref()?.replica.end.offset;
-    let leadership = controller::leadership(host).filter(|(_, start)| replayed > *start);
+    let leadership = controller::leadership(host).filter(|leadership| replayed > leadership.start);
     Some(NodeStatus {
-        leader_epoch: leadership.map(|(epoch, _)| epoch),
+        leader_epoch: leadership.map(|leadership| leadership.epoch),
         replayed,
     })
 }
