@@ -140,6 +140,7 @@ impl ControllerServer {
             raft: raft.clone(),
             image: Arc::clone(&image),
             status: status.clone(),
+            replayed: replayed.clone(),
             migration: migration_api.clone(),
             updating_features: Mutex::default(),
             fetch_gate: FetchGate::default(),
@@ -168,6 +169,7 @@ impl ControllerServer {
             raft: raft.clone(),
             status: status.clone(),
             leader_epoch: leader_epoch.clone(),
+            replayed: replayed.clone(),
             runtime: Handle::current(),
         };
         let runtime = Builder::new_current_thread().enable_time().build()?;

@@ -34,6 +34,7 @@ pub(super) fn test_apis(
         controller: controller.clone(),
         image: image.clone(),
         status: status.clone(),
+        replayed: watch::channel(None).1,
         migration: MigrationApi {
             node_id,
             cluster_id,

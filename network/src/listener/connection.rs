@@ -33,8 +33,6 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a request waits for the ACLs to load. Shorter than the peers' request timeout, so that the reason
 /// gets logged.
 const ACL_WAIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often to check whether the ACLs are loaded.
-const ACL_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum logged length of a client-supplied mechanism name. Valid SASL names are no longer.
 const MECHANISM_CHARS_MAX: usize = 20;
 /// Size of a frame's length prefix.
@@ -335,14 +333,12 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
             let authorizer = handler.authorizer();
             authorizer.is_some_and(|authorizer| !authorizer.is_super_user(principal))
         };
-        let acls_loaded = async {
-            while !handler.has_caught_up() && needs_acls() {
-                sleep(ACL_POLL_INTERVAL).await;
-            }
-        };
+        if handler.has_caught_up() || !needs_acls() {
+            return Ok(());
+        }
         tokio::select! {
             biased;
-            () = acls_loaded => Ok(()),
+            () = handler.wait_until_caught_up() => Ok(()),
             () = sleep(ACL_WAIT_TIMEOUT) => Err(CloseReason::AclsNotLoaded { principal: principal.to_owned() }),
             reason = self.frames.disconnected() => Err(reason),
         }

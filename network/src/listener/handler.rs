@@ -49,6 +49,9 @@ pub trait RequestHandler: Send + Sync + 'static {
     /// deleted credentials and tokens.
     fn has_caught_up(&self) -> bool;
 
+    /// Completes once [`RequestHandler::has_caught_up`] returns true.
+    fn wait_until_caught_up(&self) -> impl Future<Output = ()> + Send;
+
     /// Looks up a user's SCRAM credential in the latest image.
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential>;
 

@@ -21,14 +21,13 @@ use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, TokenCredential, deny_unauthorized,
 };
-use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     APIS, AnyRequest, AnyResponse, ApiVersion, DescribeAclsRequest, DescribeAclsResponse,
     DescribeClusterRequest, DescribeClusterResponse, EnvelopeRequest, EnvelopeResponse, ErrorCode,
     FinalizedFeature, error_response_with_message,
 };
+use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
 use tokio::sync::{Mutex, oneshot, watch};
-use wait::retry_until_ready;
 
 use crate::controller::event_loop::{ControllerHandle, ControllerReply};
 use crate::controller::registration::{KRAFT_VERSION, supported_features};
@@ -69,6 +68,8 @@ pub(super) struct ControllerApis {
     pub(super) controller: ControllerHandle,
     pub(super) image: SharedImage,
     pub(super) status: watch::Receiver<RaftStatus>,
+    /// Signals changes of `image`.
+    pub(super) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
     pub(super) migration: MigrationApi,
     /// Serializes UpdateFeatures requests.
     pub(super) updating_features: Mutex<()>,
@@ -104,7 +105,8 @@ impl ControllerApis {
     async fn catch_up(&self) {
         let status = *self.status.borrow();
         let is_caught_up = |loaded: &LoadedImage| loaded.has_caught_up && loaded.is_current(&status);
-        retry_until_ready(|| is_caught_up(&self.loaded()).then_some(()).ok_or(())).await;
+        self.retry_until_ready(|| is_caught_up(&self.loaded()).then_some(()).ok_or(()))
+            .await;
     }
 
     fn describe_acls(&self, request: &DescribeAclsRequest) -> DescribeAclsResponse {
@@ -177,7 +179,7 @@ impl ControllerApis {
                 return Some(reply);
             }
             AnyRequest::DescribeCluster(request) => {
-                let described = retry_until_ready(|| {
+                let described = self.retry_until_ready(|| {
                     let described = self.describe_cluster(context, version, &request);
                     let has_leader =
                         described.error_code != ErrorCode::None || described.controller_id.is_some();
@@ -294,6 +296,10 @@ impl RequestHandler for ControllerApis {
         self.loaded().has_caught_up
     }
 
+    async fn wait_until_caught_up(&self) {
+        self.wait_for(|| self.has_caught_up().then_some(())).await;
+    }
+
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
         let loaded = self.loaded();
         let credentials = &loaded.replay.image().scram.0;
@@ -390,7 +396,9 @@ mod tests {
             high_watermark: Offset(3),
             ..status(Some(LEADER))
         };
-        let (apis, ..) = test_apis(watch::channel(status).1);
+        let (mut apis, ..) = test_apis(watch::channel(status).1);
+        let replayed = watch::Sender::new(None);
+        apis.replayed = replayed.subscribe();
         replay(&apis.image);
         let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
         let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
@@ -411,6 +419,7 @@ mod tests {
             let mut loaded = apis.image.write().unwrap();
             loaded.replay.push(Offset(2), change.into()).unwrap();
             loaded.end.as_mut().unwrap().offset = Offset(3);
+            replayed.send_replace(loaded.end);
         };
         let (response, ()) = tokio::join!(apis.handle(&context, 4, request), replaying);
         let AnyResponse::DescribeConfigs(described) = response else {

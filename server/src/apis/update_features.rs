@@ -21,7 +21,6 @@ use kraft_bridge_raft::quorum::UpgradeError;
 use tokio::sync::oneshot;
 
 use super::ControllerApis;
-use super::wait::retry_until_ready;
 use crate::controller::event_loop::ControllerReply;
 use crate::controller::registration::KRAFT_VERSION;
 use crate::raft::RaftStatus;
@@ -87,7 +86,7 @@ impl ControllerApis {
             true => Ok(Some(epoch)),
             false => Err(None),
         };
-        retry_until_ready(check).await
+        self.retry_until_ready(check).await
     }
 
     async fn update_metadata_features(

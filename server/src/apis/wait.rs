@@ -5,28 +5,37 @@
 //! Kafka's admin client does not retry after a response without a leader, or with a feature level that seems
 //! too old.
 
+use std::future::pending;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
+
+use super::ControllerApis;
 
 /// Maximum delay: longer than an election, much shorter than a client's timeout.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Interval between attempts.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Calls `attempt` until it returns a complete result (`Ok`). On timeout, returns the partial one (`Err`).
-pub(super) async fn retry_until_ready<T>(attempt: impl Fn() -> Result<T, T>) -> T {
-    let ready = async {
+impl ControllerApis {
+    /// Calls `attempt` after each change of the image or the quorum status, until it returns a value. Never
+    /// completes if the node stops first.
+    pub(super) async fn wait_for<T>(&self, attempt: impl Fn() -> Option<T>) -> T {
+        let (mut replayed, mut status) = (self.replayed.clone(), self.status.clone());
         loop {
-            if let Ok(ready) = attempt() {
+            if let Some(ready) = attempt() {
                 return ready;
             }
-            sleep(POLL_INTERVAL).await;
+            tokio::select! {
+                Ok(()) = replayed.changed() => {}
+                Ok(()) = status.changed() => {}
+                else => pending().await,
+            }
         }
-    };
-    match timeout(WAIT_TIMEOUT, ready).await {
-        Ok(ready) => ready,
-        Err(_) => attempt().unwrap_or_else(|partial| partial),
+    }
+
+    /// Waits until `attempt` returns a complete result (`Ok`). On timeout, returns the partial one (`Err`).
+    pub(super) async fn retry_until_ready<T>(&self, attempt: impl Fn() -> Result<T, T>) -> T {
+        let ready = timeout(WAIT_TIMEOUT, self.wait_for(|| attempt().ok())).await;
+        ready.unwrap_or_else(|_| attempt().unwrap_or_else(|partial| partial))
     }
 }
 
@@ -34,20 +43,27 @@ pub(super) async fn retry_until_ready<T>(attempt: impl Fn() -> Result<T, T>) -> 
 mod tests {
     use std::cell::Cell;
 
-    use super::*;
+    use tokio::sync::watch;
+
+    use crate::testing::{status, test_apis};
 
     #[tokio::test]
-    async fn retries_until_ready_or_timeout() {
+    async fn retries_after_each_change_until_ready_or_timeout() {
+        let (status_tx, status_rx) = watch::channel(status(None));
+        let (mut apis, ..) = test_apis(status_rx);
+        let replayed = watch::Sender::new(None);
+        apis.replayed = replayed.subscribe();
         let attempts = Cell::new(0);
-        let third = retry_until_ready(|| {
+        let third = apis.retry_until_ready(|| {
             attempts.set(attempts.get() + 1);
-            if attempts.get() < 3 {
-                Err(attempts.get())
-            } else {
-                Ok(attempts.get())
+            match attempts.get() {
+                1 => replayed.send_modify(|_| ()),
+                2 => status_tx.send_modify(|_| ()),
+                number => return Ok(number),
             }
+            Err(0)
         });
         assert_eq!(third.await, 3);
-        assert_eq!(retry_until_ready(|| Err("part")).await, "part");
+        assert_eq!(apis.retry_until_ready(|| Err("partial")).await, "partial");
     }
 }

@@ -20,7 +20,7 @@ use kraft_bridge_migration::online::driver::{ControllerCommand, MigrationStepErr
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
-use kraft_bridge_protocol::{Epoch, Now, Offset};
+use kraft_bridge_protocol::{Epoch, Now, Offset, OffsetAndEpoch};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep;
@@ -33,8 +33,6 @@ use crate::raft::driver::RaftHandle;
 
 /// Capacity of the event queue. Senders wait when it is full.
 const QUEUE_CAPACITY: usize = 1024;
-/// How often a new leader checks whether all earlier epochs are replayed.
-const CATCH_UP_INTERVAL: Duration = Duration::from_millis(1);
 /// Sleep duration when no timer is pending.
 const IDLE_INTERVAL: Duration = Duration::from_secs(3600);
 
@@ -191,6 +189,8 @@ pub(crate) struct ControllerEventLoop {
     pub(crate) status: watch::Receiver<RaftStatus>,
     /// The epoch in which this node is the leader, or `None` if it is not.
     pub(crate) leader_epoch: watch::Receiver<Option<Epoch>>,
+    /// Signals changes of `image`.
+    pub(crate) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
     /// The runtime that sends deferred responses while this thread processes events.
     pub(crate) runtime: Handle,
 }
@@ -219,21 +219,23 @@ impl ControllerEventLoop {
             if active.as_ref().map(|active| active.controller.epoch()) != leader_epoch {
                 active = None;
             }
-            let mut timeout = IDLE_INTERVAL;
+            let mut awaits_replay = false;
             if let Some(epoch) = leader_epoch {
                 if !self.keeps_leadership {
                     tracing::info!(%epoch, "Resigning leadership because of --resign-when-elected");
                     self.raft.resign(epoch).await;
                 } else if active.is_none() {
+                    self.replayed.mark_unchanged();
                     active = self.activate(epoch).await;
-                    timeout = CATCH_UP_INTERVAL;
+                    awaits_replay = active.is_none();
                 }
             }
-            if let Some(active) = &active {
-                timeout = active.controller.deadline().saturating_sub(self.clock.elapsed());
-            }
+            let timeout = active.as_ref().map_or(IDLE_INTERVAL, |active| {
+                active.controller.deadline().saturating_sub(self.clock.elapsed())
+            });
             tokio::select! {
                 changed = self.leader_epoch.changed() => if changed.is_err() { return },
+                Ok(()) = self.replayed.changed(), if awaits_replay => {}
                 request = receiver.0.recv() => match request {
                     Some(ControllerEvent::Request(request)) => self.process(active.as_mut(), *request).await,
                     Some(ControllerEvent::Migration(step, reply)) => self.migrate(active.as_mut(), step, reply).await,
@@ -394,16 +396,28 @@ mod tests {
     use crate::raft::{RaftEvent, driver};
     use crate::testing::{replay, status};
 
-    /// Starts an active controller that writes a no-op record every 10 ms. Returns its handle, its Raft
-    /// events and the leader epoch sender.
+    /// Starts an active controller; see [`start_leader`].
     fn start_active() -> (
         ControllerHandle,
         mpsc::Receiver<RaftEvent>,
         watch::Sender<Option<Epoch>>,
     ) {
-        let node_id = NodeId(1);
         let image = SharedImage::default();
         replay(&image);
+        start_leader(image, watch::channel(None).1)
+    }
+
+    /// Starts a leader that writes a no-op record every 10 ms once it is active. Returns its handle, its Raft
+    /// events and the leader epoch sender.
+    fn start_leader(
+        image: SharedImage,
+        replayed: watch::Receiver<Option<OffsetAndEpoch>>,
+    ) -> (
+        ControllerHandle,
+        mpsc::Receiver<RaftEvent>,
+        watch::Sender<Option<Epoch>>,
+    ) {
+        let node_id = NodeId(1);
         let mut raft_status = status(Some(node_id));
         raft_status.leader.epoch_start = Some(Offset(1));
         let (clock, epoch) = (Clock::start(), raft_status.leader.epoch);
@@ -426,6 +440,7 @@ mod tests {
             raft,
             status: watch::channel(raft_status).1,
             leader_epoch,
+            replayed,
             runtime: Handle::current(),
         };
         std::thread::spawn(move || {
@@ -435,6 +450,24 @@ mod tests {
             runtime.unwrap().block_on(event_loop.run(receiver));
         });
         (handle, raft_events, epoch_tx)
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn leader_activates_when_earlier_epochs_are_replayed() {
+        let (image, replayed) = (SharedImage::default(), watch::Sender::new(None));
+        let (handle, mut raft_events, _epoch_tx) = start_leader(image.clone(), replayed.subscribe());
+        let early = handle.migrate(MigrationStep::Finalize).await;
+        assert!(
+            matches!(early, Err(MigrationStepError::NotController)),
+            "{early:?}"
+        );
+        sleep(Duration::from_millis(50)).await;
+
+        replay(&image);
+        replayed.send_modify(|_| ());
+
+        let no_op = tokio::time::timeout(Duration::from_secs(30), raft_events.recv()).await;
+        assert!(matches!(no_op, Ok(Some(RaftEvent::Append(..)))));
     }
 
     /// The driver may have been blocked on ZooKeeper while another leader claimed and released controller

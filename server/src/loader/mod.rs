@@ -213,7 +213,7 @@ impl MetadataLoader {
         }
     }
 
-    /// Returns a receiver for the end of the replayed records.
+    /// Returns a receiver for the end of the replayed records. It also signals when the image has caught up.
     pub(super) fn replayed(&self) -> watch::Receiver<Option<OffsetAndEpoch>> {
         self.replayed.subscribe()
     }
@@ -281,6 +281,8 @@ impl MetadataLoader {
         if !loaded.has_caught_up {
             loaded.has_caught_up = true;
             loaded.refresh_authorizer(self.authorizer.as_ref());
+            drop(loaded);
+            self.replayed.send_replace(self.end());
         }
     }
 

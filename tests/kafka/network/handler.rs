@@ -64,6 +64,8 @@ impl RequestHandler for PrincipalEcho {
         true
     }
 
+    async fn wait_until_caught_up(&self) {}
+
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
         let (stored_key, server_key) = if mechanism == ScramMechanism::Sha256 {
             scram_keys!(Sha256)

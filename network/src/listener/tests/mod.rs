@@ -9,7 +9,6 @@ mod tls;
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -98,7 +97,7 @@ async fn wait_until_accepting(server: &SocketServer) {
 pub(super) struct StubHandler {
     authorizer: Option<Arc<Authorizer>>,
     credentials: Mutex<BTreeMap<(ScramMechanism, String), ScramCredential>>,
-    has_caught_up: AtomicBool,
+    has_caught_up: watch::Sender<bool>,
     /// Expiry time of the token [`TOKEN`].
     token_expires: Timestamp,
     /// Number of pending fetches.
@@ -110,7 +109,7 @@ impl Default for StubHandler {
         let user = "scram,user=1";
         StubHandler {
             authorizer: None,
-            has_caught_up: AtomicBool::new(true),
+            has_caught_up: watch::Sender::new(true),
             credentials: Mutex::new(BTreeMap::from([
                 (
                     (ScramMechanism::Sha256, user.to_owned()),
@@ -190,7 +189,11 @@ impl RequestHandler for StubHandler {
     }
 
     fn has_caught_up(&self) -> bool {
-        self.has_caught_up.load(Ordering::Relaxed)
+        *self.has_caught_up.borrow()
+    }
+
+    async fn wait_until_caught_up(&self) {
+        self.has_caught_up.subscribe().wait_for(|has| *has).await.unwrap();
     }
 
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {

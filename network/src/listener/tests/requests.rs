@@ -2,7 +2,6 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use kraft_bridge_config::ListenerConfig;
 use kraft_bridge_metadata::acls::{Acl, CLUSTER_NAME, ResourcePattern};
@@ -12,6 +11,7 @@ use kraft_bridge_protocol::rpc::{
     ApiVersionsRequest, CreateTopicsRequest, DescribeClusterRequest, DescribeQuorumRequest, ErrorCode,
     FetchRequest, VoteRequest, decode_response,
 };
+use tokio::sync::watch;
 
 use super::client::frame;
 use super::{SocketServer, StubHandler, TestClient, config, node, open, with_timeout};
@@ -224,7 +224,7 @@ async fn only_super_users_are_served_before_acls_load() {
         let authorizer = node("PLAINTEXT", &keys).authorizer().unwrap().unwrap();
         let handler = Arc::new(StubHandler {
             authorizer: Some(Arc::new(authorizer.without_acls())),
-            has_caught_up: AtomicBool::new(false),
+            has_caught_up: watch::Sender::new(false),
             ..StubHandler::default()
         });
         let server = SocketServer::bind(plaintext(), Arc::clone(&handler))
@@ -241,7 +241,7 @@ async fn only_super_users_are_served_before_acls_load() {
 
         let (error_code, ()) = tokio::join!(send(), async {
             tokio::task::yield_now().await;
-            handler.has_caught_up.store(true, Ordering::Relaxed);
+            handler.has_caught_up.send_replace(true);
         });
         assert_eq!(error_code, early.or(Some(ErrorCode::ClusterAuthorizationFailed)));
     }

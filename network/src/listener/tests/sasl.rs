@@ -1,7 +1,6 @@
 //! Tests of SASL authentication.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use base64::Engine;
@@ -12,6 +11,7 @@ use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{ApiVersionsRequest, DescribeClusterRequest, ErrorCode};
 use rsasl::mechanisms::scram::tools::{derive_keys, hash_password};
 use sha2::{Digest, Sha256};
+use tokio::sync::watch;
 
 use super::client::frame;
 use super::{
@@ -262,7 +262,7 @@ async fn request_pipelined_after_authentication_is_served() {
 async fn credential_used_during_startup_is_revalidated() {
     for is_deleted in [true, false] {
         let handler = Arc::new(StubHandler {
-            has_caught_up: AtomicBool::new(false),
+            has_caught_up: watch::Sender::new(false),
             ..StubHandler::default()
         });
         let server = SocketServer::bind(sasl_listener(), Arc::clone(&handler))
@@ -277,7 +277,7 @@ async fn credential_used_during_startup_is_revalidated() {
             handler.credentials.lock().unwrap().clear();
         }
         assert!(client.principal().await.is_some());
-        handler.has_caught_up.store(true, Ordering::Relaxed);
+        handler.has_caught_up.send_replace(true);
         assert_eq!(client.principal().await.is_none(), is_deleted);
         // After that, as in Kafka, authentication lasts as long as the connection.
         handler.credentials.lock().unwrap().clear();

@@ -55,6 +55,8 @@ impl RequestHandler for FakeBroker {
         true
     }
 
+    async fn wait_until_caught_up(&self) {}
+
     fn scram_credential(&self, _: ScramMechanism, _: &str) -> Option<ScramCredential> {
         None
     }
