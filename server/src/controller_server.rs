@@ -1,38 +1,24 @@
 //! Starts, supervises and stops all components of a controller.
 
 use std::sync::{Arc, PoisonError};
-use std::time::Duration;
-use std::{io, thread};
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_controller::ControllerConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::online::driver::DriverConfig;
-use kraft_bridge_migration::zk::{ConnectOptions, Outage};
-use kraft_bridge_network::client::PeerPool;
-use kraft_bridge_network::clock::{Clock, wall};
 use kraft_bridge_network::listener::SocketServer;
-use kraft_bridge_protocol::{Epoch, NodeId, Now, Uuid};
-use kraft_bridge_raft::log::Directory;
-use kraft_bridge_raft::node::{self, Node, NodeError};
-use kraft_bridge_raft::storage::{DirLock, file_names};
-use tokio::runtime::{Builder, Handle};
-use tokio::sync::{Mutex, oneshot, watch};
+use kraft_bridge_protocol::{Epoch, NodeId};
+use kraft_bridge_raft::node::NodeError;
+use kraft_bridge_raft::storage::DirLock;
+use tokio::sync::watch;
 
-use crate::ServeError;
-use crate::apis::{ControllerApis, FetchGate};
-use crate::controller::event_loop::ControllerEventLoop;
-use crate::controller::registration::RegistrationTask;
-use crate::controller::{event_loop, registration};
+use crate::context::NodeContext;
 use crate::http::{MigrationPreview, StatusResponse};
-use crate::loader::{LoaderError, MetadataLoader, SharedImage};
+use crate::loader::{LoaderExit, SharedImage};
 use crate::metrics::{Metrics, QueueTimes, QuorumMetrics};
-use crate::migration::{
-    MigrationApi, MigrationTask, MigrationTaskProgress, ParityMonitor, ParityState, Propagator,
-};
-use crate::raft::{RaftChannel, RaftDriver, RaftEvent, RaftHandle, RaftStatus, RaftWatch, queue};
-use crate::startup::{DirectoryIdentity, bootstrap, settings, supported_keys};
-use crate::workers::Workers;
+use crate::migration::MigrationApi;
+use crate::raft::{RaftEvent, RaftHandle, RaftStatus};
+use crate::startup::DirectoryIdentity;
+use crate::workers::{ThreadExit, Workers};
+use crate::{ServeError, apis, controller, loader, migration, raft, startup};
 
 /// A running controller. Dropping it closes the listeners; [`ControllerServer::stop`] resigns leadership
 /// first.
@@ -41,8 +27,8 @@ pub struct ControllerServer {
     raft: RaftHandle,
     status: watch::Receiver<RaftStatus>,
     leader_epoch: watch::Receiver<Option<Epoch>>,
-    driver_exit: DriverExit,
-    loader_exit: ThreadExit<Result<(), LoaderError>>,
+    driver_exit: ThreadExit<Result<(), NodeError>>,
+    loader_exit: LoaderExit,
     /// Threads that use the caller's runtime; dropping the node joins them.
     workers: Workers,
     image: SharedImage,
@@ -64,178 +50,42 @@ impl ControllerServer {
         keeps_leadership: bool,
         migration: Option<OnlineMigrationConfig>,
     ) -> Result<ControllerServer, ServeError> {
-        supported_keys::check_roles(config)?;
-        if keeps_leadership {
-            supported_keys::check_policies(&config.properties)?;
-        }
-        let ignored = supported_keys::ignored_keys(&config.properties);
-        if !ignored.is_empty() {
-            tracing::warn!(
-                keys = ignored.join(", "),
-                "Ignoring configuration keys that have no effect on this controller"
-            );
-        }
-        if let Some(principal) = config.unprivileged_principal()? {
-            tracing::warn!(
-                principal,
-                "This controller's principal is not in super.users, so no leader can be elected after a \
-                 majority of controllers restarts; configure authentication between the controllers and add \
-                 their principals to super.users"
-            );
-        }
-        if config
-            .authorizer()?
-            .is_some_and(|authorizer| authorizer.anonymous_is_super_user())
-        {
-            tracing::warn!(
-                "super.users contains User:ANONYMOUS, so any client of a listener without authentication \
-                 has full access"
-            );
-        }
+        startup::check_config(config, keeps_leadership)?;
         let dir = &config.metadata_log_dir;
         let identity = DirectoryIdentity::read(dir, config.node_id)?;
         let lock = DirLock::try_acquire(dir)?.ok_or_else(|| ServeError::InUse { path: dir.clone() })?;
-        let (raft, raft_events) = queue();
-        let (peers, lost) = PeerPool::new(&config.quorum_client()?)?;
-        let peers = Arc::new(peers);
-        let (node, initial) = start_node(config, &identity, keeps_leadership)?;
-        // Start the clock only now: opening the log may take longer than the fetch timeout.
-        let clock = Clock::start();
-        // Sharing a thread with the peer connections means that a follower wakes up only once per fetch.
-        let runtime = Builder::new_current_thread().enable_all().build()?;
-        let channel = RaftChannel::new(Arc::clone(&peers), lost, runtime.handle().clone(), raft.clone());
-        let (driver, watchers) = RaftDriver::new(node, clock, initial, channel, &raft);
-        let driver_exit = start_thread("node", move || runtime.block_on(driver.run(raft_events)))?;
-
-        let snapshots = settings::snapshots(&config.properties)?;
-        let loader = MetadataLoader::new(raft.clone(), watchers.clone(), config.authorizer()?, snapshots);
-        let RaftWatch { status, leader_epoch } = watchers;
-        let (image, replayed) = (loader.image(), loader.replayed());
-        let (controller, controller_events) = event_loop::queue(clock);
-        let times = QueueTimes::default();
-        let mut settings = settings::controller(config, &identity)?;
-        if let Some(migration) = &migration {
-            settings.migration_enabled = true;
-            settings.lacks_authorizer = migration.lacks_authorizer;
-            settings.encodes_passwords = migration.password_encoder.is_some();
-            settings.inter_broker_listener = config.broker_client()?.0;
-        }
-        let (progress, watchers) = watch::channel(MigrationTaskProgress::default());
-        let migration_api = MigrationApi {
-            node_id: config.node_id,
-            cluster_id: identity.cluster_id.clone(),
-            image: Arc::clone(&image),
-            status: status.clone(),
-            controller: controller.clone(),
-            replayed: replayed.clone(),
-            progress: migration.is_some().then_some(watchers),
-            outage: Outage::default(),
+        let (raft, driver_exit) = raft::start(config, &identity, keeps_leadership)?;
+        let (image, replayed, loader_exit) = loader::start(config, &raft)?;
+        let node = NodeContext {
+            config,
+            identity,
+            raft,
+            image,
+            replayed,
         };
-        let handler = Arc::new(ControllerApis {
-            node_id: config.node_id,
-            controller: controller.clone(),
-            cluster_id: identity.cluster_id.clone(),
-            static_config: settings::static_config(config),
-            token_secret: settings.token_secret.clone(),
-            raft: raft.clone(),
-            image: Arc::clone(&image),
-            status: status.clone(),
-            replayed: replayed.clone(),
-            migration: migration_api.clone(),
-            updating_features: Mutex::default(),
-            fetch_gate: FetchGate::default(),
-        });
-        let runtime = Builder::new_current_thread().enable_time().build()?;
-        let loader_exit = start_thread("replaying", move || runtime.block_on(loader.run()))?;
-        let registration = RegistrationTask {
-            request: registration::request(config, incarnation_id()?, migration.is_some())?,
-            peers,
-            image: Arc::clone(&image),
-            raft: raft.clone(),
-            controller: controller.clone(),
-            status: status.clone(),
-        };
-        tokio::spawn(registration.run());
-        let event_loop = ControllerEventLoop {
-            keeps_leadership: keeps_leadership,
-            config: ControllerConfig {
-                settings,
-                bootstrap: bootstrap::read(dir)?,
-            },
-            clock,
-            heartbeat_timeout: settings::heartbeat_timeout(&config.properties)?,
-            times: times.clone(),
-            image: Arc::clone(&image),
-            raft: raft.clone(),
-            status: status.clone(),
-            leader_epoch: leader_epoch.clone(),
-            replayed: replayed.clone(),
-            runtime: Handle::current(),
-        };
-        let runtime = Builder::new_current_thread().enable_time().build()?;
-        let mut workers = Workers::new();
-        workers.spawn("controlling", move |_, stop| {
-            runtime.block_on(stop.run_until_stopped(event_loop.run(controller_events)));
-        })?;
-        if let Some(migration) = migration {
-            let (parity, parity_rx) = watch::channel(ParityState::default());
-            let parity_monitor = ParityMonitor {
-                cluster_id: identity.cluster_id.clone(),
-                zookeeper: migration.zookeeper.clone(),
-                password_encoder: migration.password_encoder.clone(),
-                image: Arc::clone(&image),
-                progress: progress.subscribe(),
-                parity,
-            };
-            let migration_task = MigrationTask {
-                config: DriverConfig {
-                    node_id: config.node_id,
-                    cluster_id: identity.cluster_id.clone(),
-                    password_encoder: migration.password_encoder,
-                    lacks_authorizer: migration.lacks_authorizer,
-                    inter_broker_listener: Some(config.inter_broker_listener()?),
-                    overrides: migration.overrides,
-                },
-                zookeeper: ConnectOptions {
-                    outage: migration_api.outage.clone(),
-                    ..migration.zookeeper
-                },
-                sets_acls: migration.sets_acls,
-                image: Arc::clone(&image),
-                raft: raft.clone(),
-                controller,
-                clock,
-                propagator: Propagator::start(config)?,
-                status: status.clone(),
-                leader_epoch: leader_epoch.clone(),
-                replayed,
-                progress,
-                parity: parity_rx,
-            };
-            workers.spawn("migration", move |runtime, stop| {
-                runtime.block_on(stop.run_until_stopped(migration_task.run()));
-            })?;
-            // Only finalization depends on the parity check. A comparison is read-only and can take minutes,
-            // so the thread has its own runtime and is not joined.
-            drop(start_thread("comparing", parity_monitor.into_task()?)?);
-        }
-        let mut servers = Vec::new();
-        for listener in config.controller_listeners()? {
-            servers.push(SocketServer::bind(listener, Arc::clone(&handler)).await?);
-        }
+        let (mut workers, times) = (Workers::new(), QueueTimes::default());
+        let controller = controller::start(
+            &node,
+            keeps_leadership,
+            migration.as_ref(),
+            times.clone(),
+            &mut workers,
+        )?;
+        let migration = migration::start(&node, migration, controller.clone(), &mut workers)?;
+        let servers = apis::start(&node, controller, migration.clone()).await?;
         let addresses: Vec<_> = servers.iter().map(SocketServer::address).collect();
-        tracing::info!(node = %config.node_id, cluster = identity.cluster_id, ?addresses, "Controller started");
+        tracing::info!(node = %config.node_id, cluster = node.identity.cluster_id, ?addresses, "Controller started");
         Ok(ControllerServer {
             node_id: config.node_id,
-            raft,
-            status,
-            leader_epoch,
+            raft: node.raft.handle,
+            status: node.raft.watch.status,
+            leader_epoch: node.raft.watch.leader_epoch,
             driver_exit,
             loader_exit,
             workers,
-            image,
+            image: node.image,
             times,
-            migration: migration_api,
+            migration,
             _servers: servers,
             _lock: lock,
         })
@@ -316,46 +166,4 @@ impl ControllerServer {
     pub fn appender(&self) -> RaftHandle {
         self.raft.clone()
     }
-}
-
-/// Generates a random ID for this incarnation of the node.
-fn incarnation_id() -> io::Result<Uuid> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
-    Ok(Uuid::version_4(bytes))
-}
-
-/// Receives a thread's result. Closes without a value if the thread panics.
-type ThreadExit<T> = oneshot::Receiver<T>;
-type DriverExit = ThreadExit<Result<(), NodeError>>;
-
-/// Runs long blocking work on its own thread, so that it does not delay the listeners.
-fn start_thread<T: Send + 'static>(
-    name: &str,
-    work: impl FnOnce() -> T + Send + 'static,
-) -> io::Result<ThreadExit<T>> {
-    let (sender, receiver) = oneshot::channel();
-    thread::Builder::new().name(name.to_owned()).spawn(move || {
-        // The receiver may have been dropped.
-        drop(sender.send(work()));
-    })?;
-    Ok(receiver)
-}
-
-/// Opens the log directory and starts the Raft node. Returns it with its initial effects.
-fn start_node(
-    config: &KafkaConfig,
-    identity: &DirectoryIdentity,
-    keeps_leadership: bool,
-) -> Result<(Node, Vec<node::Outgoing>), ServeError> {
-    let mut seed = [0; 8];
-    getrandom::fill(&mut seed).map_err(io::Error::other)?;
-    let raft = settings::raft(config, identity, keeps_leadership, u64::from_le_bytes(seed))?;
-    let log_config = settings::log(&config.properties)?;
-    let disk = Directory::open(&config.metadata_log_dir.join(file_names::METADATA_PARTITION))?;
-    let now = Now {
-        elapsed: Duration::ZERO,
-        wall: wall(),
-    };
-    Ok(Node::start(raft, Arc::new(disk), log_config, now)?)
 }

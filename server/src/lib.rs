@@ -12,6 +12,7 @@
 //! All quorum logic is in `raft`.
 
 mod apis;
+mod context;
 mod controller;
 mod controller_server;
 mod error;

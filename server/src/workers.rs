@@ -1,12 +1,13 @@
-//! Threads that use the node's shared Tokio runtime. They are stopped and joined before that runtime shuts
-//! down, because a timer of
-//! a runtime that is shutting down panics.
+//! The node's threads.
+//!
+//! [`Workers`] use the shared Tokio runtime. They are stopped and joined before that runtime shuts down,
+//! because a timer of a runtime that is shutting down panics.
 
 use std::io;
 use std::thread::{self, JoinHandle};
 
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 
 /// A set of threads that each run one future. Dropping it cancels the futures and joins the threads.
 pub(super) struct Workers {
@@ -81,6 +82,22 @@ impl Drop for Workers {
             drop(thread.join());
         }
     }
+}
+
+/// Receives a thread's result. Closes without a value if the thread panics.
+pub(super) type ThreadExit<T> = oneshot::Receiver<T>;
+
+/// Runs work that does not use the shared runtime on its own thread, which is never joined.
+pub(super) fn start_thread<T: Send + 'static>(
+    name: &str,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<ThreadExit<T>> {
+    let (sender, receiver) = oneshot::channel();
+    thread::Builder::new().name(name.to_owned()).spawn(move || {
+        // The receiver may have been dropped.
+        drop(sender.send(work()));
+    })?;
+    Ok(receiver)
 }
 
 #[cfg(test)]

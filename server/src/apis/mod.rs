@@ -3,6 +3,7 @@
 mod describe_cluster;
 mod envelope;
 mod fetch_gate;
+mod listeners;
 mod update_features;
 mod wait;
 
@@ -27,6 +28,7 @@ use kraft_bridge_protocol::rpc::{
     FinalizedFeature, error_response_with_message,
 };
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
+pub(crate) use listeners::start;
 use tokio::sync::{Mutex, oneshot, watch};
 
 use crate::controller::event_loop::{ControllerHandle, ControllerReply};

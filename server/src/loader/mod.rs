@@ -18,7 +18,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 pub(super) use image_at::image_at;
-use kraft_bridge_config::AuthorizerConfig;
+use kraft_bridge_config::{AuthorizerConfig, KafkaConfig};
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::{Replay, ReplayError};
@@ -33,10 +33,14 @@ use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::file_names;
 use snapshot_generator::SnapshotGenerator;
 pub(super) use snapshot_generator::SnapshotSettings;
+use tokio::runtime::Builder;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::raft::{CommittedChunk, RaftHandle, RaftStatus, RaftWatch};
+use crate::ServeError;
+use crate::raft::{CommittedChunk, RaftContext, RaftHandle, RaftStatus, RaftWatch};
+use crate::startup::settings;
+use crate::workers::{ThreadExit, start_thread};
 
 /// How long a follower lets committed records accumulate before replaying them. No request waits for its
 /// image, and each replay wakes threads that compete with other processes on the host.
@@ -175,8 +179,31 @@ struct ReplaySummary {
 /// The loaded image, shared with the listeners.
 pub(super) type SharedImage = Arc<RwLock<LoadedImage>>;
 
+/// Receives the end of the replayed records. It also signals when the image has caught up.
+pub(super) type ReplayedWatch = watch::Receiver<Option<OffsetAndEpoch>>;
+/// Receives the result of the loader's thread.
+pub(super) type LoaderExit = ThreadExit<Result<(), LoaderError>>;
+
+/// Starts the loader on its own thread.
+pub(super) fn start(
+    config: &KafkaConfig,
+    raft: &RaftContext,
+) -> Result<(SharedImage, ReplayedWatch, LoaderExit), ServeError> {
+    let snapshots = settings::snapshots(&config.properties)?;
+    let loader = MetadataLoader::new(
+        raft.handle.clone(),
+        raft.watch.clone(),
+        config.authorizer()?,
+        snapshots,
+    );
+    let (image, replayed) = (Arc::clone(&loader.image), loader.replayed.subscribe());
+    let runtime = Builder::new_current_thread().enable_time().build()?;
+    let exit = start_thread("replaying", move || runtime.block_on(loader.run()))?;
+    Ok((image, replayed, exit))
+}
+
 /// Replays committed records into the shared image.
-pub(super) struct MetadataLoader {
+struct MetadataLoader {
     image: SharedImage,
     raft: RaftHandle,
     status: watch::Receiver<RaftStatus>,
@@ -191,7 +218,7 @@ pub(super) struct MetadataLoader {
 
 impl MetadataLoader {
     /// Creates a loader with an empty image. Until it catches up, only super users are authorized.
-    pub(super) fn new(
+    fn new(
         raft: RaftHandle,
         RaftWatch { status, leader_epoch }: RaftWatch,
         authorizer: Option<AuthorizerConfig>,
@@ -213,22 +240,12 @@ impl MetadataLoader {
         }
     }
 
-    /// Returns a receiver for the end of the replayed records. It also signals when the image has caught up.
-    pub(super) fn replayed(&self) -> watch::Receiver<Option<OffsetAndEpoch>> {
-        self.replayed.subscribe()
-    }
-
-    /// Returns the shared image.
-    pub(super) fn image(&self) -> SharedImage {
-        Arc::clone(&self.image)
-    }
-
     /// Replays until the node stops.
     ///
     /// # Errors
     ///
     /// [`LoaderError`] on a fatal error.
-    pub(super) async fn run(mut self) -> Result<(), LoaderError> {
+    async fn run(mut self) -> Result<(), LoaderError> {
         loop {
             self.snapshots.reap();
             let from = self.end().map(|end| end.offset);

@@ -97,7 +97,7 @@ async fn snapshot_alone_catches_up_once_watermark_is_confirmed() {
                 ..STATUS
             },
         );
-        let image = loader.image();
+        let image = Arc::clone(&loader.image);
         image.write().unwrap().end = Some(OffsetAndEpoch {
             epoch: Epoch(3),
             offset: Offset(7),
@@ -118,7 +118,7 @@ async fn corrupt_snapshot_is_discarded_if_log_covers_it() {
             ..STATUS
         };
         let loader = loader_with_raft(raft, None, status);
-        let image = loader.image();
+        let image = Arc::clone(&loader.image);
         let node = async move {
             let mut is_discarded = false;
             while let Some(event) = raft_events.recv().await {

@@ -13,58 +13,130 @@ mod parity_monitor;
 mod propagator;
 mod rollback;
 
+use std::sync::Arc;
 use std::time::Duration;
 
-pub(super) use api::{MigrationApi, MigrationTaskProgress};
+pub(super) use api::MigrationApi;
+pub(super) use api::MigrationTaskProgress;
 use kraft_bridge_metadata::records::ZkMigrationState;
+use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::online::driver::{
     DriverConfig, MigrationDriver, MigrationHost, UnsafeStateError,
 };
-use kraft_bridge_migration::zk::ConnectOptions;
+use kraft_bridge_migration::zk::{ConnectOptions, Outage};
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
-pub(super) use parity_monitor::{ParityMonitor, ParityState};
-pub(super) use propagator::Propagator;
+use parity_monitor::{ParityMonitor, ParityState};
+use propagator::Propagator;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
+use crate::ServeError;
+use crate::context::NodeContext;
 use crate::controller::event_loop::ControllerHandle;
 use crate::loader::SharedImage;
 use crate::raft::RaftStatus;
 use crate::raft::driver::RaftHandle;
+use crate::workers::{Workers, start_thread};
 
 /// Rate limit for background reads of ZooKeeper. It is a fraction of a server's capacity, so other clients
 /// are not affected.
 const BACKGROUND_ZNODES_PER_SECOND: u32 = 10_000;
 
+/// Returns the migration API. With `migration`, also starts the migration task and the parity monitor, each
+/// on its own thread.
+pub(super) fn start(
+    node: &NodeContext<'_>,
+    migration: Option<OnlineMigrationConfig>,
+    controller: ControllerHandle,
+    workers: &mut Workers,
+) -> Result<MigrationApi, ServeError> {
+    let NodeContext { config, raft, .. } = node;
+    let (progress, progress_rx) = watch::channel(MigrationTaskProgress::default());
+    let api = MigrationApi {
+        node_id: config.node_id,
+        cluster_id: node.identity.cluster_id.clone(),
+        image: Arc::clone(&node.image),
+        status: raft.watch.status.clone(),
+        controller: controller.clone(),
+        replayed: node.replayed.clone(),
+        progress: migration.is_some().then_some(progress_rx),
+        outage: Outage::default(),
+    };
+    let Some(migration) = migration else {
+        return Ok(api);
+    };
+    let (parity, parity_rx) = watch::channel(ParityState::default());
+    let parity_monitor = ParityMonitor {
+        cluster_id: api.cluster_id.clone(),
+        zookeeper: migration.zookeeper.clone(),
+        password_encoder: migration.password_encoder.clone(),
+        image: Arc::clone(&node.image),
+        progress: progress.subscribe(),
+        parity,
+    };
+    let task = MigrationTask {
+        config: DriverConfig {
+            node_id: config.node_id,
+            cluster_id: api.cluster_id.clone(),
+            password_encoder: migration.password_encoder,
+            lacks_authorizer: migration.lacks_authorizer,
+            inter_broker_listener: Some(config.inter_broker_listener()?),
+            overrides: migration.overrides,
+        },
+        zookeeper: ConnectOptions {
+            outage: api.outage.clone(),
+            ..migration.zookeeper
+        },
+        sets_acls: migration.sets_acls,
+        image: Arc::clone(&node.image),
+        raft: raft.handle.clone(),
+        controller,
+        clock: raft.clock,
+        propagator: Propagator::start(config)?,
+        status: raft.watch.status.clone(),
+        leader_epoch: raft.watch.leader_epoch.clone(),
+        replayed: node.replayed.clone(),
+        progress,
+        parity: parity_rx,
+    };
+    workers.spawn("migration", move |runtime, stop| {
+        runtime.block_on(stop.run_until_stopped(task.run()));
+    })?;
+    // Only finalization depends on the parity check. A comparison is read-only and can take minutes, so the
+    // thread has its own runtime and is not joined.
+    drop(start_thread("comparing", parity_monitor.into_task()?)?);
+    Ok(api)
+}
+
 /// The task that migrates the cluster while this node is the leader.
-pub(super) struct MigrationTask {
-    pub(super) config: DriverConfig,
+struct MigrationTask {
+    config: DriverConfig,
     /// The brokers' ensemble.
-    pub(super) zookeeper: ConnectOptions,
+    zookeeper: ConnectOptions,
     /// Whether new znodes are writable only by the controller's ZooKeeper user.
-    pub(super) sets_acls: bool,
-    pub(super) image: SharedImage,
-    pub(super) raft: RaftHandle,
-    pub(super) controller: ControllerHandle,
-    pub(super) clock: Clock,
+    sets_acls: bool,
+    image: SharedImage,
+    raft: RaftHandle,
+    controller: ControllerHandle,
+    clock: Clock,
     /// Sends control requests to brokers in ZooKeeper mode.
-    pub(super) propagator: Propagator,
-    pub(super) status: watch::Receiver<RaftStatus>,
+    propagator: Propagator,
+    status: watch::Receiver<RaftStatus>,
     /// The epoch in which this node is the leader, if any.
-    pub(super) leader_epoch: watch::Receiver<Option<Epoch>>,
+    leader_epoch: watch::Receiver<Option<Epoch>>,
     /// End of the replayed records.
-    pub(super) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
-    pub(super) progress: watch::Sender<MigrationTaskProgress>,
+    replayed: watch::Receiver<Option<OffsetAndEpoch>>,
+    progress: watch::Sender<MigrationTaskProgress>,
     /// Results from the parity monitor.
-    pub(super) parity: watch::Receiver<ParityState>,
+    parity: watch::Receiver<ParityState>,
 }
 
 impl MigrationTask {
     /// Runs until the node stops. Cancelling it is safe: the next active controller resumes from the log and
     /// ZooKeeper.
-    pub(super) async fn run(self) {
+    async fn run(self) {
         let mut inputs = DriverInputs {
             node_id: self.config.node_id,
             status: self.status.clone(),

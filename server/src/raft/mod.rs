@@ -5,7 +5,80 @@ pub(crate) mod driver;
 mod log_reader;
 mod status;
 
-pub(crate) use channel::RaftChannel;
-pub(crate) use driver::{RaftDriver, RaftEvent, RaftHandle, RaftWatch, queue};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use channel::RaftChannel;
+use driver::RaftDriver;
+pub(crate) use driver::{RaftEvent, RaftHandle, RaftWatch};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_network::client::PeerPool;
+use kraft_bridge_network::clock::{Clock, wall};
+use kraft_bridge_protocol::Now;
+use kraft_bridge_raft::log::Directory;
+use kraft_bridge_raft::node::{self, Node, NodeError};
+use kraft_bridge_raft::storage::file_names;
 pub(crate) use log_reader::{CommittedChunk, PendingSnapshot};
 pub(crate) use status::RaftStatus;
+use tokio::runtime::Builder;
+
+use crate::ServeError;
+use crate::startup::{DirectoryIdentity, settings};
+use crate::workers::{ThreadExit, start_thread};
+
+/// The handles to a running Raft driver.
+pub(crate) struct RaftContext {
+    pub(crate) handle: RaftHandle,
+    pub(crate) watch: RaftWatch,
+    /// The connections to the other controllers.
+    pub(crate) peers: Arc<PeerPool>,
+    /// The node's monotonic clock.
+    pub(crate) clock: Clock,
+}
+
+/// Opens the log and starts the Raft driver on its own thread.
+pub(crate) fn start(
+    config: &KafkaConfig,
+    identity: &DirectoryIdentity,
+    keeps_leadership: bool,
+) -> Result<(RaftContext, ThreadExit<Result<(), NodeError>>), ServeError> {
+    let (handle, events) = driver::queue();
+    let (peers, lost) = PeerPool::new(&config.quorum_client()?)?;
+    let peers = Arc::new(peers);
+    let (node, initial) = start_node(config, identity, keeps_leadership)?;
+    // Start the clock only now: opening the log may take longer than the fetch timeout.
+    let clock = Clock::start();
+    // Sharing a thread with the peer connections means that a follower wakes up only once per fetch.
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let channel = RaftChannel::new(Arc::clone(&peers), lost, runtime.handle().clone(), handle.clone());
+    let (driver, watch) = RaftDriver::new(node, clock, initial, channel, &handle);
+    let exit = start_thread("node", move || runtime.block_on(driver.run(events)))?;
+    Ok((
+        RaftContext {
+            handle,
+            watch,
+            peers,
+            clock,
+        },
+        exit,
+    ))
+}
+
+/// Opens the log directory and starts the Raft node. Returns it with its initial effects.
+fn start_node(
+    config: &KafkaConfig,
+    identity: &DirectoryIdentity,
+    keeps_leadership: bool,
+) -> Result<(Node, Vec<node::Outgoing>), ServeError> {
+    let mut seed = [0; 8];
+    getrandom::fill(&mut seed).map_err(io::Error::other)?;
+    let raft = settings::raft(config, identity, keeps_leadership, u64::from_le_bytes(seed))?;
+    let log_config = settings::log(&config.properties)?;
+    let disk = Directory::open(&config.metadata_log_dir.join(file_names::METADATA_PARTITION))?;
+    let now = Now {
+        elapsed: Duration::ZERO,
+        wall: wall(),
+    };
+    Ok(Node::start(raft, Arc::new(disk), log_config, now)?)
+}

@@ -3,6 +3,42 @@
 pub(crate) mod bootstrap;
 mod identity;
 pub(crate) mod settings;
-pub(crate) mod supported_keys;
+mod supported_keys;
 
 pub(crate) use identity::DirectoryIdentity;
+use kraft_bridge_config::KafkaConfig;
+
+use crate::ServeError;
+
+/// Rejects an unsupported configuration, and logs warnings for ignored keys and risky security settings.
+pub(crate) fn check_config(config: &KafkaConfig, keeps_leadership: bool) -> Result<(), ServeError> {
+    supported_keys::check_roles(config)?;
+    if keeps_leadership {
+        supported_keys::check_policies(&config.properties)?;
+    }
+    let ignored = supported_keys::ignored_keys(&config.properties);
+    if !ignored.is_empty() {
+        tracing::warn!(
+            keys = ignored.join(", "),
+            "Ignoring configuration keys that have no effect on this controller"
+        );
+    }
+    if let Some(principal) = config.unprivileged_principal()? {
+        tracing::warn!(
+            principal,
+            "This controller's principal is not in super.users, so no leader can be elected after a \
+                 majority of controllers restarts; configure authentication between the controllers and add \
+                 their principals to super.users"
+        );
+    }
+    if config
+        .authorizer()?
+        .is_some_and(|authorizer| authorizer.anonymous_is_super_user())
+    {
+        tracing::warn!(
+            "super.users contains User:ANONYMOUS, so any client of a listener without authentication \
+                 has full access"
+        );
+    }
+    Ok(())
+}

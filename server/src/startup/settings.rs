@@ -287,7 +287,7 @@ fn flag_or_true(properties: &Properties, key: &'static str) -> Result<bool, Conf
 }
 
 /// Returns the delegation token secret, from its current key or the deprecated key of Kafka 3.x.
-fn token_secret(properties: &Properties) -> Result<Option<TokenSecret>, ConfigError> {
+pub(crate) fn token_secret(properties: &Properties) -> Result<Option<TokenSecret>, ConfigError> {
     let secret = properties.string("delegation.token.secret.key")?;
     let secret = match secret {
         Some(secret) => Some(secret),
