@@ -19,6 +19,14 @@ pub(super) const DELETION_GUARD: DeletionGuard = DeletionGuard {
     always_allowed: 10,
 };
 
+/// Whether ZooKeeper has been fully reconciled with the log in this epoch.
+pub(super) enum Reconciliation {
+    /// The guard applies. The image shows what the log deleted since the last write to ZooKeeper.
+    Pending(Box<LastSyncedImage>),
+    /// All further deletions come from this leader's log.
+    Done,
+}
+
 /// The image at the last offset that was written to ZooKeeper.
 #[derive(Default)]
 pub(super) struct LastSyncedImage {

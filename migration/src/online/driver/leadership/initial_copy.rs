@@ -9,7 +9,8 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 
 use super::chunks::{into_chunks, parts, touched};
-use super::deletion_guard::LastSyncedImage;
+use super::deletion_guard::{LastSyncedImage, Reconciliation};
+use super::phase::Phase;
 use super::propagation::{claimed_image, committed};
 use super::{LeadershipState, leadership_check};
 use crate::diff::{Kind, Scope};
@@ -40,6 +41,15 @@ pub(super) struct Quiescence {
     last_change: Duration,
 }
 
+/// The schedule and outcome of the shadow copies.
+#[derive(Default)]
+pub(super) struct ShadowCopies {
+    /// When the next copy is due, on the monotonic clock.
+    next: Duration,
+    /// The error of the last copy, if it failed.
+    error: Option<MigrationStepError>,
+}
+
 impl<H: MigrationHost> LeadershipState<H> {
     /// Returns true if the log contains a recent copy of ZooKeeper.
     pub(crate) fn is_copied_ahead(&self) -> bool {
@@ -50,20 +60,24 @@ impl<H: MigrationHost> LeadershipState<H> {
     pub(super) async fn shadow(&mut self, host: &H) -> Result<(), DriverError> {
         // First let brokers without a controller elect one.
         self.release_unused_claim(host).await?;
-        if self.has_pending() && host.now().elapsed >= self.next_copy {
-            match self.copy_pending(host).await {
-                Err(DriverError::Log(error)) => self.copy_error = Some(error),
-                result => result?,
-            }
-            let pause = if self.copy_error.is_some() {
-                RETRY_BACKOFF
-            } else {
-                SHADOW_COPY_INTERVAL
+        if let Phase::Unclaimed { shadow, .. } = &self.phase
+            && self.has_pending()
+            && host.now().elapsed >= shadow.next
+        {
+            let (error, pause) = match self.copy_pending(host).await {
+                Ok(()) => (None, SHADOW_COPY_INTERVAL),
+                Err(DriverError::Log(error)) => (Some(error), RETRY_BACKOFF),
+                Err(error) => return Err(error),
             };
-            self.next_copy = host.now().elapsed + pause;
+            if let Phase::Unclaimed { shadow, .. } = &mut self.phase {
+                (shadow.error, shadow.next) = (error, host.now().elapsed + pause);
+            }
         }
         self.refresh_from_zk(host).await?;
-        self.copy_error.clone().map_or(Ok(()), |error| Err(error.into()))
+        match &self.phase {
+            Phase::Unclaimed { shadow, .. } => shadow.error.clone().map_or(Ok(()), |error| Err(error.into())),
+            Phase::Claimed(_) => Ok(()),
+        }
     }
 
     /// Brings the log up to date just before leadership is claimed.
@@ -96,7 +110,9 @@ impl<H: MigrationHost> LeadershipState<H> {
             tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "Copied ZooKeeper metadata into the log");
         }
         self.pending.clear();
-        self.copy_error = None;
+        if let Phase::Unclaimed { shadow, .. } = &mut self.phase {
+            shadow.error = None;
+        }
         Ok(())
     }
 
@@ -110,7 +126,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             // Copy everything ahead again before the next claim.
             self.pending.insert(Scope::All);
             let leader = self.leader(host);
-            if let Some((mut session, _)) = self.session.take() {
+            if let Some(mut session) = self.phase.take_session() {
                 host.stop_propagating();
                 session
                     .release(leader, false, leadership_check(host, self.epoch))
@@ -141,7 +157,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         }
         let copied = self.copy_chunks(host, true).await;
         // The copy may have been committed even if this node gets an error for it.
-        self.last_synced = LastSyncedImage::from_copy(committed(host));
+        self.reconciliation = Reconciliation::Pending(Box::new(LastSyncedImage::from_copy(committed(host))));
         copied.map(|()| Duration::ZERO)
     }
 
@@ -175,12 +191,20 @@ impl<H: MigrationHost> LeadershipState<H> {
     /// learns that it is deposed, and its writes after the copy would be reverted.
     async fn await_quiescence(&mut self, host: &H) -> Result<Duration, DriverError> {
         let now = host.now().elapsed;
-        let Some(quiescence) = self.quiescence else {
+        let Phase::Claimed(claimed) = &mut self.phase else {
+            return Err(MigrationStepError::NotController.into());
+        };
+        let Some(quiescence) = claimed.quiescence else {
             let current = host.with_image(|image, end| (without_content(image), end));
-            if let (Some(current), Some((_, claim))) = (current, &self.session) {
-                host.propagate(claimed_image(host.config(), claim, &self.inherited, current));
+            if let Some(current) = current {
+                host.propagate(claimed_image(
+                    host.config(),
+                    &claimed.claim,
+                    &self.inherited,
+                    current,
+                ));
             }
-            self.quiescence = Some(Quiescence {
+            claimed.quiescence = Some(Quiescence {
                 started: now,
                 last_change: now,
             });
@@ -198,7 +222,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         self.pending.append(&mut touched);
         let deadline = (last_change + QUIET_PERIOD).min(quiescence.started + QUIESCENCE_TIMEOUT);
         let delay = deadline.saturating_sub(now);
-        self.quiescence = Some(Quiescence {
+        claimed.quiescence = Some(Quiescence {
             last_change,
             ..quiescence
         })

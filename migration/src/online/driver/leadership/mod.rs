@@ -5,22 +5,23 @@ mod chunks;
 mod deletion_guard;
 mod initial_copy;
 mod partial_write;
+mod phase;
 mod propagation;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use deletion_guard::{DELETION_GUARD, LastSyncedImage};
-use initial_copy::Quiescence;
+use deletion_guard::{DELETION_GUARD, Reconciliation};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 use partial_write::write_partial;
+use phase::{Claimed, Phase};
 use propagation::{claimed_image, committed, propagated_image};
 
 use super::command::ControllerCommand;
-use super::error::{DriverError, MigrationStepError};
+use super::error::DriverError;
 use super::host::MigrationHost;
 use super::state::DriverStep;
 use super::zk_cache::{ConflictingPaths, ZkCache};
@@ -30,7 +31,7 @@ use crate::legacy::MigrationZnode;
 use crate::online::blocker::Blocker;
 use crate::online::dual_write::{Deletions, PlanOptions, plan};
 use crate::translate::project::Projection;
-use crate::zk::{ControllerSession, LeadershipClaim, QuorumLeader, WriteError};
+use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 
 /// After a rollback, how often to check whether a deposed leader has claimed leadership again.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
@@ -45,13 +46,7 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     /// Metadata that brokers may have received when this epoch, or the last release attempt, began.
     inherited: Arc<MetadataImage>,
     cache: Option<ZkCache<H::Follower>>,
-    session: Option<(ControllerSession<H::Ensemble>, LeadershipClaim)>,
-    /// True if leadership was claimed in this epoch. It is then reclaimed if a broker takes it.
-    has_ever_claimed: bool,
-    /// When the claim started, on the monotonic clock.
-    claimed_at: Duration,
-    /// Tracks whether ZooKeeper is quiescent after the claim was announced to brokers.
-    quiescence: Option<Quiescence>,
+    phase: Phase<H::Ensemble>,
     /// True if every partition state znode has a version of at least its partition epoch, which a
     /// ZooKeeper-mode controller requires.
     versions_caught_up: bool,
@@ -64,21 +59,18 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     brokers_may_be_ahead: bool,
     /// Paths to check during the next full read of ZooKeeper.
     conflicts: ConflictingPaths,
-    /// True once ZooKeeper has been fully reconciled. Later deletions all come from the log.
-    has_reconciled: bool,
-    /// Until then, used to determine what the log deleted since the last write to ZooKeeper.
-    last_synced: LastSyncedImage,
+    reconciliation: Reconciliation,
     /// The voters, which must all be ready before the migration starts.
     voters: Vec<NodeId>,
-    /// Start of the last ZooKeeper read, and when the next is due, on the monotonic clock.
-    refresh_started: Duration,
-    next_refresh: Duration,
-    /// Duration of the last read.
-    last_refresh_time: Duration,
-    /// When the next shadow copy is due, on the monotonic clock.
-    next_copy: Duration,
-    /// The error of the last shadow copy, if it failed.
-    copy_error: Option<MigrationStepError>,
+    refresh: RefreshSchedule,
+}
+
+/// The timing of ZooKeeper reads, on the monotonic clock.
+#[derive(Default)]
+struct RefreshSchedule {
+    last_started: Duration,
+    last_duration: Duration,
+    next: Duration,
 }
 
 impl<H: MigrationHost> LeadershipState<H> {
@@ -88,23 +80,15 @@ impl<H: MigrationHost> LeadershipState<H> {
             written: None,
             inherited: committed(host),
             cache: None,
-            session: None,
-            has_ever_claimed: false,
-            claimed_at: Duration::ZERO,
-            quiescence: None,
+            phase: Phase::unclaimed(false),
             versions_caught_up: false,
             pending: BTreeSet::new(),
             deferred: BTreeSet::new(),
             brokers_may_be_ahead: true,
             conflicts: ConflictingPaths::default(),
-            has_reconciled: false,
-            last_synced: LastSyncedImage::default(),
+            reconciliation: Reconciliation::Pending(Box::default()),
             voters: Vec::new(),
-            refresh_started: Duration::ZERO,
-            next_refresh: Duration::ZERO,
-            last_refresh_time: Duration::ZERO,
-            next_copy: Duration::ZERO,
-            copy_error: None,
+            refresh: RefreshSchedule::default(),
         }
     }
 
@@ -115,13 +99,13 @@ impl<H: MigrationHost> LeadershipState<H> {
 
     /// Returns true if this node holds ZooKeeper controller leadership.
     pub(super) fn has_claimed(&self) -> bool {
-        self.session.is_some()
+        matches!(self.phase, Phase::Claimed(_))
     }
 
     /// Returns the broker that is the ZooKeeper controller, unless this node has been in this epoch.
     pub(super) fn controller_broker(&self) -> Option<NodeId> {
         let controller = self.cache.as_ref()?.cluster().controller?;
-        (controller.kraft_epoch.is_none() && !self.has_ever_claimed).then_some(controller.node)
+        (controller.kraft_epoch.is_none() && !self.phase.has_ever_claimed()).then_some(controller.node)
     }
 
     /// Returns true if there are changes that have not been compared yet.
@@ -172,7 +156,7 @@ impl<H: MigrationHost> LeadershipState<H> {
 
     /// Reads the whole ZooKeeper tree.
     async fn read(&mut self, host: &H) -> Result<(), DriverError> {
-        self.refresh_started = host.now().elapsed;
+        self.refresh.last_started = host.now().elapsed;
         let password_encoder = host.config().password_encoder.clone();
         let cache = ZkCache::read(host.follow().await?, password_encoder, &self.conflicts).await?;
         self.cache = Some(cache);
@@ -220,7 +204,7 @@ impl<H: MigrationHost> LeadershipState<H> {
 
     /// Reads the changes in ZooKeeper and marks their scopes as pending.
     async fn refresh_from_zk(&mut self, host: &H) -> Result<(), DriverError> {
-        self.refresh_started = host.now().elapsed;
+        self.refresh.last_started = host.now().elapsed;
         if let Some(cache) = &mut self.cache {
             cache.catch_up(&mut self.pending).await?;
         }
@@ -235,11 +219,11 @@ impl<H: MigrationHost> LeadershipState<H> {
             return Ok(());
         };
         let now = host.now().elapsed;
-        if !cache.is_busy() && now < self.next_refresh {
+        if !cache.is_busy() && now < self.refresh.next {
             return Ok(());
         }
         if !cache.is_busy() {
-            self.refresh_started = now;
+            self.refresh.last_started = now;
             cache.begin();
         }
         cache.read_until(host.wait_for_commit(self.written)).await;
@@ -254,9 +238,9 @@ impl<H: MigrationHost> LeadershipState<H> {
     async fn schedule_refresh(&mut self, host: &H) {
         self.voters = host.voters().await;
         let now = host.now().elapsed;
-        let elapsed = now.saturating_sub(self.refresh_started);
-        let before = std::mem::replace(&mut self.last_refresh_time, elapsed);
-        self.next_refresh = now + POLL_INTERVAL.max(20 * elapsed.min(before));
+        let elapsed = now.saturating_sub(self.refresh.last_started);
+        let before = std::mem::replace(&mut self.refresh.last_duration, elapsed);
+        self.refresh.next = now + POLL_INTERVAL.max(20 * elapsed.min(before));
     }
 
     /// Claims ZooKeeper controller leadership.
@@ -276,7 +260,6 @@ impl<H: MigrationHost> LeadershipState<H> {
         let ensemble = host.connect().await.map_err(WriteError::from)?;
         let mut session = ControllerSession::new(ensemble);
         let (leader, now) = (self.leader(host), host.now());
-        self.claimed_at = now.elapsed;
         let claim = match is_first {
             true => {
                 session
@@ -289,7 +272,12 @@ impl<H: MigrationHost> LeadershipState<H> {
                     .await?
             }
         };
-        (self.session, self.quiescence, self.has_ever_claimed) = (Some((session, claim)), None, true);
+        self.phase = Phase::Claimed(Claimed {
+            session,
+            claim,
+            started: now.elapsed,
+            quiescence: None,
+        });
         tracing::info!(event = event::ZK_LEADERSHIP_CLAIMED, epoch = %self.epoch, "Claimed ZooKeeper controller leadership");
         // Other clients could write until now.
         self.refresh_from_zk(host).await
@@ -306,7 +294,7 @@ impl<H: MigrationHost> LeadershipState<H> {
     async fn write(&mut self, host: &H) -> Result<(), DriverError> {
         let result = self.write_pending(host).await;
         let is_rejected = matches!(result, Err(DriverError::Write(WriteError::Rejected { .. })));
-        if is_rejected && host.now().elapsed >= self.next_refresh {
+        if is_rejected && host.now().elapsed >= self.refresh.next {
             self.refresh_from_zk(host).await?;
         }
         result?;
@@ -321,7 +309,16 @@ impl<H: MigrationHost> LeadershipState<H> {
         let Some((image, end)) = host.committed(&mut self.pending) else {
             return Ok(());
         };
-        let (Some(cache), Some((session, claim))) = (&mut self.cache, &mut self.session) else {
+        let (
+            Some(cache),
+            Phase::Claimed(Claimed {
+                session,
+                claim,
+                started,
+                ..
+            }),
+        ) = (&mut self.cache, &mut self.phase)
+        else {
             return Ok(());
         };
         let is_rollback = image.features.is_rolling_back();
@@ -348,12 +345,12 @@ impl<H: MigrationHost> LeadershipState<H> {
         }
         let plan_for = |image| plan(cluster, &Projection::new(image), &self.pending, &options);
         let txns = plan_for(&image);
-        if !self.has_reconciled
+        if let Reconciliation::Pending(last_synced) = &mut self.reconciliation
             && !config.overrides.allow_mass_delete
             && let deletions = Deletions::from_plan(&txns)
             && let Err(too_many) = DELETION_GUARD.check(&deletions, cluster)
         {
-            let last_synced = self.last_synced.load(host, claim.log_end, (&image, end)).await;
+            let last_synced = last_synced.load(host, claim.log_end, (&image, end)).await;
             let unexplained =
                 deletions.intersection(&Deletions::from_plan(&plan_for(last_synced.ok_or(too_many)?)));
             DELETION_GUARD.check(&unexplained, cluster)?;
@@ -366,8 +363,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             // Brokers need leadership updates, however long this write stays blocked.
             if let Err(WriteError::Rejected { path, problem }) = written {
                 let needs_reread = write_partial(cache, session, &txns, &path, &mut self.conflicts).await?;
-                // All further deletions come from this leader.
-                (self.brokers_may_be_ahead, self.has_reconciled) = (true, true);
+                (self.brokers_may_be_ahead, self.reconciliation) = (true, Reconciliation::Done);
                 host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
                 if needs_reread && let Some(cache) = self.cache.take() {
                     cache.close().await;
@@ -381,13 +377,13 @@ impl<H: MigrationHost> LeadershipState<H> {
         }
         self.pending.clear();
         self.written = Some(end);
-        (self.has_reconciled, self.last_synced) = (true, LastSyncedImage::default());
+        self.reconciliation = Reconciliation::Done;
         self.versions_caught_up = is_rollback;
         self.brokers_may_be_ahead = false;
         host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
         if is_first {
             let znodes: usize = txns.iter().map(Vec::len).sum();
-            let took_ms = host.now().elapsed.saturating_sub(self.claimed_at).as_millis();
+            let took_ms = host.now().elapsed.saturating_sub(*started).as_millis();
             tracing::info!(event = event::DUAL_WRITE, epoch = %self.epoch, offset = %end.offset, znodes, took_ms, "ZooKeeper is in sync with the metadata log");
         }
         Ok(())
@@ -401,8 +397,8 @@ impl<H: MigrationHost> LeadershipState<H> {
         host.stop_propagating();
         // If the release fails, propagation restarts, and brokers may know everything committed so far.
         self.inherited = committed(host);
-        let mut session = match self.session.take() {
-            Some((session, _)) => session,
+        let mut session = match self.phase.take_session() {
+            Some(session) => session,
             None => ControllerSession::new(host.connect().await.map_err(WriteError::from)?),
         };
         let leader = self.leader(host);
@@ -445,8 +441,11 @@ impl<H: MigrationHost> LeadershipState<H> {
             cache.close().await;
         }
         if drop_claim {
-            (self.session, self.written) = (None, None);
-            self.last_synced.invalidate();
+            drop(self.phase.take_session());
+            self.written = None;
+            if let Reconciliation::Pending(last_synced) = &mut self.reconciliation {
+                last_synced.invalidate();
+            }
         }
     }
 
@@ -454,7 +453,7 @@ impl<H: MigrationHost> LeadershipState<H> {
     pub(super) async fn close(&mut self, host: &H) {
         // Control requests may still be in flight even if the claim was lost.
         host.stop_propagating();
-        if let Some((session, _)) = self.session.take() {
+        if let Some(session) = self.phase.take_session() {
             session.close().await;
         }
         if let Some(cache) = self.cache.take() {
