@@ -7,18 +7,18 @@ mod initial_copy;
 mod partial_write;
 mod phase;
 mod propagation;
+mod write;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use deletion_guard::{DELETION_GUARD, Reconciliation};
+use deletion_guard::Reconciliation;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
-use partial_write::write_partial;
 use phase::{Claimed, Phase};
-use propagation::{claimed_image, committed, propagated_image};
+use propagation::committed;
 
 use super::command::ControllerCommand;
 use super::error::DriverError;
@@ -29,14 +29,10 @@ use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
 use crate::legacy::MigrationZnode;
 use crate::online::blocker::Blocker;
-use crate::online::dual_write::{Deletions, PlanOptions, plan};
-use crate::translate::project::Projection;
 use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 
 /// After a rollback, how often to check whether a deposed leader has claimed leadership again.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
-/// Maximum rewrites of a partition's state per change, to raise its znode version to its epoch.
-const EPOCH_WRITES_MAX: u32 = 4;
 
 /// The driver's state for one epoch in which this node is the active controller.
 pub(super) struct LeadershipState<H: MigrationHost> {
@@ -288,105 +284,6 @@ impl<H: MigrationHost> LeadershipState<H> {
             node: host.config().node_id,
             epoch: self.epoch,
         }
-    }
-
-    /// Writes the differences in all changed scopes to ZooKeeper, then checks for external changes.
-    async fn write(&mut self, host: &H) -> Result<(), DriverError> {
-        let result = self.write_pending(host).await;
-        let is_rejected = matches!(result, Err(DriverError::Write(WriteError::Rejected { .. })));
-        if is_rejected && host.now().elapsed >= self.refresh.next {
-            self.refresh_from_zk(host).await?;
-        }
-        result?;
-        self.refresh_if_due(host).await
-    }
-
-    async fn write_pending(&mut self, host: &H) -> Result<(), DriverError> {
-        // The copy may have been committed even though this node got an error for it.
-        if !mutant!(DropsDeferredWrites) {
-            self.pending.append(&mut self.deferred);
-        }
-        let Some((image, end)) = host.committed(&mut self.pending) else {
-            return Ok(());
-        };
-        let (
-            Some(cache),
-            Phase::Claimed(Claimed {
-                session,
-                claim,
-                started,
-                ..
-            }),
-        ) = (&mut self.cache, &mut self.phase)
-        else {
-            return Ok(());
-        };
-        let is_rollback = image.features.is_rolling_back();
-        if is_rollback && !self.versions_caught_up {
-            self.pending.insert(Scope::All);
-        }
-        if mutant!(RollsBackUndrained) && is_rollback {
-            self.pending.clear();
-        }
-        let config = host.config();
-        let options = PlanOptions {
-            controller_epoch: claim.controller_epoch,
-            password_encoder: config.password_encoder.clone(),
-            entropy: host.entropy()?,
-            epoch_writes_max: if is_rollback { u32::MAX } else { EPOCH_WRITES_MAX },
-            brokers_may_be_ahead: self.brokers_may_be_ahead,
-            now: host.now().wall,
-            seen: cache.seen().clone(),
-        };
-        let cluster = cache.cluster();
-        let is_first = self.written.is_none();
-        if is_first {
-            self.inherited = propagated_image(&self.inherited, cluster);
-        }
-        let plan_for = |image| plan(cluster, &Projection::new(image), &self.pending, &options);
-        let txns = plan_for(&image);
-        if let Reconciliation::Pending(last_synced) = &mut self.reconciliation
-            && !config.overrides.allow_mass_delete
-            && let deletions = Deletions::from_plan(&txns)
-            && let Err(too_many) = DELETION_GUARD.check(&deletions, cluster)
-        {
-            let last_synced = last_synced.load(host, claim.log_end, (&image, end)).await;
-            let unexplained =
-                deletions.intersection(&Deletions::from_plan(&plan_for(last_synced.ok_or(too_many)?)));
-            DELETION_GUARD.check(&unexplained, cluster)?;
-        }
-        if !txns.is_empty() || self.written != Some(end) {
-            let written = cache.write(session, &txns, Some(end)).await;
-            if let Err(WriteError::Mismatch { path, .. }) = &written {
-                self.conflicts.add(&txns, path);
-            }
-            // Brokers need leadership updates, however long this write stays blocked.
-            if let Err(WriteError::Rejected { path, problem }) = written {
-                let needs_reread = write_partial(cache, session, &txns, &path, &mut self.conflicts).await?;
-                (self.brokers_may_be_ahead, self.reconciliation) = (true, Reconciliation::Done);
-                host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
-                if needs_reread && let Some(cache) = self.cache.take() {
-                    cache.close().await;
-                }
-                return Err(WriteError::Rejected { path, problem }.into());
-            }
-            if !mutant!(DropsFailedWrites) {
-                written?;
-            }
-            self.conflicts = ConflictingPaths::default();
-        }
-        self.pending.clear();
-        self.written = Some(end);
-        self.reconciliation = Reconciliation::Done;
-        self.versions_caught_up = is_rollback;
-        self.brokers_may_be_ahead = false;
-        host.propagate(claimed_image(config, claim, &self.inherited, (image, end)));
-        if is_first {
-            let znodes: usize = txns.iter().map(Vec::len).sum();
-            let took_ms = host.now().elapsed.saturating_sub(*started).as_millis();
-            tracing::info!(event = event::DUAL_WRITE, epoch = %self.epoch, offset = %end.offset, znodes, took_ms, "ZooKeeper is in sync with the metadata log");
-        }
-        Ok(())
     }
 
     /// Releases ZooKeeper controller leadership and commits the rollback.
