@@ -61,7 +61,7 @@ pub(crate) fn start(
         runtime: Handle::current(),
     };
     let runtime = Builder::new_current_thread().enable_time().build()?;
-    workers.spawn("controlling", move |_, stop| {
+    workers.spawn("controller", move |_, stop| {
         runtime.block_on(stop.run_until_stopped(event_loop.run(events)));
     })?;
     Ok(controller)

@@ -198,7 +198,7 @@ pub(super) fn start(
     );
     let (image, replayed) = (Arc::clone(&loader.image), loader.replayed.subscribe());
     let runtime = Builder::new_current_thread().enable_time().build()?;
-    let exit = start_thread("replaying", move || runtime.block_on(loader.run()))?;
+    let exit = start_thread("loader", move || runtime.block_on(loader.run()))?;
     Ok((image, replayed, exit))
 }
 

@@ -123,7 +123,7 @@ impl SnapshotGenerator {
             };
             drop(raft.0.blocking_send(event));
         };
-        let thread = thread::Builder::new().name("checkpoint".to_owned());
+        let thread = thread::Builder::new().name("snapshot".to_owned());
         self.writer = Some(thread.spawn(task)?);
         Ok(())
     }

@@ -106,7 +106,7 @@ pub(super) fn start(
     })?;
     // Only finalization depends on the parity check. A comparison is read-only and can take minutes, so the
     // thread has its own runtime and is not joined.
-    drop(start_thread("comparing", parity_monitor.into_task()?)?);
+    drop(start_thread("parity", parity_monitor.into_task()?)?);
     Ok(api)
 }
 

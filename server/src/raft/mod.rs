@@ -53,7 +53,7 @@ pub(crate) fn start(
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let channel = RaftChannel::new(Arc::clone(&peers), lost, runtime.handle().clone(), handle.clone());
     let (driver, watch) = RaftDriver::new(node, clock, initial, channel, &handle);
-    let exit = start_thread("node", move || runtime.block_on(driver.run(events)))?;
+    let exit = start_thread("raft", move || runtime.block_on(driver.run(events)))?;
     Ok((
         RaftContext {
             handle,
