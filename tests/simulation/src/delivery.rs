@@ -189,7 +189,7 @@ impl World {
         match pending.peer {
             Some(peer) => self.respond_to_peer(index, peer, response),
             None => {
-                self.record(index, "answer", || {
+                self.record(index, "respond", || {
                     format!("responds to an operator: {response:?}")
                 });
                 Ok(())
@@ -199,7 +199,7 @@ impl World {
 
     fn respond_to_peer(&mut self, index: usize, peer: Peer, response: &AnyResponse) -> Result<(), Violation> {
         let to = peer.from;
-        self.record(index, "answer", || {
+        self.record(index, "respond", || {
             format!("responds to host{to}: {}", describe_response(response))
         });
         let frame = response.frame(peer.version, correlation_id(peer.id));

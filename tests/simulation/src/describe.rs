@@ -119,7 +119,7 @@ fn describe_current_leader(error: ErrorCode, leader: &LeaderIdAndEpoch) -> Strin
 }
 
 fn describe_leader(error: ErrorCode, leader: Option<NodeId>, epoch: Epoch) -> String {
-    let leader = leader.map_or("nobody".to_owned(), |leader| leader.to_string());
+    let leader = leader.map_or("none".to_owned(), |leader| leader.to_string());
     let error = match error {
         ErrorCode::None => String::new(),
         error => format!("{error:?}, "),

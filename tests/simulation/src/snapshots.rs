@@ -49,7 +49,7 @@ impl World {
         match written {
             Ok(Some(file)) => {
                 process.is_snapshotting = true;
-                self.record(index, "checkpoint", || format!("starts snapshot {id:?}"));
+                self.record(index, "snapshot started", || format!("starts snapshot {id:?}"));
                 let delay = self.random.skewed_millis(1000);
                 let pending = PendingSnapshot {
                     index,

@@ -60,7 +60,7 @@ impl World {
             return Ok(append);
         };
         self.ledger.begin(append, batch.count());
-        self.record(index, "append", || format!("is asked to append {append}"));
+        self.record(index, "append", || format!("appends batch {append}"));
         let input = Input::Append {
             id: AppendId(append),
             epoch: leader.epoch,

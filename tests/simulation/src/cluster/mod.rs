@@ -202,7 +202,7 @@ impl World {
             true => self.random.index(self.scenario.voters),
             false => self.random.pick(&leaders),
         };
-        self.history.record(self.time, "ask", || {
+        self.history.record(self.time, "request", || {
             format!("{call:?} sends to host{host}: {request:?}")
         });
         if self.random.chance(self.network.quality.loss_rate) {

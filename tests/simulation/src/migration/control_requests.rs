@@ -66,7 +66,7 @@ impl World {
         let response = reached
             .map(|target| target.handle(&request))
             .filter(|_| delivery == RequestOutcome::Delivered);
-        self.record("told", || {
+        self.record("control requests", || {
             format!("host{index} to broker {broker}, {response:?}: {request:?}")
         });
         // A lost request or response ends the batch; a rejected request does not.

@@ -107,7 +107,7 @@ impl World {
 
     /// Sends a request to a controller, if one is reachable.
     pub(super) fn send_request(&mut self, request: &AnyRequest) -> Result<(), Violation> {
-        self.record("asked", || format!("{request:?}"));
+        self.record("request", || format!("{request:?}"));
         match self.pick_controller() {
             Some(index) => self.quorum.handle_controller_request(index, request, |_, _| ()),
             None => Ok(()),

@@ -70,7 +70,7 @@ impl World {
 
     /// Retries the migration: stops every controller, reformats its directories and restarts it.
     pub(super) fn retry_migration(&mut self) -> Result<(), Violation> {
-        self.record("another attempt", String::new);
+        self.record("new migration", String::new);
         self.nodes.iter_mut().for_each(|node| *node = None);
         self.schedule_delayed_writes();
         self.orphan_in_flight_requests();
