@@ -29,5 +29,5 @@ fixtures:
     ./test fixtures
 
 # Build the release archive and its checksums
-dist *ARGUMENTS:
-    packaging/dist {{ ARGUMENTS }}
+dist:
+    packaging/dist
