@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::{ConfigMap, LegacyCluster};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
@@ -16,43 +16,23 @@ pub(crate) const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
 
 /// A problem that the replicas of a topic can have.
 struct Rule {
-    code: &'static str,
+    code: Code,
     /// Tests a replica, given its topic's `cleanup.policy`.
     applies: fn(&ReplicaDir, &str) -> bool,
-    problem: &'static str,
-    action: &'static str,
 }
 
 const RULES: [Rule; 3] = [
     Rule {
-        code: "old-format-compacted",
+        code: Code::OldFormatCompacted,
         applies: |replica, policy| policy.contains("compact") && replica.segments.has_old_format,
-        problem: "the topic is compacted and contains batches in message format v0 or v1. Kafka 4 cannot \
-             replicate them once its log cleaner has rewritten them: a new or replaced replica stays empty. \
-             Kafka 3.9 is not affected",
-        action: "before Kafka 4 starts, set message.format.version to 0.11.0 or later (or migrate to 3.9 \
-             first), write the current value of every key again (for __consumer_offsets, commit or delete \
-             every group), and wait until compaction has removed the old batches and this warning is gone. \
-             Until then, min.compaction.lag.ms=9223372036854775807 on the topic keeps it replicable under \
-             Kafka 4, but the topic grows",
     },
     Rule {
-        code: "old-format-retention",
+        code: Code::OldFormatRetention,
         applies: |replica, policy| policy.contains("delete") && replica.segments.is_active_untimed,
-        problem: "the active segment has no indexed timestamps (message format v0, or Kafka 0.10.0). The first \
-             new record sets the age of the whole segment, so one record with an old timestamp lets \
-             retention delete recent messages",
-        action: "if producers set their own timestamps, set message.timestamp.type=LogAppendTime or \
-             retention.ms=-1 on the topic until the new cluster has rolled that segment",
     },
     Rule {
-        code: "old-format-time-search",
+        code: Code::OldFormatTimeSearch,
         applies: |replica, _| replica.segments.has_untimed,
-        problem: "segments have no indexed timestamps (message format v0, or Kafka 0.10.0). A search by time \
-             that reaches such a segment finds no offset even if later records match, and retention uses \
-             the file's modification time",
-        action: "until these segments are gone, reset consumer groups by offset, not with --to-datetime or \
-             --by-duration, and preserve modification times when copying log directories",
     },
 ];
 
@@ -78,7 +58,7 @@ pub(crate) fn findings(
             let affected = replicas
                 .iter()
                 .filter(|replica| (rule.applies)(replica, policy.unwrap_or("delete")));
-            findings.extend(warning(topic, affected, rule.code, rule.problem, rule.action));
+            findings.extend(warning(topic, affected, rule.code, rule.code.info().summary));
         }
         findings.extend(expiring_offsets(topic, replicas));
     }
@@ -113,15 +93,11 @@ fn expiring_offsets(topic: &str, replicas: &[&ReplicaDir]) -> Option<Finding> {
         replicas
             .iter()
             .filter(|replica| !replica.expiring_groups.is_empty()),
-        "offsets-with-own-expiry",
+        Code::OffsetsWithFixedExpiry,
         &format!(
-            "offsets committed in the format of Kafka 2.0 or older expire at a fixed time, the earliest at \
-             {earliest}, regardless of the new offsets.retention.minutes (groups: {})",
+            "offsets committed in the format of Kafka 2.0 or older expire from {earliest} on (groups: {})",
             shown.join(", ")
         ),
-        "for each group that will not commit in the new cluster before then, commit its offsets again as \
-         soon as the brokers are up: kafka-consumer-groups.sh --reset-offsets --to-current --all-topics \
-         --group GROUP --execute",
     )
 }
 
@@ -129,19 +105,12 @@ fn expiring_offsets(topic: &str, replicas: &[&ReplicaDir]) -> Option<Finding> {
 fn warning<'a>(
     topic: &str,
     affected: impl Iterator<Item = &'a &'a ReplicaDir>,
-    code: &'static str,
+    code: Code,
     problem: &str,
-    action: &str,
 ) -> Option<Finding> {
     let partitions: BTreeSet<_> = affected.map(|replica| replica.name.partition).collect();
     let names: Vec<String> = partitions.iter().map(|id| format!("{topic}-{id}")).collect();
-    (!names.is_empty()).then(|| Finding {
-        severity: Severity::Warning,
-        path: names.join(", "),
-        code,
-        problem: problem.to_owned(),
-        action: action.to_owned(),
-    })
+    (!names.is_empty()).then(|| code.at(names.join(", "), problem))
 }
 
 #[cfg(test)]
@@ -179,7 +148,7 @@ mod tests {
         directory.replicas[0].segments.has_old_format = true;
         directory.replicas[0].segments.is_active_untimed = true;
         let findings = findings(&cluster, BROKER.id, policies[2], &[directory]);
-        findings.iter().map(|finding| finding.code).collect()
+        findings.iter().map(|finding| finding.code.name()).collect()
     }
 
     #[test]

@@ -113,7 +113,7 @@ pub(super) fn codes(plan: &PreparePlan, severity: Severity) -> Vec<&'static str>
         .findings
         .iter()
         .filter(|finding| finding.severity == severity);
-    let mut codes: Vec<&str> = matching.map(|finding| finding.code).collect();
+    let mut codes: Vec<&str> = matching.map(|finding| finding.code.name()).collect();
     codes.sort_unstable();
     codes
 }

@@ -36,26 +36,16 @@ impl fmt::Display for FindingsText<'_> {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_migration::finding::Severity;
+    use kraft_bridge_migration::finding::Code;
 
     use super::*;
-
-    fn finding(severity: Severity, path: &str, code: &'static str) -> Finding {
-        Finding {
-            severity,
-            path: path.to_owned(),
-            code,
-            problem: "odd".to_owned(),
-            action: "none".to_owned(),
-        }
-    }
 
     #[test]
     fn findings_are_sorted_by_severity_and_truncated_per_code() {
         let mut findings: Vec<_> = (0..7)
-            .map(|topic| finding(Severity::Info, &format!("/t{topic}"), "topic-without-id"))
+            .map(|topic| Code::TopicWithoutId.at(&format!("/t{topic}"), "problem"))
             .collect();
-        findings.push(finding(Severity::Blocker, "/cluster/id", "no-cluster-id"));
+        findings.push(Code::NoClusterId.at("/cluster/id", "problem"));
         let text = FindingsText(&findings).to_string();
         assert!(text.starts_with("BLOCKER: /cluster/id"), "{text}");
         assert_eq!(text.lines().count(), 7);

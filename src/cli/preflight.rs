@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
 
 use super::Outcome;
@@ -87,7 +88,9 @@ impl fmt::Display for PreflightOutput {
             );
         }
         let target = format!("Kafka {release} (metadata.version {level})");
-        let is_running = findings.iter().any(|finding| finding.code == "brokers-running");
+        let is_running = findings
+            .iter()
+            .any(|finding| finding.code == Code::BrokersRunning);
         let (verdict, flags) = match (self.accepted, is_running) {
             (0, false) => ("no blockers for", ""),
             (0, true) => ("no blockers for", ""),

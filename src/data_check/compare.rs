@@ -1,9 +1,8 @@
-//! Compares the live cluster with the baseline. The rule table defines every result, its effect and its
-//! remedy.
+//! Compares the live cluster with the baseline. The rule table defines every result and its effect.
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::finding::Severity;
+use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::parity::{DataCheck, IgnoreList, IgnoreSubject, Notice};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::ErrorCode;
@@ -26,7 +25,7 @@ enum Effect {
 }
 
 macro_rules! rules {
-    ($( $rule:ident = $code:literal, $effect:ident, retry: $retry:literal, $action:literal; )*) => {
+    ($( $rule:ident = $code:ident, $effect:ident, retry: $retry:literal; )*) => {
         /// A way in which the live cluster can differ from the baseline, most severe first.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub(super) enum Rule { $( $rule, )* }
@@ -35,63 +34,33 @@ macro_rules! rules {
             #[cfg(test)]
             const ALL: &[Rule] = &[$( Rule::$rule, )*];
 
-            /// Returns the code, the effect, whether waiting can help, and the remedy.
-            const fn row(self) -> (&'static str, Effect, bool, &'static str) {
-                match self { $( Rule::$rule => ($code, Effect::$effect, $retry, $action), )* }
+            /// Returns the code, the effect, and whether waiting can help.
+            const fn row(self) -> (Code, Effect, bool) {
+                match self { $( Rule::$rule => (Code::$code, Effect::$effect, $retry), )* }
             }
         }
     };
 }
 
 rules! {
-    RecordsLost = "records-lost", Problem, retry: false,
-        "Stop all producers and brokers now, and delete nothing. If the log directories contain -stray \
-         directories, run `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` on \
-         each broker to restore them, and then with --check-offsets instead of --apply, before any broker \
-         starts.";
-    NotMigrated = "partition-not-migrated", Problem, retry: false,
-        "Keep its -stray directories: they contain its messages. If the topic was deleted on purpose, add \
-         `messages TOPIC-*` to --ignore.";
-    PartitionMissing = "partition-missing", Problem, retry: true,
-        "Unless the topic was deleted on purpose, keep its -stray directories: they contain its messages.";
-    RecordsDeleted = "records-deleted", Problem, retry: false,
-        "Search the leader's log for \"log start offset\". If a client sent DeleteRecords, as Kafka Streams \
-         does, add `messages TOPIC-*` to --ignore.";
-    NoLeader = "partition-without-leader", Problem, retry: true,
-        "Start the brokers that were in its ISR, then verify again. An unclean election would lose messages.";
-    GroupOffsetsMissing = "group-offsets-missing", Problem, retry: false,
-        "Before the group restarts, set the offsets in the --offsets files with `kafka-consumer-groups.sh \
-         --reset-offsets`. If it has expired or was deleted on purpose, add `groups NAME` to --ignore.";
-    GroupOffsetsLower = "group-offsets-lower", Problem, retry: false,
-        "The group will reprocess messages; the --offsets files contain its earlier offsets. If it was \
-         reset on purpose, add `groups NAME` to --ignore.";
-    NotReadable = "records-not-readable", Problem, retry: true,
-        "Wait until the ISR has at least min.insync.replicas members that have caught up, then verify again.";
-    LeftIsr = "replica-left-isr", Problem, retry: true,
-        "Verify again in a minute. If the replica does not rejoin, search that broker's log for the \
-         partition.";
-    Unauthorized = "not-authorized", Gap, retry: false,
-        "Grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a \
-         super user.";
-    Unreadable = "request-failed", Gap, retry: true,
-        "Check that every broker is running and reachable at its advertised address, then verify again.";
-    NotRecorded = "offsets-not-recorded", Gap, retry: false,
-        "Add that broker's file from `kraft-bridge record-offsets`. It cannot be recorded after the broker \
-         has run in KRaft mode.";
-    ReplicaNotRecorded = "replica-not-recorded", Gap, retry: false,
-        "A log directory was missing when the offsets were recorded; check log.dirs and that all disks are \
-         mounted.";
-    RecordedLater = "offsets-recorded-later", Gap, retry: false,
-        "Pass the source and the --offsets files that were both created after the last shutdown in \
-         ZooKeeper mode.";
-    RecordingOutdated = "offsets-outdated", Gap, retry: false,
-        "Pass the --offsets files that were recorded after the last shutdown in ZooKeeper mode.";
-    BrokerOffline = "broker-offline", Reason, retry: false,
-        "Start the broker, or reassign its replicas.";
-    StillOutOfSync = "replica-out-of-sync", Reason, retry: true,
-        "Verify again later. If the replica does not catch up, search that broker's log for the partition.";
-    Trimmed = "log-start-advanced", Reason, retry: false,
-        "No action is needed if the brokers' log.retention.* settings are the intended ones.";
+    RecordsLost = RecordsLost, Problem, retry: false;
+    NotMigrated = PartitionNotMigrated, Problem, retry: false;
+    PartitionMissing = PartitionMissing, Problem, retry: true;
+    RecordsDeleted = RecordsDeleted, Problem, retry: false;
+    NoLeader = PartitionWithoutLeader, Problem, retry: true;
+    GroupOffsetsMissing = GroupOffsetsMissing, Problem, retry: false;
+    GroupOffsetsLower = GroupOffsetsLower, Problem, retry: false;
+    NotReadable = RecordsNotReadable, Problem, retry: true;
+    LeftIsr = ReplicaLeftIsr, Problem, retry: true;
+    Unauthorized = NotAuthorized, Gap, retry: false;
+    Unreadable = RequestFailed, Gap, retry: true;
+    NotRecorded = OffsetsNotRecorded, Gap, retry: false;
+    ReplicaNotRecorded = ReplicaNotRecorded, Gap, retry: false;
+    RecordedLater = OffsetsRecordedLater, Gap, retry: false;
+    RecordingOutdated = OffsetsOutdated, Gap, retry: false;
+    BrokerOffline = BrokerOffline, Reason, retry: false;
+    StillOutOfSync = ReplicaOutOfSync, Reason, retry: true;
+    Trimmed = LogStartAdvanced, Reason, retry: false;
 }
 
 /// A rule that applies to a partition or group.
@@ -124,18 +93,13 @@ impl Observation {
     }
 
     fn notice(&self, path: String, is_ignored: bool) -> Notice {
-        let (code, effect, _, action) = self.rule.row();
-        Notice {
-            severity: match effect {
-                _ if is_ignored || self.rule == Rule::Trimmed => Severity::Info,
-                Effect::Reason => Severity::Warning,
-                Effect::Problem | Effect::Gap => Severity::Blocker,
-            },
-            path,
-            code: code.to_owned(),
-            problem: self.problem.clone(),
-            action: action.to_owned(),
-        }
+        let finding = self.rule.row().0.at(path, &self.problem);
+        let severity = if is_ignored {
+            Severity::Info
+        } else {
+            finding.severity
+        };
+        finding.with_severity(severity).into()
     }
 }
 
@@ -235,7 +199,7 @@ impl Comparison {
             ..Comparison::default()
         };
         for ((observation, noun, is_ignored), names) in observations {
-            let (_, effect, is_transient, _) = observation.rule.row();
+            let (_, effect, is_transient) = observation.rule.row();
             comparison.may_improve |= is_transient && !is_ignored;
             let list = match effect {
                 Effect::Reason => &mut comparison.notices,

@@ -30,7 +30,7 @@ use anyhow::{Context, ensure};
 pub(crate) use baseline::{Baseline, PartitionBaseline};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Relation;
-use kraft_bridge_migration::finding::Severity;
+use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::{CompareOptions, Notice, ParityReport};
 use kraft_bridge_network::clock::pause;
@@ -123,11 +123,7 @@ impl DataChecker {
 
 /// Returns the notice for a report without a data check.
 pub(crate) fn not_requested() -> Notice {
-    Notice {
-        severity: Severity::Info,
-        path: "--offsets".to_owned(),
-        code: "messages-not-checked".to_owned(),
-        problem: "messages were not checked".to_owned(),
-        action: "this report covers metadata only".to_owned(),
-    }
+    Code::MessagesNotChecked
+        .at("--offsets", "messages were not checked")
+        .into()
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_config::{KafkaConfig, SaslMechanism};
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
@@ -36,59 +36,31 @@ pub(crate) fn check_configs(
 /// Detects a dynamic quorum with missing controllers. Each one migrated separately would elect itself.
 fn check_all_voters_given(config: &KafkaConfig, given: usize) -> Option<Finding> {
     let listed = config.quorum.bootstrap_servers.len();
-    (config.quorum.is_dynamic() && listed > given).then(|| Finding {
-        severity: Severity::Blocker,
-        path: config.properties.path().display().to_string(),
-        code: "voters-missing",
-        problem: format!(
-            "controller.quorum.bootstrap.servers lists {listed} controllers, but the log would list only \
-             {given}; the others would form separate clusters"
-        ),
-        action:
-            "pass a --config for every controller in one run, or list them all in controller.quorum.voters; \
-             accept this blocker if the others will join later as observers"
-                .to_owned(),
-    })
+    (config.quorum.is_dynamic() && listed > given).then(|| Code::VotersMissing.at(config.properties.path().display().to_string(), format!("controller.quorum.bootstrap.servers lists {listed} controllers, but the log would list only {given}")))
 }
 
 fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
-    let blocker = |code, problem: String, action: &str| Finding {
-        severity: Severity::Blocker,
-        path: config.properties.path().display().to_string(),
-        code,
-        problem,
-        action: action.to_owned(),
-    };
+    let blocker =
+        |code: Code, problem: String| code.at(config.properties.path().display().to_string(), problem);
     let id_conflict = !config.roles.broker && brokers.contains(&config.node_id);
     let id_conflict = id_conflict.then(|| {
         blocker(
-            "controller-with-id-of-broker",
-            format!(
-                "node.id {} belongs to a broker, which could then no longer register",
-                config.node_id
-            ),
-            "give the controller an unused node.id, here and in controller.quorum.voters",
+            Code::ControllerIdConflict,
+            format!("node.id {} belongs to a broker", config.node_id),
         )
     });
-    let no_log_dirs = config.require_log_dirs().err().map(|error| {
-        blocker(
-            "log-dirs-missing",
-            error.to_string(),
-            "correct the file; the metadata log contains all credentials and must survive a reboot",
-        )
-    });
+    let no_log_dirs = config
+        .require_log_dirs()
+        .err()
+        .map(|error| blocker(Code::LogDirsMissing, error.to_string()));
     let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
     let uses_scram = credentials.is_some_and(|credentials| credentials.mechanism != SaslMechanism::Plain);
     let quorum = &config.quorum;
     let has_peers = quorum.voters.len().max(quorum.bootstrap_servers.len()) > 1;
     let locked_out = (uses_scram && has_peers).then(|| {
         blocker(
-            "controllers-log-in-by-scram",
-            "no leader could be elected: SCRAM credentials are stored in the metadata log, which \
-             controllers cannot read until they have authenticated to each other"
-                .to_owned(),
-            "authenticate controllers with TLS client certificates, or set \
-             sasl.mechanism.controller.protocol=PLAIN",
+            Code::ControllerScramAuthentication,
+            "controllers authenticate to each other with SCRAM".to_owned(),
         )
     });
     [id_conflict, no_log_dirs, locked_out]
@@ -142,7 +114,7 @@ mod tests {
         let properties = Properties::decode(Path::new("controller.properties"), text.as_bytes()).unwrap();
         let config = KafkaConfig::decode(properties).unwrap();
         let findings = check_configs(&[config], cluster, broker);
-        findings.iter().map(|finding| finding.code).collect()
+        findings.iter().map(|finding| finding.code.name()).collect()
     }
 
     #[test]
@@ -153,7 +125,7 @@ mod tests {
             codes("node.id=1", &cluster(), None),
             [
                 "controller-without-authorizer",
-                "controller-with-id-of-broker",
+                "controller-id-conflict",
                 "log-dirs-missing"
             ]
         );
@@ -168,7 +140,7 @@ mod tests {
         );
         assert_eq!(
             codes(&uses_scram, &cluster(), None),
-            ["controllers-log-in-by-scram", "voters-missing"]
+            ["controller-scram-authentication", "voters-missing"]
         );
     }
 

@@ -32,13 +32,6 @@ pub(crate) struct VoterMismatchError {
     listed: Uuid,
 }
 
-impl VoterMismatchError {
-    /// The remedy, for each of the two causes.
-    pub(crate) const REMEDY: &str = "if `migrate` wrote this metadata log, set directory.id in meta.properties to the voter's. If the \
-         directory was reformatted and fetched the log from the quorum, keep its id and replace the voter \
-         with kafka-metadata-quorum.sh remove-controller and add-controller";
-}
-
 /// A metadata log whose voters cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadVotersError {

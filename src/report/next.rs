@@ -5,6 +5,7 @@
 //! mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and KRaft.
 
 use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::parity::{DataCheck, KraftProgress, Notice, ParityReport, Verdict};
 use kraft_bridge_protocol::text::{Escaped, counted};
 
@@ -157,16 +158,16 @@ const NOT_REPRESENTABLE: &str = "Brokers in ZooKeeper mode do not enforce what o
 
 /// Returns the advice for the first problem that the report shows, or else for the cluster's state.
 pub(super) fn next(report: &ParityReport) -> String {
-    let has = |notices: &[Notice], code: &str| notices.iter().any(|notice| notice.code == code);
+    let has = |notices: &[Notice], code| notices.iter().any(|notice| notice.is(code));
     let first = report.differences.first();
     if let Some(problem) = report.data.as_ref().and_then(|data| data.problems.first()) {
         return format!("{}: {}", Escaped(&problem.path), Escaped(&problem.action));
     }
     if first.is_none_or(|first| first.kind != Kind::ClusterId) {
-        if has(&report.not_compared, "migration-not-begun") {
+        if has(&report.not_compared, Code::MigrationNotStarted) {
             return NOT_COPIED.to_owned();
         }
-        if has(&report.notices, "migration-rolled-back") {
+        if has(&report.notices, Code::MigrationRolledBack) {
             return ROLLED_BACK.to_owned();
         }
     }
@@ -390,7 +391,7 @@ mod tests {
     #[test]
     fn log_before_its_copy_points_to_finalize() {
         let mut report = different();
-        report.not_compared[0].code = "migration-not-begun".to_owned();
+        report.not_compared[0].code = "migration-not-started".to_owned();
         assert_eq!(next(&report), NOT_COPIED);
     }
 }

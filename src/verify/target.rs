@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use indicatif::ProgressBar;
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::image::ReplayError;
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError, RecordLocation};
@@ -50,7 +51,7 @@ pub(crate) enum KraftReadError {
     #[error(transparent)]
     Directory(#[from] LogDirError),
     /// The directory id differs from the one in the log's voter record.
-    #[error("{}: {error}: {}", path.display(), VoterMismatchError::REMEDY)]
+    #[error("{}: {error}: {}", path.display(), Code::VoterDirectoryIdDiffers.info().fix)]
     Voter {
         /// The directory.
         path: PathBuf,

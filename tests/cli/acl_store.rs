@@ -74,14 +74,14 @@ fn capture_without_acl_store_is_inconclusive_for_acls() {
     let out = out.to_str().unwrap();
 
     let (blocked, code) = run_json(&dir, "migrate", &capture, &["--output", out]);
-    assert!(codes(&blocked["findings"]).contains(&"acls-elsewhere"));
+    assert!(codes(&blocked["findings"]).contains(&"acl-store-not-read"));
     assert_eq!(code, 1);
-    let accept_args = ["--accept", "acls-elsewhere", "--output", out];
+    let accept_args = ["--accept", "acl-store-not-read", "--output", out];
     assert_eq!(run_json(&dir, "migrate", &capture, &accept_args).1, 0);
 
     let (report, code) = run_json(&dir, "verify", &capture, &["--target", out]);
     assert_eq!((report["verdict"].as_str(), code), (Some("inconclusive"), 2));
-    assert_eq!(codes(&report["notCompared"]), ["acls-elsewhere"; 2]);
+    assert_eq!(codes(&report["notCompared"]), ["acl-store-not-read"; 2]);
     let topics = ["--target", out, "--only", "topics,partitions"];
     let (report, code) = run_json(&dir, "verify", &capture, &topics);
     assert_eq!((report["verdict"].as_str(), code), (Some("equal"), 0));

@@ -146,7 +146,7 @@ fn old_config_decrypts_passwords_without_printing_them() {
     let (code, text) = preflight(&file, &["--old-config", old.to_str().unwrap()]);
 
     assert_eq!(code, Some(0));
-    assert!(text.contains("[password-in-clear]"), "{text}");
+    assert!(text.contains("[password-in-plaintext]"), "{text}");
     assert!(!text.contains(plaintext) && !text.contains(secret), "{text}");
 }
 

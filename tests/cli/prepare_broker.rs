@@ -237,7 +237,7 @@ fn blocker_prevents_changes_to_all_directories() {
     let (output, _) = printed(host.prepare(&["--apply"]), 1);
 
     assert!(
-        output.contains("[other-cluster] the directory belongs to cluster another"),
+        output.contains("[cluster-id-mismatch] the directory belongs to cluster another"),
         "{output}"
     );
     assert_eq!(tree(host.root.path()), before);
@@ -378,12 +378,9 @@ fn stopped_broker_is_not_modified_during_dual_write() {
     let (blocked, _) = printed(host.prepare(&["--apply"]), 1);
 
     assert!(preview.contains("--apply is not needed"), "{preview}");
-    assert!(blocked.contains("[kafka-migration-under-way]"), "{blocked}");
+    assert!(blocked.contains("[migration-in-progress]"), "{blocked}");
     assert_eq!(tree(host.root.path()), before);
-    printed(
-        host.prepare(&["--apply", "--accept=kafka-migration-under-way"]),
-        0,
-    );
+    printed(host.prepare(&["--apply", "--accept=migration-in-progress"]), 0);
     assert!(host.text("a/meta.properties").contains("version=1"));
 }
 

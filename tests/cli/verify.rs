@@ -166,7 +166,7 @@ fn open_transaction_or_pre_migration_is_not_compared() {
     let (pre_migration_report, code) = report(verify("3.9.2", &segment(&dir, &[pre_migration.into()])));
     assert_eq!(
         codes(&pre_migration_report, "notCompared"),
-        ["migration-not-begun"]
+        ["migration-not-started"]
     );
     assert_eq!(code, 1);
 }

@@ -6,7 +6,7 @@
 use kraft_bridge_protocol::Timestamp;
 
 use super::CaptureSummary;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::znode::rfc3339;
 
 const HOUR_MILLIS: i64 = 3_600_000;
@@ -36,37 +36,20 @@ impl CaptureSummary {
     /// `last_modified` is the time of the last write to one of Kafka's znodes.
     pub fn staleness(&self, last_modified: Timestamp, now: Timestamp) -> Option<Finding> {
         let has_suffix = |staleness: Staleness| self.source.contains(staleness.suffix());
-        let (severity, code, cause, action) = if has_suffix(Staleness::SnapshotOnly) {
-            (
-                Severity::Warning,
-                "snapshot-without-logs",
-                "the source is a ZooKeeper snapshot without its transaction logs",
-                "later changes are not included; use this source only if the snapshot was taken after the \
-                 last broker stopped",
-            )
+        let code = if has_suffix(Staleness::SnapshotOnly) {
+            Code::SnapshotWithoutLogs
         } else if has_suffix(Staleness::LogMayBeMissing) {
-            (
-                Severity::Blocker,
-                "transaction-log-may-be-missing",
-                "no transaction log starts directly after the newest ZooKeeper snapshot, so either a log \
-                 file is missing or the server logged nothing at that point",
-                "read the live ensemble or another server's directory; if no log file was lost, pass \
-                 --accept transaction-log-may-be-missing",
-            )
+            Code::TransactionLogMayBeMissing
         } else {
             return None;
         };
-        Some(Finding {
-            severity,
-            path: self.chroot.clone(),
-            code,
-            problem: format!(
-                "{cause}; it ends at zxid {}, and Kafka's znodes last changed at {} (age: {} h)",
-                self.last_zxid,
-                rfc3339(last_modified),
-                now.0.saturating_sub(last_modified.0).max(0) / HOUR_MILLIS
-            ),
-            action: action.to_owned(),
-        })
+        let problem = format!(
+            "{}; the source ends at zxid {}, and Kafka's znodes last changed at {} (age: {} h)",
+            code.info().summary,
+            self.last_zxid,
+            rfc3339(last_modified),
+            now.0.saturating_sub(last_modified.0).max(0) / HOUR_MILLIS
+        );
+        Some(code.at(&self.chroot, problem))
     }
 }

@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
+use crate::finding::Code;
 
 /// Parses the resource type in a path segment, and reports a blocker if it is unknown.
 ///
@@ -21,10 +22,9 @@ pub(super) fn resource_type(segment: &str, sink: &mut FindingSink<'_>) -> Option
         .copied()
         .find(|kind| kind.name() == segment);
     if found.is_none() {
-        sink.blocker(
-            "unknown-acl-resource-type",
-            format!("unknown ACL resource type {segment:?}; its ACLs cannot be migrated"),
-            "remove these ACLs with the tool that created them",
+        sink.add(
+            Code::UnknownAclResourceType,
+            format!("unknown ACL resource type {segment:?}"),
         );
     }
     found
@@ -51,7 +51,7 @@ pub(super) fn decode(data: &[u8], sink: &mut FindingSink<'_>) -> BTreeSet<Acl> {
             continue;
         };
         if !acls.insert(acl) {
-            sink.info("duplicate-acl", format!("duplicate ACL {entry}"), "migrated once");
+            sink.add(Code::DuplicateAcl, format!("duplicate ACL {entry}"));
         }
     }
     acls
@@ -64,12 +64,9 @@ pub(super) fn decode(data: &[u8], sink: &mut FindingSink<'_>) -> BTreeSet<Acl> {
 /// but do not load them at startup.
 pub(super) fn check_nested(data: &[u8], sink: &mut FindingSink<'_>) {
     if !decode(data, sink).is_empty() {
-        sink.blocker(
-            "acl-on-name-with-slash",
-            "ACLs are set on a resource name that contains a slash; running brokers may enforce them, but \
-             lose them on restart",
-            "delete the znode with zookeeper-shell.sh. If the ACLs are needed, add them with kafka-acls.sh \
-             after the migration; KRaft supports such names",
+        sink.add(
+            Code::AclOnNameWithSlash,
+            "ACLs are set on a resource name that contains a slash",
         );
     }
 }

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
+use crate::finding::Code;
 use crate::znode::Stat;
 
 /// One advertised listener of a broker.
@@ -62,11 +63,7 @@ fn decode_endpoints(
             Ok((name, endpoint)) => {
                 listeners.insert(name.to_owned(), endpoint);
             }
-            Err(problem) => sink.warning(
-                "odd-endpoint",
-                problem,
-                "not migrated; brokers register their listeners again at startup",
-            ),
+            Err(problem) => sink.add(Code::MalformedEndpoint, problem),
         }
     }
     listeners

@@ -12,7 +12,7 @@ use super::{
     Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, ProducerIdBlock, QuotaEntity, ResourcePattern,
     ScramCredential, ScramMechanism, Topic,
 };
-use crate::finding::Finding;
+use crate::finding::{Code, Finding};
 
 /// A ZooKeeper-mode cluster. Znodes that cannot be decoded are omitted and reported as findings.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -345,11 +345,7 @@ fn decode_request<T>(
         .and_then(|request| request.get("partitions")?.as_array());
     let decoded = entries.and_then(|entries| entries.iter().map(decode).collect());
     decoded.unwrap_or_else(|| {
-        sink.warning(
-            "odd-request",
-            "the admin request is malformed".to_owned(),
-            "not migrated; Kafka ignores it too",
-        );
+        sink.add(Code::MalformedRequest, "the admin request is malformed");
         Vec::new()
     })
 }

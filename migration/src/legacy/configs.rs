@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::finding_sink::FindingSink;
 use super::json;
+use crate::finding::Code;
 
 /// Config overrides of one entity: name to value, both as stored.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -70,10 +71,9 @@ fn string_value(key: &str, value: Value, sink: &mut FindingSink<'_>) -> Option<S
             return None;
         }
     };
-    sink.warning(
-        "config-value-not-text",
+    sink.add(
+        Code::ConfigValueNotText,
         format!("{key} is stored as the unquoted value {text}, which Kafka cannot read"),
-        "migrated as a string",
     );
     Some(text)
 }
@@ -88,10 +88,9 @@ pub(super) fn parse_broker(segment: &str, sink: &mut FindingSink<'_>) -> Option<
         .ok()
         .filter(|id: &NodeId| id.0 >= 0 && id.to_string() == segment);
     if id.is_none() {
-        sink.blocker(
-            "no-broker-id",
+        sink.add(
+            Code::InvalidBrokerId,
             format!("{segment:?} is neither a broker id nor <default>"),
-            "delete the znode",
         );
     }
     id.map(Some)

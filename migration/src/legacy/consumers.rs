@@ -6,6 +6,7 @@ use kraft_bridge_protocol::{Offset, PartitionId};
 
 use super::finding_sink::FindingSink;
 use super::{json, topics};
+use crate::finding::Code;
 
 /// A consumer offset stored in ZooKeeper. KRaft has no equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -59,10 +60,9 @@ pub(super) fn decode(
 ) -> Option<ConsumerOffset> {
     let decoded = topics::partition_id(partition).zip(json::number_text(data));
     let Some((partition, offset)) = decoded else {
-        sink.warning(
-            "odd-consumer-offset",
-            "the partition or the offset is not a number".to_owned(),
-            "omitted from the output of the offsets command",
+        sink.add(
+            Code::MalformedConsumerOffset,
+            "the partition or the offset is not a number",
         );
         return None;
     };

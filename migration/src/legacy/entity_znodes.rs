@@ -20,10 +20,7 @@ use std::collections::BTreeMap;
 use super::finding_sink::FindingSink;
 use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
-use crate::finding::{Finding, Severity};
-
-/// The code of the finding for quotas that brokers ignore because of the spelling of the user name.
-pub(crate) const IGNORED_QUOTA: &str = "ignored-quota";
+use crate::finding::{Code, Finding, Severity};
 
 /// The decoded znodes, by path. Keeps the quotas, credentials and aliases of a [`LegacyCluster`] up to date.
 #[derive(Debug, Default)]
@@ -51,12 +48,11 @@ impl EntityZnodes {
         let mut znode = EntityZnode::decode(entity.clone(), data, sink);
         let has_user_alias = has_user_alias(&entity, &path);
         if has_user_alias && !std::mem::take(&mut znode.quotas).is_empty() {
-            sink.warning(
-                IGNORED_QUOTA,
+            sink.add(
+                Code::IgnoredQuota,
                 format!(
                     "brokers ignore the quotas of {entity} here because they look them up at {canonical}"
                 ),
-                "not migrated; to enforce these quotas, set them with kafka-configs.sh",
             );
         }
         if has_user_alias && matches!(entity, QuotaEntity::UserClient(..)) {
@@ -64,10 +60,9 @@ impl EntityZnodes {
         }
         if path != canonical {
             if znode.has_content() && !matches!(entity, QuotaEntity::Ip(_)) {
-                sink.warning(
-                    "noncanonical-name",
+                sink.add(
+                    Code::NoncanonicalName,
                     format!("brokers apply this znode to {entity}, but Kafka's tools use {canonical}"),
-                    "treated as a znode of that entity",
                 );
             }
             cluster
@@ -174,11 +169,9 @@ impl EntityZnode {
             _ => BTreeMap::new(),
         };
         if entity == QuotaEntity::User(QuotaName::Default) && !std::mem::take(&mut credentials).is_empty() {
-            sink.warning(
-                "scram-of-default-user",
-                "a SCRAM credential is set for the default user, and no client can authenticate with it"
-                    .to_owned(),
-                "not migrated",
+            sink.add(
+                Code::DefaultUserScramCredential,
+                "a SCRAM credential is set for the default user",
             );
         }
         EntityZnode {
@@ -207,16 +200,19 @@ fn conflicts<T: PartialEq>(entity: &QuotaEntity, noun: &str, values: &[(&str, T)
     let Some(((first_path, first), others)) = values.split_first() else {
         return Vec::new();
     };
-    let conflict = |path: &str| Finding {
-        severity: Severity::Blocker,
-        path: path.to_owned(),
-        code: "conflicting-znodes",
-        problem: format!("this znode and {first_path} both decode to {entity}, but contain different {noun}"),
-        action: format!(
-            "set the correct values at {}, then delete the other spelling with zookeeper-shell.sh; with \
-             --accept, the {noun} of {first_path} are migrated",
-            quota_path(entity)
-        ),
+    let conflict = |path: &str| {
+        Code::ConflictingZnodes
+            .at(
+                path.to_owned(),
+                format!("this znode and {first_path} both decode to {entity}, but contain different {noun}"),
+            )
+            .with_advice(
+                "with --accept, the values of the other znode are migrated",
+                format!(
+                    "set the correct values at {}, then delete the other spelling with zookeeper-shell.sh",
+                    quota_path(entity)
+                ),
+            )
     };
     let different = others.iter().filter(|(_, other)| other != first);
     different.map(|(path, _)| conflict(path)).collect()
@@ -252,7 +248,7 @@ mod tests {
             decoded
                 .1
                 .iter()
-                .map(|found| (found.severity, found.code))
+                .map(|found| (found.severity, found.code.name()))
                 .collect(),
         )
     }
@@ -400,14 +396,14 @@ mod tests {
                 "/config/brokers/01",
                 RATE_1.into(),
                 RATE_2.into(),
-                "no-broker-id",
+                "invalid-broker-id",
             ),
             (
                 "/consumers/g/offsets/t/1",
                 "/consumers/g/offsets/t/01",
                 "1".into(),
                 "2".into(),
-                "odd-consumer-offset",
+                "malformed-consumer-offset",
             ),
         ] {
             let mut decoder = Decoder::new();
@@ -428,7 +424,7 @@ mod tests {
                 })
                 .unwrap();
             assert_eq!(decoder.cluster(), &expected, "{alias}");
-            assert_eq!(decoder.findings()[0].code, code);
+            assert_eq!(decoder.findings()[0].code.name(), code);
             decoder.deleted(alias).unwrap();
             assert_eq!(decoder.cluster(), &expected, "{alias}");
         }

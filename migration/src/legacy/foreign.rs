@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::finding::{Finding, Severity};
+use kraft_bridge_protocol::text::counted;
+
+use crate::finding::{Code, Finding, Severity};
 
 /// The set of known non-Kafka znodes.
 #[derive(Debug, Default)]
@@ -48,13 +50,13 @@ impl ForeignZnodes {
             if children > 0 && is_vendor_subtree(&path) {
                 return vendor_finding(path, children);
             }
-            Finding {
-                severity: Severity::Info,
-                problem: format!("{count} non-Kafka znodes in this subtree"),
+            Code::ForeignZnodes.at(
                 path,
-                code: "foreign-znodes",
-                action: "not migrated".to_owned(),
-            }
+                format!(
+                    "{} in this subtree",
+                    counted(count, "non-Kafka znode", "non-Kafka znodes")
+                ),
+            )
         })
     }
 }
@@ -72,13 +74,10 @@ fn vendor_finding(path: String, children: u64) -> Finding {
     } else {
         "they may configure a feature of another Kafka distribution"
     };
-    Finding {
-        severity: Severity::Warning,
-        code: "vendor-znodes",
-        problem: format!("Apache Kafka does not read the znodes under this path ({children}): {effect}"),
+    Code::VendorZnodes.at(
         path,
-        action: "not migrated; if the feature is in use, replace it before the migration".to_owned(),
-    }
+        format!("Apache Kafka does not read the znodes under this path ({children}): {effect}"),
+    )
 }
 
 /// Returns the subtree to report under: two segments if the first is Kafka's, otherwise one.

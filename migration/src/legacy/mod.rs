@@ -31,7 +31,6 @@ pub use configs::ConfigMap;
 pub use consumers::ConsumerOffset;
 pub use decoder::Decoder;
 pub(crate) use decoder::is_foreign;
-pub(crate) use entity_znodes::IGNORED_QUOTA;
 pub use producer_ids::ProducerIdBlock;
 pub use quotas::{QuotaEntity, QuotaName};
 pub use scram::{ScramCredential, ScramMechanism};

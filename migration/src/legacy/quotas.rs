@@ -6,6 +6,7 @@ use std::fmt;
 use super::configs::DEFAULT_ENTITY;
 use super::finding_sink::FindingSink;
 use super::{ConfigMap, scram};
+use crate::finding::Code;
 use crate::znode::sanitizer;
 
 /// The name in one component of a quota entity.
@@ -108,28 +109,25 @@ pub(super) fn decode(
         let is_ip_key = key == "connection_creation_rate";
         let known = INTEGER_KEYS.contains(&key.as_str()) || FLOAT_KEYS.contains(&key.as_str());
         if !known || is_ip_key != matches!(entity, QuotaEntity::Ip(_)) {
-            sink.warning(
-                "unknown-quota",
+            sink.add(
+                Code::UnknownQuota,
                 format!("{key} is not a valid quota for this entity type"),
-                "not migrated",
             );
             continue;
         }
         match text.trim().parse::<f64>() {
             Ok(value) if value.is_finite() && value >= 0.0 => {
                 if INTEGER_KEYS.contains(&key.as_str()) && value.fract() != 0.0 {
-                    sink.warning(
-                        "fractional-quota",
+                    sink.add(
+                        Code::FractionalQuota,
                         format!("{key}={text} is not an integer, so ZooKeeper-mode brokers cannot apply it"),
-                        "migrated unchanged; KRaft stores quotas as floating-point numbers",
                     );
                 }
                 quotas.insert(key.clone(), value);
             }
-            _ => sink.blocker(
-                "quota-not-a-number",
+            _ => sink.add(
+                Code::QuotaNotANumber,
                 format!("{key}={text:?} is not a finite, non-negative number"),
-                "correct or delete the quota with kafka-configs.sh",
             ),
         }
     }

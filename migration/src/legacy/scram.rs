@@ -8,9 +8,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 pub use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_protocol::Secret;
+use kraft_bridge_protocol::text::counted;
 
 use super::ConfigMap;
 use super::finding_sink::FindingSink;
+use crate::finding::Code;
 use crate::znode::redacted::REDACTED_SECRET;
 
 /// Minimum iteration count that Kafka accepts for a new credential.
@@ -54,20 +56,18 @@ pub(super) fn decode(
             continue;
         };
         if text.contains(REDACTED_SECRET) {
-            sink.blocker(
-                "secret-left-out",
+            sink.add(
+                Code::SecretRedacted,
                 format!("{key} was redacted from the capture"),
-                "create a capture that includes secrets, or read from ZooKeeper directly",
             );
         } else if let Some(credential) = decode_credential(text) {
             if credential.iterations < ITERATIONS_MIN {
-                sink.warning(
-                    "few-scram-iterations",
+                sink.add(
+                    Code::LowScramIterations,
                     format!(
-                        "{key} has {} iterations, below the minimum of {ITERATIONS_MIN}",
-                        credential.iterations
+                        "{key} has {}, below the minimum of {ITERATIONS_MIN}",
+                        counted(credential.iterations, "iteration", "iterations")
                     ),
-                    "migrated unchanged; set the password again",
                 );
             }
             credentials.insert(mechanism, credential);

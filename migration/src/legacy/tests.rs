@@ -71,7 +71,7 @@ proptest! {
         let (mut cluster, _) = znodes.decode();
         let (decoded, findings) = encode(&cluster).decode();
         let written = ["odd", "undecodable", "config-value-not-text", "duplicate-acl", "unknown-quota"];
-        prop_assert!(findings.iter().all(|finding| !written.contains(&finding.code)), "{findings:?}");
+        prop_assert!(findings.iter().all(|finding| !written.contains(&finding.code.name())), "{findings:?}");
         // Dual write never writes these.
         cluster.cluster_id = None;
         cluster.controller_epoch = None;

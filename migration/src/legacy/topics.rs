@@ -7,6 +7,7 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, Partit
 
 use super::finding_sink::FindingSink;
 use super::json;
+use crate::finding::Code;
 use crate::znode::{Stat, Zxid};
 
 /// A topic with its id and partitions.
@@ -155,12 +156,9 @@ pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, sink: &m
         .flatten()
         .any(|(_, brokers)| !brokers.is_empty())
     {
-        sink.warning(
-            "vendor-observers",
-            "the topic has observers, which Apache Kafka does not support: they will join the ISR, and \
-             acks=all will wait for them",
-            "migrated as ordinary replicas; reassign the partitions to remove observers that must not be in \
-             the ISR",
+        sink.add(
+            Code::VendorObservers,
+            "the topic has observers, which Apache Kafka does not support",
         );
     }
     for (partition, replicas) in payload.partitions {

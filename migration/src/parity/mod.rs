@@ -23,8 +23,7 @@ pub use compare::{
 pub use data::{DataCheck, Recording};
 pub use ignore::{IgnoreError, IgnoreList, IgnoreSubject};
 pub use report::{
-    KraftProgress, KraftSide, Notice, ParityReport, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict,
-    ZookeeperSide,
+    KraftProgress, KraftSide, ParityReport, RuleUse, SCHEMA_VERSION, Settling, Totals, Verdict, ZookeeperSide,
 };
 pub use settle::{ConfirmedDifferences, DifferenceKey, DifferenceTracker};
 pub use summary::one_line_summary;
@@ -34,3 +33,5 @@ pub use verification::Verification;
 pub use verification::{KraftSource, PassError};
 #[cfg(feature = "live")]
 pub use zk_side::ZkMetadata;
+
+pub use crate::finding::Notice;

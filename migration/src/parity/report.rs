@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::DataCheck;
 use crate::diff::{Difference, Kind, Relation};
-use crate::finding::{Finding, Severity};
+use crate::finding::Notice;
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
 
@@ -162,40 +162,6 @@ pub struct RuleUse {
     pub text: String,
     /// Number of differences explained. If there are very many, `explained` lists only the first ones.
     pub differences: u64,
-}
-
-/// An anomaly that is not a difference, or the reason why something was not compared.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Notice {
-    /// Severity of the notice.
-    pub severity: Severity,
-    /// The affected znode, file or record.
-    pub path: String,
-    /// Stable kebab-case identifier of the kind of notice.
-    pub code: String,
-    /// Description of the problem. Never contains a secret.
-    pub problem: String,
-    /// The effect on the comparison, or the action that the operator must take.
-    pub action: String,
-}
-
-impl From<Finding> for Notice {
-    fn from(finding: Finding) -> Notice {
-        let Finding {
-            severity,
-            path,
-            code,
-            problem,
-            action,
-        } = finding;
-        Notice {
-            severity,
-            path,
-            code: code.to_owned(),
-            problem,
-            action,
-        }
-    }
 }
 
 /// Statistics on re-reading differences to confirm them.

@@ -7,7 +7,7 @@ use kraft_bridge_protocol::Timestamp;
 use super::ZookeeperInput;
 use crate::capture::{AclFilterSink, Capture, CaptureError, CaptureSummary};
 use crate::diff::{Scope, ScopeTracker};
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::legacy::Decoder;
 use crate::zk::{ConnectOptions, FollowedEnsemble};
 use crate::znode::ZnodeSink;
@@ -60,15 +60,7 @@ impl ZkMetadata {
 
     /// Marks the ACLs as not compared, because they are in `store`, which was not read.
     pub fn without_acls(mut self, store: &str) -> ZkMetadata {
-        self.findings.extend(ACL_ROOTS.map(|path| Finding {
-            severity: Severity::Blocker,
-            path: path.to_owned(),
-            code: "acls-elsewhere",
-            problem: format!("the authorizer stores its ACLs in {store}, which was not read"),
-            action: "ACLs were not compared; pass the broker's server.properties, or a capture created from it, \
-                 as --from, or use --only to compare the rest"
-                .to_owned(),
-        }));
+        self.findings.extend(ACL_ROOTS.map(|path| Code::AclStoreNotRead.at(path.to_owned(), format!("the authorizer stores its ACLs in {store}, which was not read")).with_advice("ACLs were not compared", "pass the broker's server.properties, or a capture created from it, as --from, or use --only to compare the rest")));
         self
     }
 

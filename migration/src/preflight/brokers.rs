@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
-use super::findings::{Findings, short_list};
+use super::findings::Findings;
+use crate::finding::Code;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let hosted = hosted_replicas(preflight);
@@ -55,20 +57,7 @@ fn check_not_running(
         if preflight.cluster.brokers.contains_key(broker) {
             continue;
         }
-        let topics: Vec<&&str> = hosted.topics.iter().collect();
-        findings.warning(
-            "broker-not-running",
-            format!("/brokers/ids/{broker}"),
-            format!(
-                "broker {broker} is not running; it hosts {} replicas (topics: {}) and is the sole in-sync \
-                 replica of {} partitions",
-                hosted.replicas,
-                short_list(&topics),
-                hosted.sole_in_sync
-            ),
-            "migrated unchanged; start the broker before the migration, or reassign its replicas if it was \
-             permanently removed",
-        );
+        findings.add(Code::BrokerNotRunning, format!("/brokers/ids/{broker}"), format!("broker {broker} is not running; it hosts {} (topics: {}) and is the sole in-sync replica of {}", counted(hosted.replicas, "replica", "replicas"), short_list(&hosted.topics), counted(hosted.sole_in_sync, "partition", "partitions")));
     }
 }
 
@@ -83,12 +72,10 @@ fn check_unused_configs(
             && !hosted.contains_key(broker)
             && !preflight.cluster.brokers.contains_key(broker)
         {
-            findings.info(
-                "config-of-unknown-broker",
+            findings.add(
+                Code::OrphanedBrokerConfig,
                 format!("/config/brokers/{broker}"),
                 format!("broker {broker} has dynamic configs, but hosts no replicas and is not running"),
-                "migrated unchanged; if the broker was permanently removed, delete the configs with \
-                 kafka-configs.sh",
             );
         }
     }
@@ -107,11 +94,10 @@ fn check_file_matches_cluster(
         return;
     };
     if !hosted.contains_key(&id) && !preflight.cluster.brokers.contains_key(&id) {
-        findings.warning(
-            "unknown-broker",
+        findings.add(
+            Code::UnknownBroker,
             file,
             format!("broker {id} hosts no replicas in this cluster and is not running"),
-            "verify that this file belongs to a broker of this cluster",
         );
     }
 }
@@ -120,14 +106,13 @@ fn check_file_matches_cluster(
 fn log_dirs(preflight: &Preflight<'_>, findings: &mut Findings) {
     let Some(broker) = preflight.broker else { return };
     if broker.log_dirs > 1 && preflight.target.metadata_version() < MetadataVersion::DIRECTORIES {
-        findings.blocker(
-            "several-log-dirs",
+        findings.add(
+            Code::MultipleLogDirs,
             &broker.file,
             format!(
                 "log.dirs lists {} directories, but Kafka {} supports only one in KRaft mode",
                 broker.log_dirs, preflight.target.release
             ),
-            "choose release 3.7 or later with --release-version",
         );
     }
 }
@@ -142,14 +127,10 @@ fn protocol(preflight: &Preflight<'_>, findings: &mut Findings) {
         .iter()
         .any(|line| version == line || version.starts_with(&format!("{line}.")))
     {
-        findings.warning(
-            "protocol-before-0.11",
+        findings.add(
+            Code::ProtocolBefore011,
             &broker.file,
-            format!(
-                "inter.broker.protocol.version is {version}; migrating data written by releases before 0.11 \
-                 is untested"
-            ),
-            "migrated unchanged; test the migration on a copy of a broker's log directories first",
+            format!("inter.broker.protocol.version is {version}"),
         );
     }
 }

@@ -1,8 +1,10 @@
 //! Dynamic config checks: unsupported, orphaned, and cluster-wide configs.
 
 use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
+use kraft_bridge_protocol::text::{counted, short_list};
 
-use super::findings::{Findings, short_list};
+use super::findings::Findings;
+use crate::finding::Code;
 use crate::legacy::LegacyCluster;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 use crate::translate::target::Target;
@@ -30,11 +32,13 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
             continue;
         }
         if !cluster.topics.contains_key(name) {
-            findings.info(
-                "config-of-no-topic",
+            findings.add(
+                Code::OrphanedTopicConfig,
                 path,
-                format!("{} configs belong to a topic that does not exist", configs.len()),
-                "not migrated; a new topic with this name will not inherit them",
+                format!(
+                    "{} to a topic that does not exist",
+                    counted(configs.len(), "config belongs", "configs belong")
+                ),
             );
             continue;
         }
@@ -49,27 +53,21 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
         if !rejected.is_empty() {
-            findings.blocker(
-                "topic-config-refused",
+            findings.add(
+                Code::TopicConfigRejected,
                 &path,
-                format!(
-                    "Kafka {} rejects {}; no broker will start, even one that does not host the topic",
-                    target.release,
-                    short_list(&rejected)
-                ),
-                "change the value with kafka-configs.sh while the old cluster is running",
+                format!("Kafka {} rejects {}", target.release, short_list(&rejected)),
             );
         }
         if !dropped.is_empty() {
-            findings.warning(
-                "topic-config-dropped",
+            findings.add(
+                Code::TopicConfigDropped,
                 path,
                 format!(
                     "Kafka {} no longer supports {}",
                     target.release,
                     short_list(&dropped)
                 ),
-                "not migrated",
             );
         }
     }
@@ -93,11 +91,10 @@ fn ignored_by_brokers(cluster: &LegacyCluster, target: &Target, findings: &mut F
         let ignored: Vec<String> = ignored.map(|(name, value)| format!("{name}={value}")).collect();
         if !ignored.is_empty() {
             let broker = broker.map_or_else(|| "<default>".to_owned(), |id| id.to_string());
-            findings.warning(
-                "broker-config-ignored",
+            findings.add(
+                Code::BrokerConfigIgnored,
                 format!("/config/brokers/{broker}"),
                 format!("Kafka {} brokers ignore {}", target.release, short_list(&ignored)),
-                "migrated unchanged, but it will have no effect",
             );
         }
     }
@@ -112,16 +109,13 @@ fn listeners(cluster: &LegacyCluster, findings: &mut Findings) {
         if let Some(broker) = broker
             && !found.is_empty()
         {
-            findings.blocker(
-                "dynamic-listeners",
+            findings.add(
+                Code::DynamicListeners,
                 format!("/config/brokers/{broker}"),
                 format!(
-                    "the dynamic config {} may make broker {broker} reject all of its dynamic configs in \
-                     KRaft mode",
+                    "the dynamic configs of broker {broker} set {}",
                     short_list(&found)
                 ),
-                "add these settings to the broker's new configuration file; after the broker has stopped, \
-                 delete them with kafka-configs.sh --zookeeper",
             );
         }
     }
@@ -133,15 +127,13 @@ fn min_insync_replicas(cluster: &LegacyCluster, target: &Target, findings: &mut 
     let configs = &cluster.broker_configs;
     for (broker, configs) in configs {
         if let (Some(broker), Some(value)) = (broker, configs.get(MIN_INSYNC_REPLICAS)) {
-            findings.warning(
-                "broker-min-insync-replicas",
+            findings.add(
+                Code::BrokerMinInsyncReplicas,
                 format!("/config/brokers/{broker}"),
                 format!(
                     "{MIN_INSYNC_REPLICAS}={value} is set for a single broker, which Kafka does not allow \
                      with eligible leader replicas"
                 ),
-                "the highest per-broker or cluster-wide value becomes the cluster-wide default; override it \
-                 on topics that need a different value",
             );
         }
     }
@@ -151,18 +143,15 @@ fn min_insync_replicas(cluster: &LegacyCluster, target: &Target, findings: &mut 
         .is_some_and(|configs| configs.contains_key(MIN_INSYNC_REPLICAS));
     match target.min_insync_replicas {
         _ if has_default => {}
-        Some(value) => findings.info(
-            "cluster-min-insync-replicas",
+        Some(value) => findings.add(
+            Code::ClusterMinInsyncReplicas,
             path,
             format!("{MIN_INSYNC_REPLICAS}={value} is set only in the configuration files"),
-            "migrated as the cluster-wide default",
         ),
-        None => findings.warning(
-            "min-insync-replicas-unknown",
+        None => findings.add(
+            Code::MinInsyncReplicasUnknown,
             path,
             format!("the brokers' {MIN_INSYNC_REPLICAS} is unknown"),
-            "the cluster-wide default will be 1, Kafka's default; to keep the brokers' value, pass a \
-             configuration file that sets it",
         ),
     }
 }

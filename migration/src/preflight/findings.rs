@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
 
 /// Collector of preflight findings.
 #[derive(Debug)]
@@ -29,55 +29,14 @@ impl Findings {
         self.unknown.contains(path)
     }
 
-    /// Reports a problem that blocks the migration.
-    pub(super) fn blocker(
-        &mut self,
-        code: &'static str,
-        path: impl Into<String>,
-        problem: String,
-        action: &str,
-    ) {
-        self.add(Severity::Blocker, code, path, problem, action);
+    /// Reports a finding with its code's severity, impact and fix.
+    pub(super) fn add(&mut self, code: Code, path: impl Into<String>, problem: impl Into<String>) {
+        self.push(code.at(path, problem));
     }
 
-    /// Reports something that is not migrated, or is changed by the migration.
-    pub(super) fn warning(
-        &mut self,
-        code: &'static str,
-        path: impl Into<String>,
-        problem: String,
-        action: &str,
-    ) {
-        self.add(Severity::Warning, code, path, problem, action);
-    }
-
-    /// Reports an informational finding.
-    pub(super) fn info(
-        &mut self,
-        code: &'static str,
-        path: impl Into<String>,
-        problem: String,
-        action: &str,
-    ) {
-        self.add(Severity::Info, code, path, problem, action);
-    }
-
-    /// Reports a finding with the given severity.
-    pub(super) fn add(
-        &mut self,
-        severity: Severity,
-        code: &'static str,
-        path: impl Into<String>,
-        problem: String,
-        action: &str,
-    ) {
-        self.all.push(Finding {
-            severity,
-            path: path.into(),
-            code,
-            problem,
-            action: action.to_owned(),
-        });
+    /// Reports a finding.
+    pub(super) fn push(&mut self, finding: Finding) {
+        self.all.push(finding);
     }
 
     /// Returns the findings, most severe first, then by code and path.
@@ -87,16 +46,5 @@ impl Findings {
             by_kind.then_with(|| a.problem.cmp(&b.problem))
         });
         self.all
-    }
-}
-
-/// Formats the first few items of a list: `a, b, c and 7 more`.
-pub(super) fn short_list<T: ToString>(all: &[T]) -> String {
-    const LISTED_MAX: usize = 5;
-    let listed: Vec<String> = all.iter().take(LISTED_MAX).map(T::to_string).collect();
-    let listed = listed.join(", ");
-    match all.len().saturating_sub(LISTED_MAX) {
-        0 => listed,
-        more => format!("{listed} and {more} more"),
     }
 }

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};
-use super::findings::{Findings, short_list};
+use super::findings::Findings;
+use crate::finding::Code;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let release = preflight.target.release;
@@ -44,19 +46,13 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
         set.origin
     );
     if !release.is_at_least_4() {
-        findings.warning(
-            "config-blocks-upgrade",
+        findings.add(
+            Code::ConfigBlocksUpgrade,
             set.path(),
             format!("{problem}, although Kafka {release} accepts it"),
-            "change the value before you upgrade a broker to 4.x",
         );
     } else if matches!(set.origin, Origin::File(_)) {
-        findings.warning(
-            "file-config-rejected",
-            set.path(),
-            problem,
-            "use a different value in the new configuration files",
-        );
+        findings.add(Code::FileConfigRejected, set.path(), problem);
     }
 }
 
@@ -69,17 +65,14 @@ fn scram_clients(preflight: &Preflight<'_>, findings: &mut Findings) {
         .map(|(user, _)| user.as_str())
         .collect();
     if !users.is_empty() {
-        findings.warning(
-            "scram-with-old-librdkafka",
+        findings.add(
+            Code::ScramWithOldLibrdkafka,
             "/config/users",
             format!(
-                "clients that use librdkafka before 2.6.1 (such as kcat and confluent-kafka) fail SCRAM \
-                 authentication with Kafka 4: they get \"invalid credentials\" for a correct password. \
-                 SCRAM users: {}",
-                short_list(&Vec::from_iter(users))
+                "the clients of {} may fail to authenticate with Kafka 4: {}",
+                counted(users.len(), "SCRAM user", "SCRAM users"),
+                short_list(&users)
             ),
-            "upgrade such clients to librdkafka 2.6.1 or later first, or migrate with --release-version 3.9 \
-             and run 3.9 brokers",
         );
     }
 }

@@ -2,8 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_protocol::text::{counted, short_list};
+
 use super::Preflight;
-use super::findings::{Findings, short_list};
+use super::findings::Findings;
+use crate::finding::Code;
 use crate::legacy::PendingReassignment;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
@@ -14,10 +17,6 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     producer_ids(preflight, findings);
 }
 
-/// Action for a legacy admin request that no controller has processed.
-const RESUBMIT_ACTION: &str =
-    "not migrated; after the migration, submit the request again with a tool that uses --bootstrap-server";
-
 fn reassignments(preflight: &Preflight<'_>, findings: &mut Findings) {
     let path = "/admin/reassign_partitions";
     let requests = preflight.cluster.pending_reassignments.iter();
@@ -26,27 +25,24 @@ fn reassignments(preflight: &Preflight<'_>, findings: &mut Findings) {
     let names = |requests: Vec<&PendingReassignment>| {
         let names = requests.iter();
         let names = names.map(|request| format!("{}-{}", request.topic, request.partition));
-        short_list(&names.collect::<Vec<_>>())
+        short_list(names)
     };
     if !incomplete.is_empty() {
-        findings.blocker(
-            "reassignment-half-done",
+        findings.add(
+            Code::ReassignmentIncomplete,
             path,
             format!(
                 "a reassignment is incomplete; these partitions still have the replicas that it should \
                  remove: {}",
                 names(incomplete)
             ),
-            "the extra replicas would remain permanently; let the reassignment complete while the old \
-             cluster is running",
         );
     }
     if !requested.is_empty() {
-        findings.warning(
-            "pending-reassignment",
+        findings.add(
+            Code::PendingReassignment,
             path,
             format!("a reassignment request is pending for {}", names(requested)),
-            RESUBMIT_ACTION,
         );
     }
 }
@@ -70,14 +66,13 @@ fn elections(preflight: &Preflight<'_>, findings: &mut Findings) {
         .map(|(topic, partition)| format!("{topic}-{partition}"))
         .collect();
     if !names.is_empty() {
-        findings.warning(
-            "pending-election",
+        findings.add(
+            Code::PendingElection,
             "/admin/preferred_replica_election",
             format!(
                 "a preferred leader election is pending for {}",
                 short_list(&names)
             ),
-            RESUBMIT_ACTION,
         );
     }
 }
@@ -88,29 +83,29 @@ fn consumer_offsets(preflight: &Preflight<'_>, findings: &mut Findings) {
         return;
     }
     let groups: BTreeSet<&str> = offsets.iter().map(|offset| offset.group.as_str()).collect();
-    let groups: Vec<&str> = groups.into_iter().collect();
-    findings.warning(
-        "consumer-offsets",
+    findings.add(
+        Code::ConsumerOffsets,
         "/consumers",
         format!(
-            "{} ZooKeeper-based consumer offsets in {} groups ({}) will not be migrated",
-            offsets.len(),
-            groups.len(),
+            "{} in {} ({}) will not be migrated",
+            counted(
+                offsets.len(),
+                "ZooKeeper-based consumer offset",
+                "ZooKeeper-based consumer offsets"
+            ),
+            counted(groups.len(), "group", "groups"),
             short_list(&groups)
         ),
-        "export them with `kraft-bridge offsets` and import them with kafka-consumer-groups.sh \
-         --reset-offsets --from-file",
     );
 }
 
 fn features(preflight: &Preflight<'_>, findings: &mut Findings) {
     let features: Vec<&String> = preflight.cluster.features.keys().collect();
     if !features.is_empty() {
-        findings.warning(
-            "finalized-features",
+        findings.add(
+            Code::FinalizedFeatures,
             "/feature",
             format!("features finalized in ZooKeeper mode: {}", short_list(&features)),
-            "not migrated; the target release defines its own features",
         );
     }
 }
@@ -120,11 +115,10 @@ fn producer_ids(preflight: &Preflight<'_>, findings: &mut Findings) {
     let (path, cluster) = ("/latest_producer_id_block", preflight.cluster);
     let used = cluster.topics.contains_key("__transaction_state");
     if used && cluster.producer_ids.is_none() && !findings.is_unknown(path) {
-        findings.warning(
-            "no-producer-ids",
+        findings.add(
+            Code::NoProducerIds,
             path,
-            "transactions have been used, but no producer id block is recorded".to_owned(),
-            "producer ids will restart at 0; restore the znode if it was lost",
+            "transactions have been used, but no producer id block is recorded",
         );
     }
 }

@@ -1,6 +1,7 @@
 //! Checks for values that are too long for a record. Kafka cannot read strings over 32,767 bytes.
 
 use super::findings::Findings;
+use crate::finding::Code;
 use crate::legacy::LegacyCluster;
 
 /// Maximum length of a string in a record, in UTF-8 bytes.
@@ -25,15 +26,14 @@ fn check_configs<'a>(
 ) {
     for (key, value) in configs {
         if value.len() > STRING_BYTES_MAX {
-            findings.blocker(
-                "config-value-too-long",
+            findings.add(
+                Code::ConfigValueTooLong,
                 path,
                 format!(
                     "the value of {key} is {} bytes long, but the limit in a metadata record is \
                      {STRING_BYTES_MAX}",
                     value.len()
                 ),
-                "shorten or delete the value with kafka-configs.sh",
             );
         }
     }

@@ -33,7 +33,7 @@ pub use required_brokers::RequiredBroker;
 pub use totals::{ClusterTotals, NotMigratedCounts};
 
 use crate::capture::CaptureSummary;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::legacy::{ConfigMap, LegacyCluster, Topic};
 use crate::translate::target::Target;
 
@@ -93,26 +93,16 @@ pub struct PreflightReport {
     pub not_migrated: NotMigratedCounts,
 }
 
-/// Codes of the findings that apply only to an offline migration.
-const OFFLINE_ONLY_CODES: [&str; 3] = [
-    "brokers-running",
-    "capture-not-consistent",
-    "unclean-leader-election",
-];
-
 impl PreflightReport {
     /// Downgrades the running-brokers blocker to a warning, since preflight runs before they are stopped.
     pub fn before_stopping(mut self) -> PreflightReport {
         let running = self
             .findings
             .iter_mut()
-            .filter(|finding| finding.code == "brokers-running");
+            .filter(|finding| finding.code == Code::BrokersRunning);
         for finding in running {
             finding.severity = Severity::Warning;
-            finding.action =
-                "stop all brokers before you capture the cluster for `migrate`, which rejects this source. \
-                 If they are already stopped, the source is out of date"
-                    .to_owned();
+            finding.fix = "stop all brokers before you capture the cluster for `migrate`, which rejects this source. If they are already stopped, the source is out of date".into();
         }
         self
     }
@@ -120,7 +110,7 @@ impl PreflightReport {
     /// Removes the results that do not apply to an online migration.
     pub fn for_online_migration(mut self) -> PreflightReport {
         self.findings
-            .retain(|finding| !OFFLINE_ONLY_CODES.contains(&finding.code));
+            .retain(|finding| !finding.code.info().is_offline_only);
         self.required_brokers.clear();
         self
     }

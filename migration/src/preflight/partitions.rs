@@ -1,90 +1,58 @@
 //! Partition checks: a table of rules for inconsistent assignments and states.
 
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::short_list;
 
-use super::findings::{Findings, short_list};
+use super::findings::Findings;
 use super::remaining_topics;
-use crate::finding::Severity;
+use crate::finding::{Code, Severity};
 use crate::legacy::paths::topic_path;
 use crate::legacy::{LegacyCluster, Partition};
 
 /// A condition on a partition, and the finding that it produces.
 struct Rule {
-    severity: Severity,
-    code: &'static str,
-    problem: &'static str,
-    action: &'static str,
+    code: Code,
     applies: fn(&Partition) -> bool,
 }
 
 /// Each rule produces at most one finding per topic, since a topic's partitions tend to share problems.
 const RULES: [Rule; 12] = [
     Rule {
-        severity: Severity::Blocker,
-        code: "partition-without-replicas",
-        problem: "no replicas are assigned",
-        action: "assign the brokers that have the partition's directory, or any brokers if none has it. \
-             Deleting the topic instead would delete the messages of all its partitions",
+        code: Code::PartitionWithoutReplicas,
         applies: |partition| partition.replicas.is_empty() && partition.state.is_none(),
     },
     Rule {
-        severity: Severity::Blocker,
-        code: "duplicate-replica",
-        problem: "a broker appears twice in the assignment",
-        action: "fix the assignment with kafka-reassign-partitions.sh",
+        code: Code::DuplicateReplica,
         applies: |partition| has_duplicates(&partition.replicas),
     },
     Rule {
-        severity: Severity::Blocker,
-        code: "negative-broker-id",
-        problem: "a broker id is negative",
-        action: "fix the assignment with kafka-reassign-partitions.sh",
+        code: Code::NegativeBrokerId,
         applies: |partition| {
             let isr = partition.state.iter().flat_map(|state| &state.isr);
             partition.replicas.iter().chain(isr).any(|id| id.0 < 0)
         },
     },
     Rule {
-        severity: Severity::Blocker,
-        code: "state-without-assignment",
-        problem: "a state znode exists, but the partition is not in the topic's assignment",
-        action: "brokers may have messages for these partitions, which would become stray partitions; restore \
-             the assignment in the topic's znode, or delete the partitions' znodes if no broker has a \
-             directory for them",
+        code: Code::StateWithoutAssignment,
         applies: |partition| partition.replicas.is_empty() && partition.state.is_some(),
     },
     Rule {
-        severity: Severity::Warning,
-        code: "isr-outside-replicas",
-        problem: "the ISR contains a broker that is not a replica",
-        action: "migrated without that broker in the ISR",
+        code: Code::IsrOutsideReplicas,
         applies: |partition| {
             let isr = partition.state.iter().flat_map(|state| &state.isr);
             !partition.replicas.is_empty() && !is_subset(isr, &partition.replicas)
         },
     },
     Rule {
-        severity: Severity::Warning,
-        code: "isr-empty",
-        problem: "no replica is in sync",
-        action: "migrated unchanged; the partition stays offline until an unclean leader election, which may \
-             lose its latest messages. Kafka runs one automatically if unclean.leader.election.enable is \
-             true; otherwise use kafka-leader-election.sh",
+        code: Code::IsrEmpty,
         applies: |partition| !partition.replicas.is_empty() && partition.in_sync().next().is_none(),
     },
     Rule {
-        severity: Severity::Info,
-        code: "isr-empty-of-one",
-        problem: "the ISR is empty, and there is only one replica",
-        action: "migrated with that replica in the ISR; no messages are lost",
+        code: Code::EmptyIsrSingleReplica,
         applies: Partition::has_single_replica_and_empty_isr,
     },
     Rule {
-        severity: Severity::Warning,
-        code: "leader-not-in-isr",
-        problem: "the leader is not in the ISR",
-        action: "migrated without a leader; an ISR member will be elected, and messages that only the old \
-             leader has will be lost",
+        code: Code::LeaderNotInIsr,
         applies: |partition| {
             let leader = partition.state.as_ref().and_then(|state| state.leader);
             partition.in_sync().next().is_some()
@@ -92,19 +60,11 @@ const RULES: [Rule; 12] = [
         },
     },
     Rule {
-        severity: Severity::Warning,
-        code: "partition-without-state",
-        problem: "no leader was ever elected",
-        action: "migrated with all replicas in the ISR and leader epoch 0; if the partition had messages, its \
-             state znode was lost and should be restored",
+        code: Code::PartitionWithoutState,
         applies: |partition| !partition.replicas.is_empty() && partition.state.is_none(),
     },
     Rule {
-        severity: Severity::Warning,
-        code: "reassignment-outside-replicas",
-        problem: "a reassignment adds or removes a broker that is not a replica",
-        action: "migrated unchanged; if it does not complete, cancel it with kafka-reassign-partitions.sh \
-             --cancel",
+        code: Code::ReassignmentOutsideReplicas,
         applies: |partition| {
             partition.reassignment.as_ref().is_some_and(|reassigned| {
                 let moved = reassigned.adding.iter().chain(&reassigned.removing);
@@ -113,20 +73,14 @@ const RULES: [Rule; 12] = [
         },
     },
     Rule {
-        severity: Severity::Info,
-        code: "reassignment-under-way",
-        problem: "a reassignment is in progress",
-        action: "migrated; it resumes when the brokers have restarted",
+        code: Code::ReassignmentInProgress,
         applies: |partition| {
             let reassigned = partition.reassignment.as_ref();
             reassigned.is_some_and(|r| !r.adding.is_empty() || !r.removing.is_empty())
         },
     },
     Rule {
-        severity: Severity::Info,
-        code: "partition-recovering",
-        problem: "the leader is still recovering from an unclean election",
-        action: "migrated; the next leader completes the recovery",
+        code: Code::PartitionRecovering,
         applies: |partition| partition.state.as_ref().is_some_and(|state| state.recovering),
     },
 ];
@@ -149,13 +103,12 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
             let details = describe(first);
             let ids: Vec<_> = found.map(|(id, _)| id).collect();
             let noun = if ids.len() == 1 { "partition" } else { "partitions" };
-            findings.add(
-                rule.severity,
-                rule.code,
-                topic_path(name),
-                format!("{noun} {}: {} ({details})", short_list(&ids), rule.problem),
-                rule.action,
+            let problem = format!(
+                "{noun} {}: {} ({details})",
+                short_list(&ids),
+                rule.code.info().summary
             );
+            findings.add(rule.code, topic_path(name), problem);
         }
     }
 }

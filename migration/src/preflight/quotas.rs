@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::findings::Findings;
+use crate::finding::Code;
 use crate::legacy::paths::quota_path;
 use crate::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 use crate::znode::sanitizer;
@@ -14,16 +15,10 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
         if let QuotaEntity::Ip(QuotaName::Named(address)) = entity
             && address.parse::<IpAddr>().is_err()
         {
-            findings.blocker(
-                "quota-of-no-address",
+            findings.add(
+                Code::InvalidIpQuota,
                 format!("/config/ips/{}", sanitizer::encode(address)),
-                format!(
-                    "{address:?} is not an IP address; a broker that cannot resolve it stops enforcing most \
-                     client quotas"
-                ),
-                "move the quota to an IP address with kafka-configs.sh while the old cluster is running, \
-                 or, if every broker and controller can resolve the host name, accept this finding with \
-                 `migrate --accept`",
+                format!("{address:?} is not an IP address"),
             );
         }
     }
@@ -43,15 +38,13 @@ fn same_address(cluster: &LegacyCluster, findings: &mut Findings) {
             .entry(address.to_canonical())
             .or_insert((entity, quotas));
         if first_quotas != quotas {
-            findings.blocker(
-                "conflicting-znodes",
+            findings.add(
+                Code::ConflictingZnodes,
                 quota_path(entity),
                 format!(
                     "this znode and {} refer to the same address, but contain different quotas",
                     quota_path(first)
                 ),
-                "each broker enforces the quota that it reads last; delete the wrong one with \
-                 kafka-configs.sh",
             );
         }
     }

@@ -1,7 +1,10 @@
 //! Delegation token checks: the secret key, and expired tokens.
 
+use kraft_bridge_protocol::text::counted;
+
 use super::Preflight;
 use super::findings::Findings;
+use crate::finding::{Code, Severity};
 
 const ROOT: &str = "/delegation_token/tokens";
 
@@ -9,11 +12,10 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let mut valid = 0;
     for (id, token) in &preflight.cluster.tokens {
         if token.has_expired(preflight.last_modified) {
-            findings.info(
-                "token-expired",
+            findings.add(
+                Code::TokenExpired,
                 format!("{ROOT}/{id}"),
                 format!("a token owned by {} has expired", token.owner),
-                "not migrated",
             );
         } else {
             valid += 1;
@@ -27,29 +29,12 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// Token HMACs are derived from the key, so a different key invalidates every token. Without a key, Kafka
 /// fails to load the tokens on every metadata change and never removes them.
 fn secret_key(preflight: &Preflight<'_>, count: usize, findings: &mut Findings) {
-    let code = "tokens-need-their-key";
-    match preflight.broker {
-        Some(broker) if !broker.delegation_tokens => findings.warning(
-            code,
+    let tokens = counted(count, "delegation token", "delegation tokens");
+    findings.push(match preflight.broker {
+        Some(broker) if !broker.delegation_tokens => Code::TokenSecretRequired.at(
             ROOT,
-            format!(
-                "the cluster has {count} delegation tokens, but {} sets neither delegation.token.secret.key \
-                 nor delegation.token.master.key",
-                broker.file
-            ),
-            "migrated; set delegation.token.secret.key on all controllers and brokers to the key that the \
-             other brokers use, or to any value until these tokens expire. Without a key, Kafka logs an \
-             error on every metadata change and never removes the tokens",
+            format!("the cluster has {tokens}, but {} sets neither delegation.token.secret.key nor delegation.token.master.key", broker.file),
         ),
-        _ => findings.info(
-            code,
-            ROOT,
-            format!(
-                "the cluster has {count} delegation tokens, which are valid only with the brokers' secret \
-                 key"
-            ),
-            "migrated; set delegation.token.secret.key to the existing key on all controllers and brokers, \
-             or all tokens become invalid",
-        ),
-    }
+        _ => Code::TokenSecretRequired.at(ROOT, format!("the cluster has {tokens}")).with_severity(Severity::Info),
+    });
 }

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_protocol::Uuid;
+use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
-use super::findings::{Findings, short_list};
+use super::findings::Findings;
+use crate::finding::{Code, Severity};
 use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
@@ -44,17 +46,16 @@ fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
     };
     let affected = match by_default {
         true => "all topics".to_owned(),
-        false => format!("{} topics ({})", topics.len(), short_list(&topics)),
-    };
-    findings.warning(
-        "unclean-leader-election",
-        first,
-        format!(
-            "{KEY} is true for {affected}; the first broker to start becomes the leader of every such \
-             partition it hosts, and the other replicas truncate any messages that it does not have"
+        false => format!(
+            "{} ({})",
+            counted(topics.len(), "topic", "topics"),
+            short_list(&topics)
         ),
-        "set it to false before you stop the cluster, and in the controller configuration files too. Set it \
-         back to true once all replicas are in sync in the new cluster",
+    };
+    findings.add(
+        Code::UncleanLeaderElection,
+        first,
+        format!("{KEY} is true for {affected}"),
     );
 }
 
@@ -67,38 +68,20 @@ fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
         match topic.id {
             Some(id) => by_id.entry(id).or_default().push(name),
             None if findings.is_unknown(&topic_path(name)) => {}
-            None if lost.contains(name) => findings.warning(
-                "topic-without-id",
-                topic_path(name),
-                "the topic has no id, although other topics do; a tool older than Kafka 2.8 may have \
-                 dropped it, and the next controller would assign an id that the replicas do not have"
-                    .to_owned(),
-                "if its replicas have a partition.metadata file, copy the id from that file into this znode \
-                 as \"topic_id\" before you stop any broker; otherwise prepare-broker reports a blocker. If \
-                 they have no such file, no action is needed",
-            ),
-            None => findings.info(
-                "topic-without-id",
-                topic_path(name),
-                "the topic has no id".to_owned(),
-                "an id is derived from the topic's name and creation zxid; prepare-broker writes it to the \
-                 brokers' log directories",
-            ),
+            None if lost.contains(name) => findings.add(Code::TopicWithoutId, topic_path(name), "the topic has no id, although other topics do"),
+            None => findings.push(Code::TopicWithoutId.at(topic_path(name), "the topic has no id").with_severity(Severity::Info).with_advice("an id is derived from the topic's name and creation zxid; prepare-broker writes it to the brokers' log directories", "")),
         }
     }
     for (id, names) in by_id {
         if let [first, _, ..] = names[..] {
-            findings.blocker(
-                "duplicate-topic-id",
+            findings.add(
+                Code::DuplicateTopicId,
                 topic_path(first),
                 format!(
                     "{} topics have the same id {id}: {}",
                     names.len(),
                     short_list(&names)
                 ),
-                "no controller could load the metadata log. Stop the brokers. For all but one of these \
-                 topics, remove \"topic_id\" from the znode and delete partition.metadata from the \
-                 replicas; they get new ids and keep their messages",
             );
         }
     }
@@ -112,27 +95,25 @@ fn names(preflight: &Preflight<'_>, findings: &mut Findings) {
         }
         let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
         if name.len() > NAME_LENGTH_MAX || matches!(name, "." | "..") || !name.chars().all(legal) {
-            findings.warning(
-                "illegal-topic-name",
+            findings.add(
+                Code::IllegalTopicName,
                 topic_path(name),
                 format!(
                     "invalid topic name; Kafka allows at most {NAME_LENGTH_MAX} letters, digits, dots, \
                      dashes and underscores"
                 ),
-                "migrated unchanged; most tools will reject the topic name",
             );
         }
     }
     for names in colliding.values() {
         if let [first, _, ..] = names[..] {
-            findings.info(
-                "topic-names-collide",
+            findings.add(
+                Code::TopicNamesCollide,
                 topic_path(first),
                 format!(
-                    "these topics differ only in dots and underscores, so their metric names collide: {}",
+                    "these topics differ only in dots and underscores: {}",
                     short_list(names)
                 ),
-                "migrated unchanged",
             );
         }
     }
@@ -147,24 +128,20 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
         };
         if topic.partitions.is_empty() {
             if !findings.is_unknown(&path) {
-                findings.blocker(
-                    "topic-without-partitions",
+                findings.add(
+                    Code::TopicWithoutPartitions,
                     path,
-                    "the topic's znode assigns no partitions, so the topic cannot be migrated".to_owned(),
-                    "if a broker has directories for this topic, restore the assignment in the znode, or \
-                     they will become stray partitions. Otherwise delete the znode, or pass --accept \
-                     topic-without-partitions",
+                    "the topic's znode assigns no partitions",
                 );
             }
         } else if !numbers().eq(0..i32::try_from(numbers().count()).unwrap_or(i32::MAX)) {
-            findings.warning(
-                "partition-numbers-with-gaps",
+            findings.add(
+                Code::PartitionNumbersWithGaps,
                 path,
                 format!(
                     "the partition ids are not consecutive from 0: {}",
-                    short_list(&numbers().collect::<Vec<_>>())
+                    short_list(numbers())
                 ),
-                "migrated unchanged; clients may try to use partitions that do not exist",
             );
         }
     }
@@ -174,15 +151,10 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// are still there.
 pub(super) fn reserved_name(cluster: &LegacyCluster, findings: &mut Findings) {
     if cluster.topics.contains_key(METADATA_TOPIC) {
-        findings.blocker(
-            "reserved-topic-name",
+        findings.add(
+            Code::ReservedTopicName,
             topic_path(METADATA_TOPIC),
-            format!(
-                "topic {METADATA_TOPIC} has the name of the KRaft metadata log, so its brokers would fail \
-                 in KRaft mode"
-            ),
-            "while the cluster runs in ZooKeeper mode, copy the messages that you need to another topic, \
-             delete this topic, and wait until its directories are gone",
+            format!("topic {METADATA_TOPIC} has the name of the KRaft metadata log"),
         );
     }
 }
@@ -217,27 +189,22 @@ fn deletions(preflight: &Preflight<'_>, findings: &mut Findings) {
         let path = format!("/admin/delete_topics/{name}");
         let exists = preflight.cluster.topics.contains_key(name);
         if let Some(reason) = ignored.as_ref().filter(|_| exists) {
-            findings.blocker(
-                "deletion-marker-ignored",
+            findings.add(
+                Code::DeletionMarkerIgnored,
                 path,
                 format!("topic {name} is marked for deletion but may still be in use: {reason}"),
-                "to migrate the topic, delete this marker with zookeeper-shell.sh; to leave the topic and \
-                 its messages behind, pass --accept deletion-marker-ignored",
             );
         } else if exists {
-            findings.warning(
-                "topic-pending-deletion",
-                path,
-                "the topic is pending deletion".to_owned(),
-                "not migrated; brokers rename its directories to -stray. If the brokers have \
-                 delete.topic.enable=false, the topic is still in use; delete this marker to migrate it",
-            );
+            findings.add(Code::TopicPendingDeletion, path, "the topic is pending deletion");
         } else {
-            findings.info(
-                "topic-pending-deletion",
-                path,
-                "the topic is already deleted, but its deletion marker remains".to_owned(),
-                "not migrated",
+            findings.push(
+                Code::TopicPendingDeletion
+                    .at(
+                        path,
+                        "the topic is already deleted, but its deletion marker remains",
+                    )
+                    .with_severity(Severity::Info)
+                    .with_advice("not migrated", ""),
             );
         }
     }

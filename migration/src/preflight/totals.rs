@@ -5,31 +5,7 @@ use super::config_sets::{Origin, config_sets};
 use super::configs::is_ignored_by_brokers;
 use super::vendor::unknown_configs;
 use crate::finding::Finding;
-use crate::legacy::IGNORED_QUOTA;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
-
-/// Codes of findings about unmigrated metadata that has no dedicated count.
-const OTHER_OMISSIONS: [&str; 19] = [
-    "acl-on-name-with-slash",
-    "custom-authorizer",
-    IGNORED_QUOTA,
-    "no-broker-id",
-    "odd-consumer-offset",
-    "odd-request",
-    "password-encoder-secret-missing",
-    "password-encoder-secret-wrong",
-    "password-not-decodable",
-    "quota-not-a-number",
-    "scram-of-default-user",
-    "secret-left-out",
-    "undecodable",
-    "unknown-acl-pattern-type",
-    "unknown-acl-resource-type",
-    "unknown-quota",
-    "unreadable",
-    "vendor-observers",
-    "vendor-znodes",
-];
 
 /// Entity counts of the cluster, including those that are not migrated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
@@ -110,7 +86,7 @@ pub(super) fn not_migrated(preflight: &Preflight<'_>, findings: &[Finding]) -> N
         features: cluster.features.len(),
         other: findings
             .iter()
-            .filter(|finding| OTHER_OMISSIONS.contains(&finding.code))
+            .filter(|finding| finding.code.info().is_omission)
             .count(),
     }
 }

@@ -1,5 +1,6 @@
 //! Detects committed records, per the high watermark checkpoint, that the migration would lose.
 
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::Offset;
 
 use super::Findings;
@@ -7,11 +8,6 @@ use crate::broker_dir::ExpectedState;
 use crate::broker_dir::expected::ReplicaSync;
 use crate::broker_dir::replica_name::ReplicaKind;
 use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir};
-
-/// An in-sync replica ends below its high watermark.
-pub(super) const TRUNCATED: &str = "replica-truncated";
-/// The broker served a topic that the source does not migrate.
-pub(super) const NOT_IN_SOURCE: &str = "topic-not-in-source";
 
 /// Compares each replica of a directory with its checkpointed high watermark.
 pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut Findings) {
@@ -30,18 +26,13 @@ pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut
         let (name, path) = (&replica.name, directory.path.join(&replica.directory));
         let end = replica.segments.end_offset.unwrap_or_default();
         match expected.topics.get(&name.topic) {
-            None if !expected.pending_deletions.contains(&name.topic) => findings.blocker(
+            None if !expected.pending_deletions.contains(&name.topic) => findings.add(
+                Code::TopicNotInSource,
                 &path,
-                NOT_IN_SOURCE,
                 format!(
                     "the broker served this partition up to offset {committed}, but the source has no \
                      assignment for topic {}",
                     name.topic
-                ),
-                format!(
-                    "check that the source was read after the last stop, and restore the topic's znode if \
-                     it was lost. Use --accept {NOT_IN_SOURCE} only if the topic was deleted on purpose: \
-                     the directory then becomes a stray"
                 ),
             ),
             Some(topic)
@@ -51,20 +42,7 @@ pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut
                         .get(&name.partition)
                         .is_some_and(|it| it.sync != ReplicaSync::OutOfSync) =>
             {
-                findings.blocker(
-                    &path,
-                    TRUNCATED,
-                    format!(
-                        "the log ends at offset {end}, but {HIGH_WATERMARKS} shows that {committed} was \
-                         committed. The replica was in sync, so it may be elected, and the other replicas \
-                         would truncate to match it"
-                    ),
-                    format!(
-                        "restore its segments, or replace the directory with a copy of the longest replica \
-                         on another broker. If that still ends below {committed}, the rest is lost: use \
-                         --accept {TRUNCATED}"
-                    ),
-                );
+                findings.add(Code::ReplicaTruncated, &path, format!("the replica was in sync and ends at offset {end}, but {HIGH_WATERMARKS} shows that {committed} was committed"));
             }
             _ => {}
         }
@@ -100,8 +78,14 @@ mod tests {
 
     #[test]
     fn in_sync_replica_below_its_high_watermark_is_a_blocker() {
-        assert_eq!(blockers("audit-0", "audit 0 6", ReplicaSync::InSync), [TRUNCATED]);
-        assert_eq!(blockers("audit-0", "audit 0 6", ReplicaSync::Sole), [TRUNCATED]);
+        assert_eq!(
+            blockers("audit-0", "audit 0 6", ReplicaSync::InSync),
+            ["replica-truncated"]
+        );
+        assert_eq!(
+            blockers("audit-0", "audit 0 6", ReplicaSync::Sole),
+            ["replica-truncated"]
+        );
         assert_eq!(blockers("audit-0", "audit 0 5", ReplicaSync::InSync), [""; 0]);
         assert_eq!(blockers("audit-0", "audit 0 6", ReplicaSync::OutOfSync), [""; 0]);
     }
@@ -110,7 +94,7 @@ mod tests {
     fn served_topic_is_a_blocker_and_a_leftover_is_not() {
         assert_eq!(
             blockers("lost-0", "lost 0 5", ReplicaSync::OutOfSync),
-            [NOT_IN_SOURCE]
+            ["topic-not-in-source"]
         );
         assert_eq!(blockers("lost-0", "audit 0 5", ReplicaSync::OutOfSync), [""; 0]);
         assert_eq!(

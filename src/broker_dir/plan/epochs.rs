@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::Findings;
@@ -9,9 +10,6 @@ use super::leftovers::aside;
 use crate::broker_dir::expected::ExpectedTopic;
 use crate::broker_dir::scan::{LogDir, ReplicaDir};
 use crate::broker_dir::step::FileStep;
-
-/// A replica has a later leader epoch than the source.
-pub(super) const OUT_OF_DATE: &str = "source-out-of-date";
 
 /// Sets the checkpoint aside if the replica's last batch is older than v2.
 ///
@@ -34,7 +32,6 @@ pub(super) fn check_source(
     topic: &ExpectedTopic,
     replica: &ReplicaDir,
     path: &Path,
-    has_metadata_log: bool,
     findings: &mut Findings,
 ) {
     let expected = topic.replicas.get(&replica.name.partition);
@@ -44,28 +41,12 @@ pub(super) fn check_source(
     if found <= expected.leader_epoch {
         return;
     }
-    let in_kraft_mode = if has_metadata_log {
-        "if this broker last ran in KRaft mode, that is the cause: keep its controllers and do not migrate \
-         again. It does not need --apply, but if any broker had -stray directories, do not start it until \
-         --check-offsets passes. If it last ran in ZooKeeper mode, "
-    } else {
-        ""
-    };
-    findings.blocker(
+    findings.add(
+        Code::SourceOutOfDate,
         &path.join(LEADER_EPOCHS),
-        OUT_OF_DATE,
         format!(
             "the replica has leader epoch {found}, but the latest epoch in the source is {}",
             expected.leader_epoch
-        ),
-        format!(
-            "{in_kraft_mode}capture the cluster again and repeat `migrate` and this command with the new \
-             source; a source read before the last shutdown can lose later messages. If a fresh source has \
-             the same epoch, ZooKeeper lost its data or was restored, and the topic was recreated over its \
-             messages: set leader_epoch in /brokers/topics/{}/partitions/{}/state to the highest epoch that \
-             any broker reports, then capture and migrate again. --accept {OUT_OF_DATE} deletes nothing, \
-             but followers may then truncate or stop replicating",
-            replica.name.topic, replica.name.partition
         ),
     );
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
@@ -15,9 +16,8 @@ use crate::offline::{VoterMismatchError, voter_directory_id};
 
 /// A blocker that prevents rewriting `meta.properties`.
 struct IdentityError {
-    code: &'static str,
+    code: Code,
     problem: String,
-    action: &'static str,
 }
 
 /// Returns the `meta.properties` step of each directory, in order; `None` if it needs none or is blocked.
@@ -33,19 +33,16 @@ pub(super) fn steps(
         let path = directory.path.join(META_PROPERTIES);
         match plan_directory(cluster_id, node, directory) {
             Err(error) => {
-                findings.blocker(&path, error.code, error.problem, error.action);
+                findings.add(error.code, &path, error.problem);
                 steps.push(None);
             }
             Ok((id, step)) => {
                 steps.push(step);
                 if let Some(other) = by_id.insert(id, directory) {
-                    findings.blocker(
+                    findings.add(
+                        Code::DuplicateDirectoryId,
                         &path,
-                        "directory-id-twice",
                         format!("directory.id {id} is also used by {}", other.path.display()),
-                        "if the two directories contain different replicas, only the file was copied: \
-                         delete the directory.id line in one of them. If they contain the same replicas, \
-                         remove the outdated copy from log.dirs",
                     );
                 }
             }
@@ -95,9 +92,8 @@ fn directory_id(
     };
     if let Some(found) = found {
         voters.check(found).map_err(|error| IdentityError {
-            code: "voter-directory-id-differs",
+            code: Code::VoterDirectoryIdDiffers,
             problem: error.to_string(),
-            action: VoterMismatchError::REMEDY,
         })?;
     }
     let listed = voters.directory_id(node.id);
@@ -108,37 +104,22 @@ fn read(directory: &LogDir) -> Result<Option<MetaProperties>, IdentityError> {
     match directory.meta_properties.as_deref().map(MetaProperties::decode) {
         Some(Ok(found)) => Ok(Some(found)),
         Some(Err(error)) => Err(IdentityError {
-            code: "identity-malformed",
+            code: Code::MalformedMetaProperties,
             problem: error.to_string(),
-            action: "restore the file, with the same version, broker.id and cluster.id as in the other log \
-                 directories",
         }),
         None if directory.replicas.is_empty() => Ok(None),
         None => Err(IdentityError {
-            code: "identity-missing",
-            problem: "the file is missing, so the owner of the replicas in this directory is unknown"
-                .to_owned(),
-            action: "if you are sure that they belong to this broker, create the file with version=0 and \
-                 broker.id=<its id>",
+            code: Code::MetaPropertiesMissing,
+            problem: "the file is missing, but the directory contains replicas".to_owned(),
         }),
     }
 }
 
 fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Result<(), IdentityError> {
-    let fail = |code, problem, action| {
-        Err(IdentityError {
-            code,
-            problem,
-            action,
-        })
-    };
+    let fail = |code, problem| Err(IdentityError { code, problem });
     if !(0..=1).contains(&found.version) {
         let problem = format!("unsupported version {}", found.version);
-        return fail(
-            "identity-malformed",
-            problem,
-            "Kafka 4.3 and earlier do not write this version; find out what wrote the file",
-        );
+        return fail(Code::MalformedMetaProperties, problem);
     }
     if found.node_id != Some(node.id) {
         let owner = found
@@ -148,20 +129,16 @@ fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Re
             "the directory belongs to {owner}, but the configuration is for node {}",
             node.id
         );
-        return fail("other-node", problem, "correct log.dirs or node.id");
+        return fail(Code::NodeIdMismatch, problem);
     }
     if let Some(other) = found.cluster_id.as_ref().filter(|id| *id != cluster_id) {
         let problem =
             format!("the directory belongs to cluster {other}, but the source is cluster {cluster_id}");
-        return fail("other-cluster", problem, "correct log.dirs or --from");
+        return fail(Code::ClusterIdMismatch, problem);
     }
     if found.directory_id.is_some_and(Uuid::is_reserved_directory) {
         let problem = "directory.id is a value reserved by Kafka".to_owned();
-        return fail(
-            "directory-id-reserved",
-            problem,
-            "remove the directory.id line from the file",
-        );
+        return fail(Code::DirectoryIdReserved, problem);
     }
     Ok(())
 }
@@ -248,12 +225,18 @@ mod tests {
     fn foreign_or_malformed_meta_properties_blocks() {
         let id = "directory.id=AAAAAAAAAAAAAAAAAAAABQ";
         for (text, code) in [
-            ("version=0\nbroker.id=2\ncluster.id=cluster\n", "other-node"),
-            ("version=1\nnode.id=2\ncluster.id=cluster\n", "other-node"),
-            ("version=0\ncluster.id=cluster\n", "other-node"),
-            ("version=0\nbroker.id=1\ncluster.id=another\n", "other-cluster"),
-            ("version=2\nnode.id=1\ncluster.id=cluster\n", "identity-malformed"),
-            ("version=0\nbroker.id=one\n", "identity-malformed"),
+            ("version=0\nbroker.id=2\ncluster.id=cluster\n", "node-id-mismatch"),
+            ("version=1\nnode.id=2\ncluster.id=cluster\n", "node-id-mismatch"),
+            ("version=0\ncluster.id=cluster\n", "node-id-mismatch"),
+            (
+                "version=0\nbroker.id=1\ncluster.id=another\n",
+                "cluster-id-mismatch",
+            ),
+            (
+                "version=2\nnode.id=1\ncluster.id=cluster\n",
+                "malformed-meta-properties",
+            ),
+            ("version=0\nbroker.id=one\n", "malformed-meta-properties"),
             (
                 &format!("version=1\nnode.id=1\ncluster.id=cluster\n{id}\n"),
                 "directory-id-reserved",
@@ -273,7 +256,7 @@ mod tests {
 
         let plan = plan(BROKER, &[directory]);
 
-        assert_eq!(codes(&plan, Severity::Blocker), ["identity-missing"]);
+        assert_eq!(codes(&plan, Severity::Blocker), ["meta-properties-missing"]);
     }
 
     #[test]
@@ -290,6 +273,6 @@ mod tests {
             ],
         );
 
-        assert_eq!(codes(&plan, Severity::Blocker), ["directory-id-twice"]);
+        assert_eq!(codes(&plan, Severity::Blocker), ["duplicate-directory-id"]);
     }
 }

@@ -1,5 +1,6 @@
 //! State left by earlier runs: the clean shutdown marker and metadata logs of earlier attempts.
 
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
 
 use super::Findings;
@@ -22,23 +23,19 @@ pub(super) fn steps(
     findings: &mut Findings,
 ) -> Vec<FileStep> {
     for name in &directory.other_directories {
-        findings.blocker(
+        findings.add(
+            Code::ForeignDirectory,
             &directory.path.join(name),
-            "foreign-directory",
-            "the directory name is not a valid partition name, so Kafka will fail to start",
-            "move it out of the log directory; if its name starts with .kraft-bridge, rerun the interrupted \
-             `migrate`",
+            "the directory name is not a valid partition name",
         );
     }
     let reset = reset_broker_epoch(directory, findings);
     let mut steps: Vec<FileStep> = reset.filter(|_| !restores_strays).into_iter().collect();
     if ran_in_kraft_mode(directory, node) && !restores_strays {
-        findings.warning(
+        findings.add(
+            Code::RanInKraftMode,
             &directory.path,
-            "ran-in-kraft-mode",
-            "the broker has run in KRaft mode since the directory was prepared; --undo is no longer possible",
-            "a broker that is already migrated does not need --apply; use it only if the cluster was \
-             migrated again, to new controllers",
+            "the broker has run in KRaft mode since the directory was prepared",
         );
     }
     steps.extend(metadata_log(node, directory, findings));
@@ -49,12 +46,10 @@ fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<Fil
     let path = directory.path.join(CLEAN_SHUTDOWN);
     let Some(content) = directory.clean_shutdown.as_deref() else {
         if !directory.replicas.is_empty() && !directory.in_use {
-            findings.warning(
+            findings.add(
+                Code::UncleanShutdown,
                 &path,
-                "unclean-stop",
-                "the broker was not shut down cleanly; if its host also crashed, it may have lost recent \
-                 messages that the cluster assumes it has",
-                "start it after the other brokers; Kafka recovers every log at startup, which takes a while",
+                "the broker was not shut down cleanly",
             );
         }
         return None;
@@ -85,27 +80,22 @@ fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Findings) -
     let mut steps = Vec::new();
     match &directory.metadata_partition {
         None => {}
-        Some(partition) if may_have_been_migrated && partition.has_records => findings.warning(
+        Some(partition) if may_have_been_migrated && partition.has_records => findings.add(
+            Code::MetadataLogInUse,
             &path,
-            "metadata-log-in-use",
             "this controller has already run: its log contains more than `migrate` writes",
-            "the log is kept. If brokers have run with it, it is the cluster's metadata: leave it in place. \
-             Move it away on every controller and migrate again only if no broker has, or if the old \
-             cluster has run since",
         ),
         Some(_) if may_have_been_migrated => {}
-        Some(partition) if partition.has_subdirectory => findings.blocker(
+        Some(partition) if partition.has_subdirectory => findings.add(
+            Code::MalformedMetadataLog,
             &path,
-            "metadata-log-odd",
             "the metadata log contains a subdirectory, which Kafka never creates",
-            "move the subdirectory elsewhere",
         ),
         Some(partition) => {
-            findings.info(
+            findings.add(
+                Code::MetadataLogLeftOver,
                 &path,
-                "metadata-log-left-over",
                 "the broker has a metadata log from a start in KRaft mode or migration mode",
-                "--apply moves it aside; the broker then fetches the log from its controllers",
             );
             steps.extend(set_aside(directory, partition));
         }
@@ -219,7 +209,7 @@ mod tests {
         let plan = stopped_with(None);
 
         assert!(plan.is_empty());
-        assert_eq!(codes(&plan, Severity::Warning), ["unclean-stop"]);
+        assert_eq!(codes(&plan, Severity::Warning), ["unclean-shutdown"]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ mod strays;
 
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
 pub(crate) use leftovers::ran_in_kraft_mode;
 use serde::Serialize;
 use strays::Restorations;
@@ -63,7 +63,7 @@ impl PreparePlan {
             .filter_map(|directory| directory.metadata_partition.as_ref());
         let has_metadata_log = metadata_logs.any(|log| log.has_records);
         if !restores_strays {
-            replicas::check_source(expected, directories, has_metadata_log, &mut findings);
+            replicas::check_source(expected, directories, &mut findings);
         }
         for (plan, directory) in plans.iter_mut().zip(directories) {
             check_not_running(directory, &mut findings);
@@ -98,9 +98,9 @@ impl PreparePlan {
     }
 
     /// Downgrades blockers to warnings if they can be overridden and `accepts` returns true for their code.
-    pub(crate) fn with_accepted(mut self, accepts: impl Fn(&str) -> bool) -> PreparePlan {
+    pub(crate) fn with_accepted(mut self, accepts: impl Fn(Code) -> bool) -> PreparePlan {
         for finding in &mut self.findings {
-            if replicas::ACCEPTABLE.contains(&finding.code) && accepts(finding.code) {
+            if finding.code.info().class == Class::Blocker(Accept::ByCode) && accepts(finding.code) {
                 finding.severity = Severity::Warning;
             }
         }
@@ -134,11 +134,10 @@ impl PreparePlan {
 
 fn check_not_running(directory: &LogDir, findings: &mut Findings) {
     if directory.in_use {
-        findings.blocker(
+        findings.add(
+            Code::BrokerRunning,
             &directory.path,
-            "broker-running",
             "the directory is locked by a running Kafka process",
-            "shut the broker down cleanly, then run this command again",
         );
     }
 }
@@ -148,51 +147,8 @@ fn check_not_running(directory: &LogDir, findings: &mut Findings) {
 struct Findings(Vec<Finding>);
 
 impl Findings {
-    fn add(
-        &mut self,
-        severity: Severity,
-        path: &Path,
-        code: &'static str,
-        problem: impl Into<String>,
-        action: impl Into<String>,
-    ) {
-        self.0.push(Finding {
-            severity,
-            path: path.display().to_string(),
-            code,
-            problem: problem.into(),
-            action: action.into(),
-        });
-    }
-
-    fn blocker(
-        &mut self,
-        path: &Path,
-        code: &'static str,
-        problem: impl Into<String>,
-        action: impl Into<String>,
-    ) {
-        self.add(Severity::Blocker, path, code, problem, action);
-    }
-
-    fn warning(
-        &mut self,
-        path: &Path,
-        code: &'static str,
-        problem: impl Into<String>,
-        action: impl Into<String>,
-    ) {
-        self.add(Severity::Warning, path, code, problem, action);
-    }
-
-    fn info(
-        &mut self,
-        path: &Path,
-        code: &'static str,
-        problem: impl Into<String>,
-        action: impl Into<String>,
-    ) {
-        self.add(Severity::Info, path, code, problem, action);
+    fn add(&mut self, code: Code, path: &Path, problem: impl Into<String>) {
+        self.0.push(code.at(path.display().to_string(), problem));
     }
 
     fn sorted(mut self) -> Vec<Finding> {

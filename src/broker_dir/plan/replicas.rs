@@ -12,37 +12,17 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::{PartitionId, Uuid};
 use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
 
-use super::committed::{NOT_IN_SOURCE, TRUNCATED};
-use super::epochs::{self, OUT_OF_DATE};
 use super::strays::Restorations;
-use super::{Findings, leftovers};
+use super::{Findings, epochs, leftovers};
 use crate::broker_dir::ExpectedState;
 use crate::broker_dir::expected::{ExpectedTopic, ReplicaSync};
 use crate::broker_dir::replica_name::ReplicaKind;
 use crate::broker_dir::scan::{LogDir, ReplicaDir};
 use crate::broker_dir::step::FileStep;
-
-/// An in-sync replica is missing.
-const REPLICA_MISSING: &str = "replica-in-sync-missing";
-const ONLY_REPLICA_MISSING: &str = "only-replica-missing";
-/// Codes of the blockers that `--accept` can override.
-pub(super) const ACCEPTABLE: [&str; 5] = [
-    REPLICA_MISSING,
-    ONLY_REPLICA_MISSING,
-    OUT_OF_DATE,
-    TRUNCATED,
-    NOT_IN_SOURCE,
-];
-
-/// Fix for a `partition.metadata` whose topic id differs from the source.
-const OTHER_ID_ACTION: &str = "first check that the source was read after the last shutdown. If the topic served these messages until \
-     then and its other replicas have the same id in this file, ZooKeeper lost or replaced the id (tools \
-     older than Kafka 2.8 do that): remove this partition.metadata file on every broker and run this \
-     command again, which keeps the messages. Move the replica out of the log directory only if the topic \
-     was deleted and recreated, and these messages predate that";
 
 /// Returns the steps that write missing topic ids and move misleading leader epoch checkpoints aside.
 pub(super) fn steps(
@@ -86,21 +66,18 @@ fn find_topic<'a>(
 ) -> Option<&'a ExpectedTopic> {
     let name = &replica.name;
     let mut stray = |code, problem: String| {
-        let action = "Kafka will rename the directory to …-stray and not serve it. If this broker served the \
-             partition until it stopped, the source is wrong or out of date: do not start the broker. \
-             Otherwise the directory is a leftover; remove it after the migration is verified";
-        findings.warning(path, code, problem, action);
+        findings.add(code, path, problem);
         None
     };
     if expected.pending_deletions.contains(&name.topic) {
         return stray(
-            "topic-pending-deletion",
+            Code::TopicPendingDeletion,
             format!("topic {} was pending deletion", name.topic),
         );
     }
     let Some(topic) = expected.topics.get(&name.topic) else {
         return stray(
-            "topic-unknown",
+            Code::TopicUnknown,
             format!("the new cluster has no topic {}", name.topic),
         );
     };
@@ -109,18 +86,13 @@ fn find_topic<'a>(
             "the source does not assign partition {} to this broker",
             name.partition
         );
-        return stray("not-a-replica", problem);
+        return stray(Code::NotAReplica, problem);
     }
     Some(topic)
 }
 
 /// Compares each replica's leader epoch with the source.
-pub(super) fn check_source(
-    expected: &ExpectedState,
-    directories: &[LogDir],
-    has_metadata_log: bool,
-    findings: &mut Findings,
-) {
+pub(super) fn check_source(expected: &ExpectedState, directories: &[LogDir], findings: &mut Findings) {
     // While the broker runs, leaders may have changed since the source was read.
     for directory in directories.iter().filter(|directory| !directory.in_use) {
         for replica in served(directory) {
@@ -129,7 +101,7 @@ pub(super) fn check_source(
                 && metadata.is_none_or(|content| topic_id(content) == Ok(topic.id))
             {
                 let path = directory.path.join(&replica.directory);
-                epochs::check_source(topic, replica, &path, has_metadata_log, findings);
+                epochs::check_source(topic, replica, &path, findings);
             }
         }
     }
@@ -142,29 +114,21 @@ fn needs_id(topic: &ExpectedTopic, replica: &ReplicaDir, path: &Path, findings: 
     };
     let path = path.join(PARTITION_METADATA);
     match topic_id(content) {
-        Err(problem) => findings.blocker(
-            &path,
-            "partition-metadata-malformed",
-            problem,
-            "Kafka would mark the whole log directory as failed; remove the file, then run this command \
-             again",
-        ),
+        Err(problem) => findings.add(Code::MalformedPartitionMetadata, &path, problem),
         Ok(id) if id == topic.id => {}
-        Ok(id) if topic.is_id_derived => findings.blocker(
+        Ok(id) if topic.is_id_derived => findings.add(
+            Code::TopicIdWithoutSource,
             &path,
-            "topic-id-without-source",
             format!(
                 "the file has topic id {id}, but the source has no id for the topic, which will be assigned \
                  {}",
                 topic.id
             ),
-            OTHER_ID_ACTION,
         ),
-        Ok(id) => findings.blocker(
+        Ok(id) => findings.add(
+            Code::TopicIdDiffers,
             &path,
-            "topic-id-differs",
             format!("the file has topic id {id}, but the source has {}", topic.id),
-            OTHER_ID_ACTION,
         ),
     }
     false
@@ -215,13 +179,10 @@ pub(super) fn compare(
             if replica.name.kind == ReplicaKind::Current
                 && let Some(other) = found.insert(key, directory)
             {
-                findings.blocker(
+                findings.add(
+                    Code::DuplicateReplicaDirectory,
                     &directory.path.join(&replica.directory),
-                    "replica-twice",
                     format!("the replica also exists in {}", other.path.display()),
-                    "Kafka will not start with both copies. Keep the one that the broker served last (it \
-                     has the newest segment files and may be the smaller one), and move the other out of \
-                     its log directory",
                 );
             }
         }
@@ -239,30 +200,20 @@ pub(super) fn compare(
 fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Findings) {
     let path = Path::new(replica);
     match sync {
-        ReplicaSync::OutOfSync => findings.info(
+        ReplicaSync::OutOfSync => findings.add(
+            Code::ReplicaMissing,
             path,
-            "replica-missing",
             "the replica is not in any log directory; it was not in sync",
-            "the broker will fetch it from the partition's leader",
         ),
-        ReplicaSync::Sole => findings.blocker(
+        ReplicaSync::Sole => findings.add(
+            Code::OnlyReplicaMissing,
             path,
-            ONLY_REPLICA_MISSING,
-            "the replica is not in any log directory, and no other broker has one, so the partition would \
-             be empty",
-            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica \
-             was not moved or renamed. Use --accept only-replica-missing only if it is lost; the partition \
-             then starts empty",
+            "the replica is not in any log directory, and no other broker has one",
         ),
-        ReplicaSync::InSync => findings.blocker(
+        ReplicaSync::InSync => findings.add(
+            Code::ReplicaInSyncMissing,
             path,
-            REPLICA_MISSING,
-            "the replica was in sync but is not in any log directory; if it is elected leader while empty, \
-             the other replicas will truncate all their messages",
-            "check that log.dirs lists every old directory, that each disk is mounted, and that the replica \
-             was not moved or renamed. Use --accept replica-in-sync-missing only if it is lost, and do not \
-             start this broker until the partition has another leader and this broker is in neither Isr nor \
-             Elr (see the runbook)",
+            "the replica was in sync but is not in any log directory",
         ),
     }
 }
@@ -346,7 +297,7 @@ mod tests {
 
             assert_eq!(
                 codes(&plan, Severity::Blocker),
-                ["partition-metadata-malformed"],
+                ["malformed-partition-metadata"],
                 "{content:?}"
             );
         }
@@ -361,7 +312,7 @@ mod tests {
         ] {
             let plan = plan_for(directory, None);
 
-            assert_eq!(codes(&plan, Severity::Warning), [code, "unclean-stop"]);
+            assert_eq!(codes(&plan, Severity::Warning), [code, "unclean-shutdown"]);
             assert!(plan.is_empty());
         }
     }
@@ -393,7 +344,10 @@ mod tests {
             )
         };
 
-        assert_eq!(codes(&with("audit-0"), Severity::Blocker), ["replica-twice"]);
+        assert_eq!(
+            codes(&with("audit-0"), Severity::Blocker),
+            ["duplicate-replica-directory"]
+        );
         assert!(!with(future).is_blocked());
     }
 
@@ -409,7 +363,7 @@ mod tests {
         assert_eq!(codes(&plan, Severity::Blocker), ["replica-in-sync-missing"]);
         assert_eq!(codes(&plan, Severity::Info), ["replica-missing"]);
 
-        let plan = plan.with_accepted(|code| code == REPLICA_MISSING);
+        let plan = plan.with_accepted(|code| code == Code::ReplicaInSyncMissing);
         assert_eq!(codes(&plan, Severity::Warning), ["replica-in-sync-missing"]);
 
         let audit = expected.topics.get_mut("audit").unwrap();
@@ -418,7 +372,7 @@ mod tests {
         assert_eq!(codes(&plan, Severity::Blocker), ["only-replica-missing"]);
         assert!(
             !plan
-                .with_accepted(|code| code == ONLY_REPLICA_MISSING)
+                .with_accepted(|code| code == Code::OnlyReplicaMissing)
                 .is_blocked()
         );
     }
@@ -441,7 +395,11 @@ mod tests {
 
         let plan = plan_for_epoch(5, AUDIT_ID);
         assert_eq!(codes(&plan, Severity::Blocker), ["source-out-of-date"]);
-        assert!(!plan.with_accepted(|code| code == OUT_OF_DATE).is_blocked());
+        assert!(
+            !plan
+                .with_accepted(|code| code == Code::SourceOutOfDate)
+                .is_blocked()
+        );
     }
 
     #[test]

@@ -15,6 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METADATA};
 
@@ -65,11 +66,10 @@ impl<'a> Restorations<'a> {
                 .filter(|key| is_same_topic(&expected.topics[key.0], stray, current.get(key), ran));
             match partition {
                 Some(partition) => candidates.entry(partition).or_default().push(stray),
-                None => findings.info(
+                None => findings.add(
+                    Code::StrayLeftOver,
                     &stray.path(),
-                    "stray-left-over",
                     "an earlier start in KRaft mode did not recognize this replica and renamed it",
-                    "no action needed; Kafka does not serve it",
                 ),
             }
         }
@@ -145,7 +145,7 @@ impl Restoration<'_> {
     /// elected.
     fn report(&self, (name, partition): TopicPartition<'_>, findings: &mut Findings) {
         let path = self.stray.path();
-        epochs::check_source(self.topic, self.stray.replica, &path, false, findings);
+        epochs::check_source(self.topic, self.stray.replica, &path, findings);
         let problem = format!(
             "the broker started in KRaft mode without prepare-broker, and Kafka moved {name}-{partition} \
              aside with log end offset {}",
@@ -153,20 +153,18 @@ impl Restoration<'_> {
         );
         let sync_state = match self.topic.replicas[&partition].sync {
             ReplicaSync::Sole => {
-                let action = "--apply restores it, with the broker stopped";
-                return findings.warning(&path, "stray-restored", problem, action);
+                let finding = Code::StrayRestored.at(path.display().to_string(), problem);
+                return findings
+                    .0
+                    .push(finding.with_advice("--apply restores it, with the broker stopped", ""));
             }
             ReplicaSync::InSync => "was in sync",
             ReplicaSync::OutOfSync => "was NOT in sync",
         };
-        findings.warning(
+        findings.add(
+            Code::StrayRestored,
             &path,
-            "stray-restored",
             format!("{problem}; this replica {sync_state} when the old cluster stopped"),
-            "--apply restores it. Before any broker starts, run prepare-broker with --check-offsets on \
-             each: the new cluster may elect a shorter replica, and the others would truncate to match it. \
-             Without the files from record-offsets, compare the log end offsets by hand, and replace each \
-             shorter replica with a copy of one that was in sync",
         );
     }
 }
@@ -253,30 +251,20 @@ fn choose<'a>(
         .iter()
         .filter(|stray| stray.replica.segments.was_written)
         .collect();
-    let (reason, action) = match (current, &written[..]) {
-        (Some(current), _) if current.replica.segments.was_written => (
-            format!(
-                "the new replica has records, up to offset {}",
-                current.end_offset()
-            ),
-            "keep this directory: unless the new replica fetched these messages from another broker, it is \
-             their only copy. To discard the new records instead, stop all brokers, move the partition's \
-             new directory out of the log directory on each, and run this command again",
-        ),
+    let reason = match (current, &written[..]) {
+        (Some(current), _) if current.replica.segments.was_written => {
+            format!("the new replica has records, up to offset {}", current.end_offset())
+        }
         (_, []) => return strays.first().copied(),
         (_, [only]) => return Some(**only),
-        _ => (
-            "the partition has several stray directories with records".to_owned(),
-            "keep the one that the broker served last (the newest segment files), move the others out of \
-             the log directories, and run this command again before any broker starts",
-        ),
+        _ => "the partition has several stray directories with records; the one with the newest segment files was served last".to_owned(),
     };
     for stray in written {
         let problem = format!(
-            "Kafka does not serve these messages (log end offset {}), and they cannot be restored: {reason}",
+            "these messages (log end offset {}) cannot be restored: {reason}",
             stray.end_offset()
         );
-        findings.warning(&stray.path(), "stray-not-restored", problem, action);
+        findings.add(Code::StrayNotRestored, &stray.path(), problem);
     }
     None
 }

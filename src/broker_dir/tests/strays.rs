@@ -152,7 +152,10 @@ fn stray_stays_if_restoring_could_lose_or_revive_messages() {
 
         broker.apply(&mut Disk).unwrap();
 
-        assert!(findings.iter().any(|finding| finding.code == code), "{index}");
+        assert!(
+            findings.iter().any(|finding| finding.code.name() == code),
+            "{index}"
+        );
         assert!(broker.has(STRAY) && broker.has("b/audit-0"), "{index}");
     }
 }

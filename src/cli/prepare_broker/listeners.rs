@@ -6,7 +6,7 @@
 //! soon as the update contains a listener-related key such as `max.connections`.
 
 use kraft_bridge_config::{KafkaConfig, listener_prefix};
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// Configs that a broker can always change on an open listener.
@@ -43,16 +43,14 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
         .filter(|(key, value)| differs(config, key, *value))
         .map(|(key, _)| key.as_str())
         .collect();
-    (!differing.is_empty()).then(|| Finding {
-        severity: Severity::Blocker,
-        path: config.properties.path().display().to_string(),
-        code: "dynamic-listener-configs",
-        problem: format!(
-            "the broker's dynamic configs differ from this file in {}; it opens its listeners from the file \
-             alone and may reject all of its dynamic configs",
-            differing.join(", ")
-        ),
-        action: "set the same values in this file".to_owned(),
+    (!differing.is_empty()).then(|| {
+        Code::DynamicListenerConfigs.at(
+            config.properties.path().display().to_string(),
+            format!(
+                "the broker's dynamic configs differ from this file in {}",
+                differing.join(", ")
+            ),
+        )
     })
 }
 

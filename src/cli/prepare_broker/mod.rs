@@ -15,14 +15,15 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::persistent_znodes;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::DirLock;
 use serde::Serialize;
 
-use self::phase::{MIGRATION_UNDER_WAY, Phase};
+use self::phase::Phase;
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::Source;
@@ -143,12 +144,12 @@ impl PrepareBroker {
             Vec::new()
         };
         scan(&mut directories)?;
-        let accepts = |code: &str| self.accept.iter().any(|acceptance| acceptance.covers_code(code));
+        let accepts = |code| self.accept.iter().any(|acceptance| acceptance.covers_code(code));
         let phase = Phase::new(
             node.id,
             &captured.cluster,
             &directories,
-            accepts(MIGRATION_UNDER_WAY),
+            accepts(Code::MigrationInProgress),
         );
         let mut findings = Vec::from_iter(voter::read(config, &mut directories)?);
         findings.extend(config_findings(config, &captured, &directories));
@@ -196,15 +197,11 @@ fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories
     findings.extend(remote_storage::finding(config, cluster));
     findings.extend(match old {
         Some(old) => retention::finding(config, &old.properties, cluster),
-        None => Some(Finding {
-            severity: Severity::Warning,
-            path: config.properties.path().display().to_string(),
-            code: "old-config-missing",
-            problem: "listeners, authentication and retention were not compared with the broker's old \
-                 configuration"
-                .to_owned(),
-            action: "pass the old file with --old-config".to_owned(),
-        }),
+        None => Some(Code::OldConfigMissing.at(
+            config.properties.path().display().to_string(),
+            "listeners, authentication and retention were not compared with the broker's old \
+                 configuration",
+        )),
     });
     findings
 }
@@ -271,7 +268,7 @@ fn source_findings(captured: CapturedCluster) -> Vec<Finding> {
             .any(is_below);
         // The readable configs show whether the broker would reject them, even without the passwords.
         let hides_configs =
-            is_below("/config/brokers") && ["unreadable", "undecodable"].contains(&finding.code);
+            is_below("/config/brokers") && [Code::Unreadable, Code::Undecodable].contains(&finding.code);
         finding.severity == Severity::Blocker && (affects_replicas || hides_configs)
     };
     let mut findings: Vec<Finding> = captured.findings.into_iter().filter(is_relevant).collect();
@@ -282,22 +279,9 @@ fn source_findings(captured: CapturedCluster) -> Vec<Finding> {
 
 /// Returns a blocker if brokers are running and the metadata has not been copied to KRaft.
 fn running_brokers_finding(cluster: &LegacyCluster) -> Option<Finding> {
-    let brokers: Vec<String> = cluster.running_brokers().iter().map(NodeId::to_string).collect();
+    let brokers = cluster.running_brokers();
     let is_copied = cluster
         .migration
         .is_some_and(|migration| migration.log_end().is_some());
-    (!is_copied && !brokers.is_empty()).then(|| Finding {
-        severity: Severity::Blocker,
-        path: "/brokers/ids".to_owned(),
-        code: "brokers-running",
-        problem: format!(
-            "brokers {} were running when the source was read",
-            brokers.join(", ")
-        ),
-        action:
-            "a broker started in KRaft mode now would treat all its replicas as strays. Stop all brokers \
-             and read the source again; for an online migration, wait until `kraft-bridge finalize` reports \
-             the state Migration"
-                .to_owned(),
-    })
+    (!is_copied && !brokers.is_empty()).then(|| Code::BrokersRunning.at("/brokers/ids", format!("{} running when the source was read: {}", counted(brokers.len(), "broker was", "brokers were"), short_list(&brokers))).with_advice("a broker started in KRaft mode now would treat all its replicas as strays", "stop all brokers and read the source again; for an online migration, wait until `kraft-bridge status` shows the state Migration"))
 }

@@ -1,14 +1,11 @@
 //! The phase of the migration in which the command runs, which decides what is expected and what is a
 //! blocker.
 
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
 use crate::broker_dir::{LogDir, PreparePlan};
-
-/// Code of the blocker that an operator accepts to abandon an online migration for an offline one.
-pub(super) const MIGRATION_UNDER_WAY: &str = "kafka-migration-under-way";
 
 /// State of the broker and of its cluster.
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +21,7 @@ pub(super) struct Phase {
 }
 
 impl Phase {
-    /// Determines the phase for broker `node`. `is_abandoned` is true if [`MIGRATION_UNDER_WAY`] was
+    /// Determines the phase for broker `node`. `is_abandoned` is true if `migration-in-progress` was
     /// accepted.
     pub(super) fn new(
         node: NodeId,
@@ -61,43 +58,26 @@ impl Phase {
             plan.directories
                 .iter_mut()
                 .for_each(|directory| directory.steps.clear());
-            let expected = ["broker-running", "metadata-log-left-over"];
+            let expected = [Code::BrokerRunning, Code::MetadataLogLeftOver];
             plan.findings.retain(|finding| !expected.contains(&finding.code));
         }
         for finding in plan.findings.iter_mut().filter(|_| self.is_running) {
-            if finding.code == "broker-running" || (finding.code == "brokers-running" && !self.is_online) {
+            if finding.code == Code::BrokerRunning
+                || (finding.code == Code::BrokersRunning && !self.is_online)
+            {
                 finding.severity = Severity::Info;
-                "expected in a preview; --apply requires a stopped broker and, for an offline migration, a \
-                 source that was read after all brokers stopped"
-                    .clone_into(&mut finding.action);
+                finding.impact = "expected in a preview; --apply requires a stopped broker and, for an offline migration, a source that was read after all brokers stopped";
+                finding.fix = "".into();
             }
         }
         plan.with_findings((requires_dual_write && !self.is_dual_write).then(|| {
-            Finding {
-                severity: Severity::Blocker,
-                path: "/migration".to_owned(),
-                code: "dual-write-not-started",
-                problem: "no KRaft controller has taken over this cluster".to_owned(),
-                action:
-                    "do not restart the broker in KRaft mode until `kraft-bridge status` shows the state \
-                 Migration"
-                        .to_owned(),
-            }
+            Code::DualWriteNotStarted.at("/migration", "no KRaft controller has taken over this cluster")
         }))
     }
 
     /// Blocks a plan that would rewrite the directories of a broker in an online migration.
     pub(super) fn guard_apply(self, plan: PreparePlan) -> PreparePlan {
         let is_blocked = self.is_dual_write && !plan.restores_strays;
-        plan.with_findings(is_blocked.then(|| Finding {
-            severity: Severity::Blocker,
-            path: "/migration".to_owned(),
-            code: MIGRATION_UNDER_WAY,
-            problem: "an online migration has reached dual write; --apply would move the broker's metadata log \
-                 aside and prevent a rollback"
-                .to_owned(),
-            action: "start the broker with its new configuration, without --apply. Accept this blocker only if \
-                 you accepted it for `migrate`".to_owned(),
-        }))
+        plan.with_findings(is_blocked.then(|| Code::MigrationInProgress.at("/migration", "an online migration has reached dual write").with_advice("--apply would move the broker's metadata log aside and prevent a rollback", "start the broker with its new configuration, without --apply. Accept this blocker only if you accepted it for `migrate`")))
     }
 }

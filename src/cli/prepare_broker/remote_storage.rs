@@ -1,7 +1,7 @@
 //! Detects tiered storage (KIP-405) that the new broker configuration does not enable.
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
@@ -15,14 +15,5 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
             .is_some_and(|value| is_true(value));
         is_tiered && cluster.live_topic(topic).is_some()
     })?;
-    (!config.properties.get(SYSTEM_ENABLE).is_some_and(is_true)).then(|| Finding {
-        severity: Severity::Blocker,
-        path: config.properties.path().display().to_string(),
-        code: "remote-storage-disabled",
-        problem: format!(
-            "topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true, \
-             so the broker could not serve its tiered messages"
-        ),
-        action: "copy the remote.*, rsm.* and rlmm.* keys from the old configuration".to_owned(),
-    })
+    (!config.properties.get(SYSTEM_ENABLE).is_some_and(is_true)).then(|| Code::RemoteStorageDisabled.at(config.properties.path().display().to_string(), format!("topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true")))
 }

@@ -9,7 +9,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use anyhow::ensure;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Offset};
@@ -69,34 +69,16 @@ pub(super) fn check(
 
 fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> Option<Finding> {
     let (committed, isr) = (expected.committed_end_offset, expected.isr_text());
-    let (code, problem, action) = match expected.gap {
-        _ if end_offset < committed => (
-            "replica-incomplete",
-            format!(
-                "the pre-migration records of this replica end at offset {end_offset}, but {committed} was \
-                 committed"
-            ),
-            format!(
-                "before any broker starts, move this directory out of the log directory, and copy the \
-                 partition's directory from a broker on which it passes this check. The ISR at shutdown was \
-                 {isr}"
-            ),
-        ),
-        Some(gap) => (
-            "replica-not-checked",
-            gap.to_string(),
-            "pass the files that `kraft-bridge record-offsets` wrote on all brokers after the last shutdown"
-                .to_owned(),
-        ),
-        None => return None,
-    };
-    Some(Finding {
-        severity: Severity::Blocker,
-        path: path.display().to_string(),
-        code,
-        problem,
-        action,
-    })
+    let path = path.display().to_string();
+    if end_offset < committed {
+        let problem = format!(
+            "the pre-migration records of this replica end at offset {end_offset}, but {committed} was committed; the ISR at shutdown was {isr}"
+        );
+        return Some(Code::ReplicaIncomplete.at(path, problem));
+    }
+    expected
+        .gap
+        .map(|gap| Code::ReplicaNotChecked.at(path, gap.to_string()))
 }
 
 impl fmt::Display for CheckOffsetsOutput {

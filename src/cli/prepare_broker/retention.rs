@@ -3,7 +3,7 @@
 //! ZooKeeper does not store a broker's static defaults, so they are lost unless the new file repeats them.
 
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use crate::broker_dir::old_formats::LOG_CLEANUP_POLICY;
@@ -51,18 +51,15 @@ pub(super) fn finding(config: &KafkaConfig, old: &Properties, cluster: &LegacyCl
         })
     };
     let changes = stricter(old, &config.properties, is_dynamic);
-    (!changes.is_empty()).then(|| Finding {
-        severity: Severity::Blocker,
-        path: config.properties.path().display().to_string(),
-        code: "retention-reduced",
-        problem: format!(
-            "the broker would delete data that it kept with {}: {}",
-            old.path().display(),
-            changes.join("; ")
-        ),
-        action:
-            "copy the old values into this file, or pass --accept retention-reduced if the change is intended"
-                .to_owned(),
+    (!changes.is_empty()).then(|| {
+        Code::RetentionReduced.at(
+            config.properties.path().display().to_string(),
+            format!(
+                "the broker would delete data that it kept with {}: {}",
+                old.path().display(),
+                changes.join("; ")
+            ),
+        )
     })
 }
 

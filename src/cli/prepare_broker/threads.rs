@@ -7,7 +7,7 @@
 use std::path::Path;
 
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// The thread count that can be set per listener, with its default.
@@ -62,16 +62,7 @@ fn initial_count(properties: &Properties, key: &str, default: i32) -> Option<i32
 }
 
 fn thread_blocker(path: &Path, rejected: &str) -> Finding {
-    Finding {
-        severity: Severity::Blocker,
-        path: path.display().to_string(),
-        code: "dynamic-threads",
-        problem: format!(
-            "the broker's dynamic configs set {rejected}, which is more than double or less than half the \
-             value from this file; it would reject all of its dynamic configs"
-        ),
-        action: "set the same values in this file".to_owned(),
-    }
+    Code::DynamicThreads.at(path.display().to_string(), format!("the broker's dynamic configs set {rejected}, which is more than double or less than half the value from this file"))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 
 use crate::broker_dir::LogDir;
@@ -29,17 +29,10 @@ pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::
     };
     let is_listed = voters.directory_id(config.node_id).is_some();
     directory.voters = Some(voters);
-    Ok((!is_listed).then(|| Finding {
-        severity: Severity::Warning,
-        path: directory.path.join(METADATA_PARTITION).display().to_string(),
-        code: "voter-not-checked",
-        problem: format!(
-            "no metadata log here lists node {} as a voter, so its directory.id was not checked",
-            config.node_id
-        ),
-        action: format!(
-            "if the node is an initial voter, run `migrate` with its --config, or copy {METADATA_PARTITION} \
-             and bootstrap.checkpoint from the host where `migrate` ran. Then run prepare-broker again"
-        ),
+    Ok((!is_listed).then(|| {
+        Code::VoterNotChecked.at(
+            directory.path.join(METADATA_PARTITION).display().to_string(),
+            format!("no metadata log here lists node {} as a voter", config.node_id),
+        )
     }))
 }

@@ -3,6 +3,7 @@
 use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig, super_users};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
@@ -46,34 +47,24 @@ pub(super) fn check(
 }
 
 fn report_missing(config: &KafkaConfig, evidence: &str, findings: &mut FileFindings) {
-    let problem =
-        format!("{evidence}, but {AUTHORIZER_CLASS} is not set, so this node would allow every request");
-    let action = format!(
-        "set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER} and super.users, or set {AUTHORIZER_CLASS} to an \
-         empty value to run without an authorizer"
-    );
+    let problem = format!("{evidence}, but {AUTHORIZER_CLASS} is not set");
     if config.roles.controller {
-        findings.blocker("controller-without-authorizer", problem, &action);
+        findings.add(Code::ControllerWithoutAuthorizer, problem);
     } else {
-        findings.blocker("broker-without-authorizer", problem, &action);
+        findings.add(Code::BrokerWithoutAuthorizer, problem);
     }
 }
 
 fn check_class(name: &str, findings: &mut FileFindings) {
     if ZOOKEEPER_AUTHORIZERS.contains(&name) {
-        findings.blocker(
-            "zookeeper-authorizer",
-            format!("the authorizer {name} requires ZooKeeper and cannot be used in KRaft mode"),
-            &format!(
-                "set {AUTHORIZER_CLASS}={STANDARD_AUTHORIZER}. Do not remove the line: no ACL would be \
-                 enforced"
-            ),
+        findings.add(
+            Code::ZookeeperAuthorizer,
+            format!("the authorizer {name} requires ZooKeeper"),
         );
     } else if name != STANDARD_AUTHORIZER {
-        findings.warning(
-            "authorizer-not-checked",
-            format!("the authorizer {name} is not part of Apache Kafka, and its decisions were not checked"),
-            "check that the class is installed, supports KRaft mode and enforces the same rules",
+        findings.add(
+            Code::AuthorizerNotChecked,
+            format!("the authorizer {name} is not part of Apache Kafka"),
         );
     }
 }
@@ -85,16 +76,11 @@ fn allow_everyone(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: 
     }
     let problem = format!("{ALLOW_EVERYONE}=true gives every principal access to resources without ACLs");
     match old.map(|old| old.decision_options().allow_everyone) {
-        Some(Some(false)) => findings.blocker(
-            "allow-everyone-enabled",
-            format!("{problem}, which the old brokers deny"),
-            "remove the line, and add the principals of brokers and controllers to super.users",
-        ),
+        Some(Some(false)) => findings.add(Code::AllowEveryoneEnabled, problem),
         Some(_) => {}
-        None => findings.warning(
-            "allow-everyone-not-compared",
-            format!("{problem}, and the old brokers' value is not known"),
-            "pass the old server.properties with --old-config to compare the two",
+        None => findings.add(
+            Code::AllowEveryoneNotCompared,
+            format!("{problem}, and the old brokers' value is unknown"),
         ),
     }
 }
@@ -112,31 +98,25 @@ fn added_super_users(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, finding
     let Some(before) = before else { return };
     let added: Vec<&str> = added.difference(&before).map(String::as_str).collect();
     if !added.is_empty() {
-        findings.warning(
-            "super-users-added",
+        findings.add(
+            Code::SuperUsersAdded,
             format!(
                 "super.users contains principals that are not in the old configuration: {}",
                 added.join("; ")
             ),
-            "ACLs do not apply to super users; keep only the principals of brokers, controllers and \
-             administrators",
         );
     }
 }
 
 fn anonymous(config: &KafkaConfig, is_new: bool, findings: &mut FileFindings) {
-    let problem = format!(
-        "super.users contains {ANONYMOUS}: every client of a listener without authentication is a super user"
-    );
-    let action = "make the controller listener authenticate brokers and controllers, and list their principals \
-         instead";
+    let problem = format!("super.users contains {ANONYMOUS}");
     let is_open_to_clients = config.protected_listeners().iter().any(|listener| {
         !listener.protection.authenticates && !config.listeners.is_controller_listener(&listener.name)
     });
     if is_new && is_open_to_clients {
         let problem = format!("{problem}, unlike on the old brokers");
-        findings.blocker("anonymous-super-user-added", problem, action);
+        findings.add(Code::AnonymousSuperUserAdded, problem);
     } else {
-        findings.warning("anonymous-super-user", problem, action);
+        findings.add(Code::AnonymousSuperUser, problem);
     }
 }

@@ -2,11 +2,9 @@
 
 use kraft_bridge_config::{KafkaConfig, Properties, ProtectedListener, Protection, legacy_listeners};
 use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::finding::Code;
 
 use super::FileFindings;
-
-const REMEDY: &str =
-    "restore the old protocol in listeners and listener.security.protocol.map, and the old ssl.client.auth";
 
 pub(super) fn check(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
     let (controller_listeners, broker_listeners): (Vec<_>, Vec<_>) = config
@@ -26,19 +24,17 @@ pub(super) fn check(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings
                 listener.port,
                 old.path.display()
             );
-            findings.blocker("listener-security-weakened", problem, REMEDY);
+            findings.add(Code::ListenerSecurityWeakened, problem);
         }
     }
     for listener in &controller_listeners {
         if let Some(lost) = lost(&before, listener.protection) {
-            findings.warning(
-                "controller-listener-unprotected",
+            findings.add(
+                Code::ControllerListenerUnprotected,
                 format!(
                     "controller listener {} has no {lost}, unlike every listener of the old broker",
                     listener.name
                 ),
-                "it serves the metadata log with all credentials: secure it in \
-                 listener.security.protocol.map",
             );
         }
     }
@@ -47,14 +43,10 @@ pub(super) fn check(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings
         && was.is_some_and(|was| was.name != now.name)
         && let Some(lost) = lost(was, now.protection)
     {
-        findings.blocker(
-            "listener-security-weakened",
-            format!(
+        findings.all.push(Code::ListenerSecurityWeakened.at(&findings.path, format!(
                 "brokers would replicate over listener {}, without the {lost} that they had",
                 now.name
-            ),
-            "set inter.broker.listener.name or security.inter.broker.protocol as in the old configuration",
-        );
+            )).with_advice("replication is less secure than before", "set inter.broker.listener.name or security.inter.broker.protocol as in the old configuration"));
     }
 }
 
@@ -69,7 +61,7 @@ fn check_against_name(listener: &ProtectedListener, findings: &mut FileFindings)
             "listener {} has no {lost}, although its name implies it",
             listener.name
         );
-        findings.blocker("listener-security-weakened", problem, REMEDY);
+        findings.add(Code::ListenerSecurityWeakened, problem);
     }
 }
 

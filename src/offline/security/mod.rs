@@ -12,7 +12,7 @@ mod tests;
 pub(super) use authorizer::access_control_evidence;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// Returns a finding for each protection of the old cluster that this configuration drops.
@@ -40,21 +40,7 @@ struct FileFindings {
 }
 
 impl FileFindings {
-    fn blocker(&mut self, code: &'static str, problem: String, action: &str) {
-        self.add(Severity::Blocker, code, problem, action);
-    }
-
-    fn warning(&mut self, code: &'static str, problem: String, action: &str) {
-        self.add(Severity::Warning, code, problem, action);
-    }
-
-    fn add(&mut self, severity: Severity, code: &'static str, problem: String, action: &str) {
-        self.all.push(Finding {
-            severity,
-            path: self.path.clone(),
-            code,
-            problem,
-            action: action.to_owned(),
-        });
+    fn add(&mut self, code: Code, problem: impl Into<String>) {
+        self.all.push(code.at(&self.path, problem));
     }
 }

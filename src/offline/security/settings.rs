@@ -1,6 +1,7 @@
 //! Security settings of the old configuration that the new one drops or changes.
 
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
+use kraft_bridge_migration::finding::Code;
 
 use super::FileFindings;
 
@@ -60,28 +61,22 @@ pub(super) fn check(config: &KafkaConfig, old: &Properties, findings: &mut FileF
             continue;
         }
         if kind == Identity && (now.is_empty() || now == default) {
-            findings.blocker(
-                "authentication-setting-dropped",
-                format!(
-                    "{key} is set in {}, but not here: other credentials may be accepted, or principals may \
-                     no longer match their ACLs",
-                    old.path().display()
-                ),
-                "copy the line from the old configuration",
+            findings.add(
+                Code::AuthenticationSettingDropped,
+                format!("{key} is set in {}, but not here", old.path().display()),
             );
         } else {
             changed.push(key);
         }
     }
     if !changed.is_empty() {
-        findings.warning(
-            "security-settings-changed",
+        findings.add(
+            Code::SecuritySettingsChanged,
             format!(
                 "security settings differ from those in {}: {}",
                 old.path().display(),
                 changed.join(", ")
             ),
-            "copy the old values, unless the change is intended",
         );
     }
 }

@@ -24,7 +24,7 @@ fn codes(old: Option<&str>, new: &str) -> Vec<(Severity, &'static str)> {
     let findings = weakened_security(&config, &LegacyCluster::default(), old.as_ref());
     findings
         .iter()
-        .map(|finding| (finding.severity, finding.code))
+        .map(|finding| (finding.severity, finding.code.name()))
         .collect()
 }
 

@@ -1,16 +1,13 @@
 //! `--accept`: operator overrides for blockers, by code or by znode.
 
-mod codes;
-
 use std::str::FromStr;
 
-use codes::Policy;
-use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
 
 /// An operator override for a blocker, parsed from `CODE` or `CODE@/znode` as for `--accept`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Acceptance {
-    code: String,
+    code: Code,
     /// The znode; `None` for all znodes.
     path: Option<String>,
 }
@@ -23,18 +20,20 @@ impl FromStr for Acceptance {
             Some((code, path)) => (code, Some(path)),
             None => (text, None),
         };
-        let policy = codes::policy(code).ok_or_else(|| {
-            format!(
-                "unknown blocker code {code:?}; valid codes: {}",
-                codes::acceptable().join(", ")
-            )
+        let known = Code::from_name(code).and_then(|code| Some((code, policy(code)?)));
+        let (code, policy) = known.ok_or_else(|| {
+            let acceptable = Code::ALL
+                .iter()
+                .filter(|code| matches!(policy(**code), Some(Accept::ByCode | Accept::PerZnode)));
+            let names: Vec<&str> = acceptable.map(|code| code.name()).collect();
+            format!("unknown blocker code {code:?}; valid codes: {}", names.join(", "))
         })?;
         match (policy, path) {
-            (Policy::Never(reason), _) => return Err(format!("{code} cannot be accepted: {reason}")),
-            (Policy::PerZnode, None) => {
+            (Accept::Never(reason), _) => return Err(format!("{code} cannot be accepted: {reason}")),
+            (Accept::PerZnode, None) => {
                 return Err(format!("specify each znode to skip: {code}@/path"));
             }
-            (Policy::PerZnode, Some(path)) if holds_leader_epochs(path) => {
+            (Accept::PerZnode, Some(path)) if holds_leader_epochs(path) => {
                 return Err(
                     "partitions cannot be migrated without their leader epochs; restore the znode or make \
                      it readable"
@@ -44,9 +43,17 @@ impl FromStr for Acceptance {
             _ => {}
         }
         Ok(Acceptance {
-            code: code.to_owned(),
+            code,
             path: path.map(str::to_owned),
         })
+    }
+}
+
+/// Returns how a blocker can be accepted; `None` if the code is not a blocker.
+fn policy(code: Code) -> Option<Accept> {
+    match code.info().class {
+        Class::Blocker(accept) => Some(accept),
+        Class::Warning | Class::Info => None,
     }
 }
 
@@ -62,7 +69,7 @@ fn holds_leader_epochs(path: &str) -> bool {
 
 impl Acceptance {
     /// Returns true if all blockers with this code are accepted.
-    pub(crate) fn covers_code(&self, code: &str) -> bool {
+    pub(crate) fn covers_code(&self, code: Code) -> bool {
         self.code == code && self.path.is_none()
     }
 
@@ -77,15 +84,15 @@ pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
         let covered = accepted.iter().any(|acceptance| acceptance.covers(finding));
         if covered && finding.severity == Severity::Blocker {
             finding.severity = Severity::Warning;
-            let effect = match codes::policy(finding.code) {
-                Some(Policy::PerZnode) => "the unreadable data is not migrated",
+            let effect = match policy(finding.code) {
+                Some(Accept::PerZnode) => "the unreadable data is not migrated",
                 _ => "the problem remains",
             };
-            finding.action = format!(
+            finding.fix = format!(
                 "accepted with --accept {}, and {effect}. Otherwise: {}",
-                finding.code,
-                finding.action.trim_start_matches("refused: ")
-            );
+                finding.code, finding.fix
+            )
+            .into();
         }
     }
 }
@@ -102,21 +109,11 @@ pub(crate) fn count_blockers(findings: &[Finding]) -> usize {
 mod tests {
     use super::*;
 
-    fn blocker(path: &str, code: &'static str) -> Finding {
-        Finding {
-            severity: Severity::Blocker,
-            path: path.to_owned(),
-            code,
-            problem: "odd".to_owned(),
-            action: "refused: fix it".to_owned(),
-        }
-    }
-
     fn remaining_blockers(accepted: &str) -> Vec<String> {
         let mut findings = [
-            blocker("/brokers/ids", "brokers-running"),
-            blocker("/config/users/a", "undecodable"),
-            blocker("/config/users/b", "undecodable"),
+            Code::BrokersRunning.at("/brokers/ids", "problem"),
+            Code::Undecodable.at("/config/users/a", "problem"),
+            Code::Undecodable.at("/config/users/b", "problem"),
         ];
         accept(&mut findings, &[accepted.parse().unwrap()]);
         let remaining = findings
@@ -139,11 +136,23 @@ mod tests {
 
     #[test]
     fn accepted_finding_keeps_its_remedy() {
-        let mut findings = [blocker("/brokers/ids", "brokers-running")];
+        let mut findings = [Code::BrokersRunning.at("/brokers/ids", "problem")];
         accept(&mut findings, &["brokers-running".parse().unwrap()]);
+        let fix = Code::BrokersRunning.info().fix;
         assert_eq!(
-            findings[0].action,
-            "accepted with --accept brokers-running, and the problem remains. Otherwise: fix it"
+            findings[0].fix,
+            format!("accepted with --accept brokers-running, and the problem remains. Otherwise: {fix}")
+        );
+    }
+
+    #[test]
+    fn former_name_of_a_code_is_accepted() {
+        let old_name = Code::InvalidIpQuota.info().old_name.unwrap();
+        assert!(
+            old_name
+                .parse::<Acceptance>()
+                .unwrap()
+                .covers_code(Code::InvalidIpQuota)
         );
     }
 
@@ -152,7 +161,7 @@ mod tests {
         for text in [
             "no-cluster-id",
             "duplicate-topic-id",
-            "topic-config-refused",
+            "topic-config-rejected",
             "config-value-too-long",
             "undecodable",
             "unreadable",

@@ -284,7 +284,7 @@ fn missing_newest_logs_are_always_reported() {
         fs::remove_file(logs(dir.path()).pop().unwrap()).unwrap();
         let finding = staleness(&read(dir.path()).unwrap().1).unwrap();
         assert_eq!(
-            (finding.severity, finding.code),
+            (finding.severity, finding.code.name()),
             (Severity::Blocker, "transaction-log-may-be-missing")
         );
         fs::remove_file(logs(dir.path()).pop().unwrap()).unwrap();
@@ -400,7 +400,7 @@ fn snapshot_file_is_read_with_its_zxid_and_age() {
         assert_eq!(summary.first_zxid, newest.zxid);
         let finding = staleness(&summary).unwrap();
         assert_eq!(
-            (finding.severity, finding.code),
+            (finding.severity, finding.code.name()),
             (Severity::Warning, "snapshot-without-logs")
         );
         assert!(

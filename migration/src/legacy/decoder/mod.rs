@@ -15,7 +15,7 @@ use super::{
     ConfigMap, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic, acls, brokers,
     cluster, configs, consumers, producer_ids, quotas, tokens, topics,
 };
-use crate::finding::Finding;
+use crate::finding::{Code, Finding};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
 /// A [`ZnodeSink`] that builds a [`LegacyCluster`].
@@ -114,10 +114,9 @@ impl Decoder {
                 true
             }
             ["kafka-acl-extended", pattern, ..] => {
-                sink.blocker(
-                    "unknown-acl-pattern-type",
-                    format!("unknown ACL pattern type {pattern:?}; its ACLs cannot be migrated"),
-                    "remove these ACLs with the tool that created them",
+                sink.add(
+                    Code::UnknownAclPatternType,
+                    format!("unknown ACL pattern type {pattern:?}"),
                 );
                 true
             }
@@ -453,11 +452,7 @@ impl ZnodeSink for Decoder {
         if is_in_foreign_subtree(path) {
             self.findings_changed |= self.foreign.insert(path);
         } else {
-            FindingSink::new(path, &mut findings).blocker(
-                "unreadable",
-                reason,
-                "grant kraft-bridge read access to the znode; otherwise its content would not be migrated",
-            );
+            FindingSink::new(path, &mut findings).add(Code::Unreadable, reason);
         }
         self.replace_findings(path, findings);
         Ok(())

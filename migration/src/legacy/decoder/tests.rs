@@ -41,7 +41,7 @@ fn codes(znodes: &[(&str, &str)]) -> Vec<(Severity, &'static str)> {
     decode(znodes)
         .1
         .into_iter()
-        .map(|finding| (finding.severity, finding.code))
+        .map(|finding| (finding.severity, finding.code.name()))
         .collect()
 }
 
@@ -168,7 +168,10 @@ fn non_string_config_values_are_converted_and_reported() {
         ["1", "true", "x"]
     );
     assert_eq!(
-        findings.iter().map(|finding| finding.code).collect::<Vec<_>>(),
+        findings
+            .iter()
+            .map(|finding| finding.code.name())
+            .collect::<Vec<_>>(),
         ["config-value-not-text"; 2]
     );
 }
@@ -344,7 +347,7 @@ fn broker_config_entity_must_be_id_or_default() {
     );
     assert_eq!(
         codes(&[("/config/brokers/four", config)]),
-        [(Severity::Blocker, "no-broker-id")]
+        [(Severity::Blocker, "invalid-broker-id")]
     );
 }
 
@@ -487,7 +490,7 @@ fn unreadable_foreign_znode_is_not_blocker() {
     let summarize = |decoder: &Decoder| -> Vec<_> {
         let findings = decoder.findings().into_iter();
         findings
-            .map(|finding| (finding.path, finding.severity, finding.code))
+            .map(|finding| (finding.path, finding.severity, finding.code.name()))
             .collect()
     };
     let blocker = |path: &str| (path.to_owned(), Severity::Blocker, "unreadable");

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{PasswordEncoder, PasswordError, is_encoded};
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::legacy::ConfigMap;
 use crate::znode::redacted::REDACTED_SECRET;
 
@@ -94,59 +95,40 @@ fn decrypt(key: &str, value: &str, encoder: Option<&PasswordEncoder>) -> Decrypt
 
 impl Problem {
     fn finding(self, broker: Option<NodeId>, key: &str) -> Finding {
-        let mut severity = Severity::Blocker;
-        let (code, problem, action) = match self {
+        let (code, problem) = match self {
             Problem::Redacted => (
-                "secret-left-out",
+                Code::SecretRedacted,
                 format!("{key} was redacted from the capture"),
-                "create a capture that includes secrets, or read from ZooKeeper directly",
             ),
             Problem::NoSecret => (
-                "password-encoder-secret-missing",
+                Code::PasswordEncoderSecretMissing,
                 format!("{key} is encrypted, but password.encoder.secret is unknown"),
-                "pass a broker's server.properties that sets password.encoder.secret with --old-config",
             ),
             Problem::Password(PasswordError::WrongSecret) => (
-                "password-encoder-secret-wrong",
+                Code::PasswordEncoderSecretWrong,
                 format!("{key} was encrypted with a different password.encoder.secret than the one provided"),
-                "pass this broker's server.properties with --old-config, or delete the config with \
-                 kafka-configs.sh and set it again",
             ),
             Problem::Password(error) => (
-                "password-not-decodable",
+                Code::PasswordNotDecodable,
                 format!("cannot decrypt {key}: {error}"),
-                "set the config again or delete it with kafka-configs.sh",
             ),
-            Problem::NotEncoded => {
-                severity = Severity::Warning;
-                (
-                    "password-not-encoded",
-                    format!("{key} is stored in plaintext, so ZooKeeper-mode brokers ignore it"),
-                    "migrated unchanged, and it will take effect in KRaft mode; if that is not intended, \
-                     delete it with kafka-configs.sh",
-                )
-            }
+            Problem::NotEncoded => (
+                Code::PasswordNotEncoded,
+                format!("{key} is stored in plaintext, so ZooKeeper-mode brokers ignore it"),
+            ),
         };
-        Finding {
-            severity,
-            path: path(broker),
-            code,
-            problem,
-            action: action.to_owned(),
-        }
+        code.at(path(broker), problem)
     }
 }
 
 fn plaintext_notice(broker: Option<NodeId>, decrypted_count: usize) -> Finding {
-    Finding {
-        severity: Severity::Info,
-        path: path(broker),
-        code: "password-in-clear",
-        problem: format!(
-            "{decrypted_count} encrypted passwords will be stored in plaintext in the KRaft metadata log"
+    Code::PasswordInPlaintext.at(
+        path(broker),
+        format!(
+            "{} will be stored in plaintext",
+            counted(decrypted_count, "encrypted password", "encrypted passwords")
         ),
-        action: "migrated in plaintext; restrict access to the metadata log directories".to_owned(),
-    }
+    )
 }
 
 fn path(broker: Option<NodeId>) -> String {

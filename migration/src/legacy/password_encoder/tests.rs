@@ -137,7 +137,7 @@ fn cluster(configs: &[(&str, &str)]) -> LegacyCluster {
 fn codes(findings: &[Finding]) -> Vec<(Severity, &str)> {
     findings
         .iter()
-        .map(|finding| (finding.severity, finding.code))
+        .map(|finding| (finding.severity, finding.code.name()))
         .collect()
 }
 
@@ -153,7 +153,7 @@ fn encrypted_broker_configs_are_decrypted() {
     assert_eq!(configs["listener.name.tls.ssl.key.password"], "pâss-1");
     assert_eq!(configs["my.plugin.token"], "pâss-1");
     assert_eq!(configs["log.cleaner.threads"], "2");
-    assert_eq!(codes(&findings), [(Severity::Info, "password-in-clear")]);
+    assert_eq!(codes(&findings), [(Severity::Info, "password-in-plaintext")]);
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn missing_or_wrong_secret_is_blocker_with_path_and_key() {
 fn redacted_or_des_password_is_blocker() {
     let des = KAFKA_SAMPLES.lines().last().unwrap().rsplit('\t').next().unwrap();
     for (value, code) in [
-        (REDACTED_SECRET, "secret-left-out"),
+        (REDACTED_SECRET, "secret-redacted"),
         (des, "password-not-decodable"),
     ] {
         let mut cluster = cluster(&[("ssl.key.password", value)]);

@@ -7,9 +7,9 @@ use kraft_bridge_protocol::Timestamp;
 
 use crate::diff::acl_matrix::DecisionOptions;
 use crate::diff::{Diff, DiffItem, DiffSink, Entity, Kind, Relation};
-use crate::finding::Severity;
+use crate::finding::{Code, Severity};
+use crate::legacy::Decoder;
 use crate::legacy::paths::topic_path;
-use crate::legacy::{Decoder, IGNORED_QUOTA};
 use crate::translate::project::Projection;
 use crate::znode::{Stat, Zxid};
 
@@ -23,7 +23,7 @@ const KINDS: [Kind; 5] = [
 ];
 
 /// Warnings about content that is not migrated.
-const NOT_MIGRATED: [&str; 2] = [IGNORED_QUOTA, "unknown-quota"];
+const NOT_MIGRATED: [Code; 2] = [Code::IgnoredQuota, Code::UnknownQuota];
 
 /// Returns the roots of the subtrees that were never migrated into `image`. `znodes` are Kafka's znodes, by
 /// path.

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::catalogue::cluster;
 use super::equal_pairs::any_side;
 use crate::diff::Kind;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Severity};
 use crate::parity::{CompareOptions, IgnoreList, Verdict};
 use crate::testing::{ClusterPair, KraftOrigin, Znodes, any_legacy_cluster};
 
@@ -38,13 +38,7 @@ fn pair() -> ClusterPair {
 }
 
 fn unreadable(pair: &mut ClusterPair, path: &str) {
-    pair.findings.push(Finding {
-        severity: Severity::Blocker,
-        path: path.to_owned(),
-        code: "unreadable",
-        problem: "access denied".to_owned(),
-        action: "refused".to_owned(),
-    });
+    pair.findings.push(Code::Unreadable.at(path, "access denied"));
 }
 
 proptest! {

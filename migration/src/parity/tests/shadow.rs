@@ -24,7 +24,7 @@ fn synced_copy_is_equal_and_reported_as_not_authoritative() {
         report
             .notices
             .iter()
-            .any(|notice| notice.code == "copy-not-in-force")
+            .any(|notice| notice.code == "kraft-not-authoritative")
     );
 }
 

@@ -23,8 +23,8 @@ fn missing_cluster_id_is_blocker_unless_undecodable() {
 #[test]
 fn running_brokers_are_listed_in_blocker() {
     let report = given(&[("/brokers/ids/1", BROKER), ("/brokers/ids/2", BROKER)]).report();
-    assert_eq!(report.findings[0].code, "brokers-running");
-    assert_eq!(report.findings[0].problem, "brokers are running: 1, 2");
+    assert_eq!(report.findings[0].code.name(), "brokers-running");
+    assert_eq!(report.findings[0].problem, "2 brokers are running: 1, 2");
     assert_eq!(report.totals.running_brokers, 2);
 }
 
@@ -57,12 +57,12 @@ fn started_migration_is_blocker_but_prepared_one_is_not() {
                 "kraft_metadata_offset":{offset},"kraft_metadata_epoch":1}}"#
         )
     };
-    let in_progress = [(Blocker, "kafka-migration-under-way")];
+    let in_progress = [(Blocker, "migration-in-progress")];
     assert_eq!(codes(&[("/migration", &migration(3001, 48213))]), in_progress);
     assert_eq!(codes(&[("/migration", &migration(3001, -1))]), in_progress);
     assert_eq!(
         codes(&[("/migration", &migration(-1, -1))]),
-        [(Info, "kafka-migration-prepared")]
+        [(Info, "migration-enabled")]
     );
     assert_eq!(
         codes(&[(
@@ -78,7 +78,7 @@ fn advice_for_a_started_migration_covers_a_finalized_one() {
     let mut given = partition("[1]", r#"{"leader":1,"leader_epoch":1,"isr":[1]}"#);
     let controller = r#"{"version":2,"brokerid":3001,"timestamp":"1","kraftControllerEpoch":17}"#;
     given.znodes.push(("/controller", controller.to_owned()));
-    let action = given.report().findings.remove(0).action;
+    let action = given.report().findings.remove(0).action();
     assert!(
         action.contains("If it is finalized") && action.contains("`kraft-bridge status`"),
         "{action}"
@@ -95,7 +95,7 @@ fn assigned_broker_not_running_is_reported_with_topics() {
     );
     given.znodes.push(("/brokers/ids/1", BROKER.to_owned()));
     let report = given.report();
-    assert_eq!(report.findings[1].code, "broker-not-running");
+    assert_eq!(report.findings[1].code.name(), "broker-not-running");
     assert_eq!(report.findings[1].path, "/brokers/ids/9");
     assert_eq!(
         report.findings[1].problem,
@@ -107,7 +107,7 @@ fn assigned_broker_not_running_is_reported_with_topics() {
 #[test]
 fn configs_of_unknown_broker_are_reported() {
     let given = given(&[("/config/brokers/9", r#"{"config":{"log.cleaner.threads":"2"}}"#)]);
-    assert_eq!(given.codes(), [(Info, "config-of-unknown-broker")]);
+    assert_eq!(given.codes(), [(Info, "orphaned-broker-config")]);
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn multiple_log_dirs_require_3_7() {
         ..BrokerFacts::default()
     };
     let codes = |release| given(&[]).broker(facts()).release(release).codes();
-    assert_eq!(codes(Release::V3_6), [(Blocker, "several-log-dirs")]);
+    assert_eq!(codes(Release::V3_6), [(Blocker, "multiple-log-dirs")]);
     assert_eq!(codes(Release::V3_7), []);
 }
 
@@ -194,7 +194,7 @@ fn findings_are_sorted_by_severity_code_and_path() {
     .report()
     .findings
     .into_iter()
-    .map(|finding| format!("{} {}", finding.code, finding.path))
+    .map(|finding| format!("{} {}", finding.code.name(), finding.path))
     .collect();
     assert_eq!(
         codes,
@@ -213,7 +213,7 @@ fn online_migration_ignores_running_brokers_but_not_bad_znodes() {
     let mut running = given(&[("/brokers/ids/1", BROKER), ("/config/topics/t", "{")]);
     running.consistent_cut = false;
     let findings = running.report().for_online_migration().findings;
-    let codes: Vec<_> = findings.iter().map(|finding| finding.code).collect();
+    let codes: Vec<_> = findings.iter().map(|finding| finding.code.name()).collect();
     assert_eq!(codes, ["undecodable"]);
 }
 

@@ -91,7 +91,7 @@ impl Fixture {
         let findings = self.report().findings;
         findings
             .iter()
-            .map(|finding| (finding.severity, finding.code))
+            .map(|finding| (finding.severity, finding.code.name()))
             .collect()
     }
 }

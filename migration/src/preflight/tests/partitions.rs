@@ -13,7 +13,7 @@ fn partitions_without_state_are_one_finding_per_topic() {
         panic!("{:?}", report.findings)
     };
     assert_eq!(
-        (finding.severity, finding.code),
+        (finding.severity, finding.code.name()),
         (Warning, "partition-without-state")
     );
     assert_eq!(
@@ -55,7 +55,7 @@ fn inconsistent_partitions_are_reported_with_values() {
         (
             "[1]",
             r#"{"leader":-1,"leader_epoch":1,"isr":[]}"#,
-            (Info, "isr-empty-of-one"),
+            (Info, "empty-isr-single-replica"),
         ),
         (
             "[1,2,3]",
@@ -105,7 +105,7 @@ fn running_reassignment_is_migrated_but_pending_is_not() {
         [
             (Warning, "pending-election"),
             (Warning, "pending-reassignment"),
-            (Info, "reassignment-under-way")
+            (Info, "reassignment-in-progress")
         ]
     );
     assert_eq!(given.report().not_migrated.requests, 2);
@@ -117,7 +117,7 @@ fn running_reassignment_is_migrated_but_pending_is_not() {
         given.codes(),
         [
             (Warning, "reassignment-outside-replicas"),
-            (Info, "reassignment-under-way")
+            (Info, "reassignment-in-progress")
         ]
     );
 }
@@ -131,7 +131,7 @@ fn partially_applied_legacy_reassignment_is_blocker() {
         given.znodes.push(("/admin/reassign_partitions", request));
         given.codes()
     };
-    assert_eq!(requested("[4,5,6]"), [(Blocker, "reassignment-half-done")]);
+    assert_eq!(requested("[4,5,6]"), [(Blocker, "reassignment-incomplete")]);
     let not_started = [(Warning, "pending-reassignment")];
     assert_eq!(requested("[4,5,7]"), not_started);
     assert_eq!(requested("[1,2,3,4,5,6]"), not_started, "no replica is removed");

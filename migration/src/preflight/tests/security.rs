@@ -12,7 +12,7 @@ fn ip_quota_for_host_name_is_blocker() {
             ("/config/ips/<default>", quota),
             ("/config/ips/localhost", quota),
         ]),
-        [(Blocker, "quota-of-no-address")]
+        [(Blocker, "invalid-ip-quota")]
     );
 }
 
@@ -34,14 +34,14 @@ fn unread_acl_ensemble_is_blocker() {
         ..authorizer("kafka.security.authorizer.AclAuthorizer")
     };
     let report = given(&[]).broker(facts).report();
-    assert_eq!(report.findings[0].code, "acls-elsewhere");
+    assert_eq!(report.findings[0].code.name(), "acl-store-not-read");
     assert!(report.findings[0].problem.contains("z9:2181/acls"));
 }
 
 #[test]
 fn acl_and_authorizer_mismatches_are_reported() {
     let acls = [("/kafka-acl/Topic/t", ACL)];
-    assert_eq!(codes(&acls), [(Info, "acls-need-an-authorizer")]);
+    assert_eq!(codes(&acls), [(Info, "authorizer-required")]);
     let with = |znodes: &[(&'static str, &str)], facts| given(znodes).broker(facts).codes();
     let zookeeper = || authorizer("kafka.security.auth.SimpleAclAuthorizer");
     assert_eq!(
@@ -79,13 +79,13 @@ fn non_user_principals_and_wrong_cluster_name_are_reported() {
     let found: Vec<_> = report
         .findings
         .iter()
-        .map(|finding| (finding.code, finding.path.as_str()))
+        .map(|finding| (finding.code.name(), finding.path.as_str()))
         .collect();
     assert_eq!(
         found,
         [
-            ("acl-of-no-cluster", "/kafka-acl/Cluster/my-cluster"),
-            ("acl-of-other-principal", "/kafka-acl-extended/prefixed/Topic/ord")
+            ("invalid-cluster-resource-name", "/kafka-acl/Cluster/my-cluster"),
+            ("non-user-principal-acl", "/kafka-acl-extended/prefixed/Topic/ord")
         ]
     );
 }
@@ -104,9 +104,9 @@ fn acl_names_unsafe_for_kraft_authorizer_are_reported() {
     let found: Vec<_> = report
         .findings
         .iter()
-        .map(|finding| (finding.severity, finding.code, finding.path.as_str()))
+        .map(|finding| (finding.severity, finding.code.name(), finding.path.as_str()))
         .collect();
-    let code = "acl-name-before-asterisk";
+    let code = "unsupported-acl-name";
     assert_eq!(
         found,
         [
@@ -124,13 +124,13 @@ fn skipped_wildcard_acls_are_reported_unless_also_prefixed() {
         znodes.extend(more);
         let given = given(&znodes).broker(authorizer("kafka.security.authorizer.AclAuthorizer"));
         let findings = given.report().findings.into_iter();
-        let reported = findings.map(|finding| (finding.severity, finding.code, finding.path));
+        let reported = findings.map(|finding| (finding.severity, finding.code.name(), finding.path));
         reported.collect::<Vec<_>>()
     };
     assert_eq!(findings_with(&[("/kafka-acl/Group/team", ACL)]), []);
     let reported = (
         Warning,
-        "acl-on-asterisk-passed-over",
+        "wildcard-acl-not-enforced",
         "/kafka-acl/Group/*".to_owned(),
     );
     let team = ("/kafka-acl/Group/*team", ACL);
@@ -146,13 +146,13 @@ fn tokens_require_secret_key_and_expired_are_not_migrated() {
     let token = r#"{"version":1,"owner":"User%3Aa","renewers":[],"issueTimestamp":1,"maxTimestamp":5000,
                     "expiryTimestamp":2000,"tokenId":"t"}"#;
     let mut given = given(&[("/delegation_token/tokens/t", token)]);
-    assert_eq!(given.codes(), [(Info, "tokens-need-their-key")]);
+    assert_eq!(given.codes(), [(Info, "token-secret-required")]);
     given.last_modified = Timestamp(2001);
     assert_eq!(given.codes(), [(Info, "token-expired")]);
     assert_eq!(given.report().not_migrated.delegation_tokens, 1);
     given.last_modified = Timestamp(0);
     let given = given.broker(BrokerFacts::default());
-    assert_eq!(given.codes(), [(Warning, "tokens-need-their-key")]);
+    assert_eq!(given.codes(), [(Warning, "token-secret-required")]);
 }
 
 #[test]

@@ -99,7 +99,7 @@ fn unsupported_and_orphaned_topic_configs_are_not_migrated() {
     let config = r#"{"config":{"message.format.version":"2.8","retention.ms":"1"}}"#;
     given.znodes.push(("/config/topics/t", config.to_owned()));
     given.znodes.push(("/config/topics/gone", config.to_owned()));
-    assert_eq!(given.codes(), [(Info, "config-of-no-topic")]);
+    assert_eq!(given.codes(), [(Info, "orphaned-topic-config")]);
     assert_eq!(given.report().not_migrated.topic_configs, 2);
     let given = given.release(Release::V4_3);
     assert!(given.codes().contains(&(Warning, "topic-config-dropped")));
@@ -117,7 +117,7 @@ fn topic_config_that_prevents_startup_is_blocker() {
         codes.retain(|(severity, _)| *severity == Blocker);
         codes
     };
-    let rejected = [(Blocker, "topic-config-refused")];
+    let rejected = [(Blocker, "topic-config-rejected")];
     // Kafka 4.1 requires segments of at least 1 MiB; releases up to 1.1 allowed segment.ms=0.
     let small_segments = r#"{"segment.bytes":"1048575"}"#;
     assert_eq!(found(Release::V3_9, small_segments), []);
@@ -280,7 +280,7 @@ fn metadata_topic_name_blocks_offline_and_online() {
     for marker in ["", "/admin/delete_topics/__cluster_metadata"] {
         let (cluster, _) = crate::testing::Znodes::parse(&format!("{topic}\n{marker}")).decode();
         let online = content_blockers(&cluster, &given(&[]).target);
-        assert_eq!(online[0].code, "reserved-topic-name");
+        assert_eq!(online[0].code.name(), "reserved-topic-name");
     }
     let offline = codes(&[topic.split_once(' ').unwrap()]);
     assert_eq!(offline[0], (Blocker, "reserved-topic-name"));

@@ -198,7 +198,7 @@ fn registration_with_unknown_protocol_is_reported() {
     let findings = given(&[("/brokers/ids/1", broker)]).report().findings;
     let finding = findings
         .iter()
-        .find(|finding| finding.code == "odd-endpoint")
+        .find(|finding| finding.code.name() == "malformed-endpoint")
         .unwrap();
     assert_eq!(
         finding.problem,

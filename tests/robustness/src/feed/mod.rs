@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::capture::data_dir::{SnapshotReader, StoredZnode, TxnLogReader};
 use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureFile, DataDir};
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
 use kraft_bridge_protocol::batch::Batch;
@@ -138,13 +139,14 @@ pub fn znode(bytes: &[u8]) -> Outcome {
     decoder.znode(&znode).unwrap();
     let (_cluster, findings) = decoder.finish();
     for finding in &findings {
-        let is_expected = finding.path == path || ["foreign-znodes", "vendor-znodes"].contains(&finding.code);
+        let is_expected =
+            finding.path == path || [Code::ForeignZnodes, Code::VendorZnodes].contains(&finding.code);
         assert!(is_expected, "{path}: {finding}");
     }
     let mut decoder = Decoder::new();
     decoder.znode(&znode).unwrap();
     decoder.deleted(&path).unwrap();
-    let undecodable = findings.iter().find(|finding| finding.code == "undecodable");
+    let undecodable = findings.iter().find(|finding| finding.code == Code::Undecodable);
     undecodable.map_or(Ok(()), |finding| Err(finding.to_string()))
 }
 

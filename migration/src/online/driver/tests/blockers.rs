@@ -34,12 +34,12 @@ fn configs_invalid_in_kraft_block_migration() {
         (
             "/config/ips/no-such-host",
             r#""connection_creation_rate":"10""#,
-            Some("quota-of-no-address"),
+            Some("invalid-ip-quota"),
         ),
         (
             "/config/topics/orders",
             r#""retention.ms":"soon""#,
-            Some("topic-config-refused"),
+            Some("topic-config-rejected"),
         ),
     ] {
         let znodes = format!(r#"{NEW_TOPIC}{path} {{"version":1,"config":{{{config}}}}}"#);
@@ -82,7 +82,7 @@ fn invalid_config_written_after_claim_blocks_copy() {
         .borrow_mut()
         .put("/config/topics/orders", configs, 0);
     let mut blockers = (0..20).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker.message.contains("topic-config-refused")));
+    assert!(blockers.any(|blocker| blocker.message.contains("topic-config-rejected")));
     drop(blockers);
     let state = cluster.log.borrow().features.migration_state;
     assert_eq!(state, Some(ZkMigrationState::PreMigration));

@@ -75,7 +75,7 @@ fn check_preview(cluster: &Cluster) {
         "rewritten-0 [old-format-compacted]",
         "exposed-0 [old-format-retention]",
         "exposed-0 [old-format-time-search]",
-        "__consumer_offsets-0 [offsets-with-own-expiry]",
+        "__consumer_offsets-0 [offsets-with-fixed-expiry]",
         r#"(groups: "idle", "recommitted")"#,
     ] {
         assert!(preview.contains(line), "{line} is missing");

@@ -1,0 +1,125 @@
+//! Findings: problems detected in a cluster, each with its impact and its fix.
+//!
+//! A check reports a [`Code`], a location and the values that it found. Everything that is the same for all
+//! findings of a code is declared once, in `table.rs`, from which `docs/findings.md` is generated.
+
+mod code;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::borrow::Cow;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::code::{Accept, Class, CodeInfo};
+pub use self::table::Code;
+
+/// Separates the impact from the fix in [`Notice::action`].
+const FIX_SEPARATOR: &str = ". Fix: ";
+
+/// Severity of a finding, ordered from least to most severe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Severity {
+    /// Informational; nothing is lost.
+    Info,
+    /// Something is not migrated or is changed by the migration; the operator should review it.
+    Warning,
+    /// Cannot be migrated as is: `migrate` fails until it is fixed or explicitly accepted.
+    Blocker,
+}
+
+/// A problem with its location, impact and fix. Created by [`Code::at`] and serialized as a [`Notice`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(into = "Notice")]
+pub struct Finding {
+    /// Severity of the finding.
+    pub severity: Severity,
+    /// Path of the affected znode or file.
+    pub path: String,
+    /// The kind of finding.
+    pub code: Code,
+    /// Description of the problem, with the relevant values. Never contains a secret.
+    pub problem: String,
+    /// The consequence of the problem, or how the migration handles it.
+    pub impact: &'static str,
+    /// What the operator should do; empty if no action is needed.
+    pub fix: Cow<'static, str>,
+}
+
+impl Finding {
+    /// Replaces the code's severity.
+    pub fn with_severity(self, severity: Severity) -> Finding {
+        Finding { severity, ..self }
+    }
+
+    /// Replaces the code's general impact and fix with those of a special case.
+    pub fn with_advice(self, impact: &'static str, fix: impl Into<Cow<'static, str>>) -> Finding {
+        let fix = fix.into();
+        Finding { impact, fix, ..self }
+    }
+
+    /// Returns the impact and the fix as one text.
+    pub fn action(&self) -> String {
+        match self.fix.is_empty() {
+            true => self.impact.to_owned(),
+            false => format!("{}{FIX_SEPARATOR}{}", self.impact, self.fix),
+        }
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} [{}] {}; {}",
+            self.path,
+            self.code,
+            self.problem,
+            self.action()
+        )
+    }
+}
+
+/// A finding as stored in JSON output and reports, which another version may have written.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Notice {
+    /// Severity of the notice.
+    pub severity: Severity,
+    /// The affected znode, file or record.
+    pub path: String,
+    /// Name of the code. Kept as written, because a report's signature covers it.
+    pub code: String,
+    /// Description of the problem. Never contains a secret.
+    pub problem: String,
+    /// The impact, followed by the fix if there is one.
+    pub action: String,
+}
+
+impl Notice {
+    /// Returns true if the notice has this code, by its current or its former name.
+    pub fn is(&self, code: Code) -> bool {
+        Code::from_name(&self.code) == Some(code)
+    }
+
+    /// Splits the action into the impact and the fix, which may be empty.
+    pub fn advice(&self) -> (&str, &str) {
+        self.action
+            .split_once(FIX_SEPARATOR)
+            .unwrap_or((&self.action, ""))
+    }
+}
+
+impl From<Finding> for Notice {
+    fn from(finding: Finding) -> Notice {
+        Notice {
+            action: finding.action(),
+            severity: finding.severity,
+            path: finding.path,
+            code: finding.code.name().to_owned(),
+            problem: finding.problem,
+        }
+    }
+}

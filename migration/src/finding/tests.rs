@@ -1,0 +1,108 @@
+//! Checks the table of codes, and generates `docs/findings.md` from it.
+
+use super::*;
+
+const INTRODUCTION: &str = "\
+# Finding codes
+
+<!-- Generated from migration/src/finding/table.rs by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
+
+`preflight`, `migrate`, `prepare-broker` and `verify` report each problem with a code in brackets, such as
+`error[no-cluster-id]`. Search this page for the code.
+
+| Severity | Printed as | Meaning |
+|---|---|---|
+| Blocker | `error` | Nothing is changed, and the exit status is not 0. |
+| Warning | `warning` | Something is changed or not migrated. Review it before you continue. |
+| Info | `info` | Nothing is lost. |
+
+`--accept CODE` turns a blocker into a warning, and `--accept CODE@PATH` does so for one znode. The problem
+remains. Pass the same `--accept` options to `preflight`, `migrate` and `prepare-broker`.
+";
+
+/// Returns `text` as a sentence, with Markdown's special characters escaped outside backticks.
+fn sentence(text: &str) -> String {
+    let first_word = text.split(' ').next().unwrap();
+    let is_identifier = first_word.trim_end_matches([';', ',']).contains(['.', '-', '=']);
+    let (first, rest) = text.split_at(usize::from(!is_identifier));
+    let text = first.to_uppercase() + rest + ".";
+    let escape = |(index, part): (usize, &str)| match index % 2 {
+        0 => part
+            .replace('*', "\\*")
+            .replace('<', "\\<")
+            .replace("__", "\\_\\_"),
+        _ => part.to_owned(),
+    };
+    text.split('`')
+        .enumerate()
+        .map(escape)
+        .collect::<Vec<_>>()
+        .join("`")
+}
+
+fn entry(info: &CodeInfo) -> String {
+    let name = info.name;
+    let severity = match info.class {
+        Class::Blocker(Accept::ByCode) => format!("blocker; override with `--accept {name}`"),
+        Class::Blocker(Accept::PerZnode) => format!("blocker; skip one znode with `--accept {name}@PATH`"),
+        Class::Blocker(Accept::Never(reason)) => format!("blocker; cannot be accepted, because {reason}"),
+        Class::Warning => "warning".to_owned(),
+        Class::Info => "info".to_owned(),
+    };
+    let scope = if info.is_offline_only {
+        "offline migration only"
+    } else {
+        ""
+    };
+    let fields = [
+        ("Severity", severity.as_str()),
+        ("Applies to", scope),
+        ("Impact", info.impact),
+        ("Fix", info.fix),
+        ("Note", info.note),
+    ];
+    let mut text = format!("\n### {name}\n\n{}\n\n", sentence(info.summary));
+    for (label, value) in fields.iter().filter(|(_, value)| !value.is_empty()) {
+        text += &format!("- **{label}:** {}\n", sentence(value));
+    }
+    text
+}
+
+#[test]
+fn reference_page_is_current() {
+    let (mut contents, mut entries) = (String::from("\n"), String::new());
+    for codes in Code::ALL.chunk_by(|a, b| a.info().section == b.info().section) {
+        let section = codes[0].info().section;
+        contents += &format!("- [{section}](#{})\n", section.to_lowercase().replace(' ', "-"));
+        entries += &format!("\n## {section}\n");
+        entries.extend(codes.iter().map(|code| entry(code.info())));
+    }
+    kraft_bridge_harness::assert_snapshot("docs/findings.md", &format!("{INTRODUCTION}{contents}{entries}"));
+}
+
+#[test]
+fn current_and_former_names_identify_one_code() {
+    for &code in Code::ALL {
+        for name in std::iter::once(code.name()).chain(code.info().old_name) {
+            assert_eq!(Code::from_name(name), Some(code), "{name} is used twice");
+        }
+    }
+}
+
+#[test]
+fn every_blocker_has_a_fix() {
+    for info in Code::ALL.iter().map(|code| code.info()) {
+        let is_blocker = matches!(info.class, Class::Blocker(_));
+        assert!(!is_blocker || !info.fix.is_empty(), "{}", info.name);
+    }
+}
+
+#[test]
+fn notice_keeps_impact_and_fix_and_knows_former_names() {
+    let finding = Code::SecretRedacted.at("/config/users/a", "redacted");
+    let mut notice = Notice::from(finding.clone());
+    notice.code = "secret-left-out".to_owned();
+
+    assert_eq!(notice.advice(), (finding.impact, &*finding.fix));
+    assert!(notice.is(Code::SecretRedacted) && !notice.is(Code::Unreadable));
+}
