@@ -7,13 +7,14 @@ use anyhow::Context;
 use clap::Args;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::Source;
-use crate::output::Output;
 use crate::output::progress::Progress;
+use crate::output::{Diagnostic, Level, Output, Terminal};
 use crate::workflows::source::passphrase;
 
 /// Save a cluster's ZooKeeper metadata to a file.
@@ -81,12 +82,10 @@ impl fmt::Display for CaptureOutput {
             secrets,
             summary,
         } = self;
-        writeln!(f, "{}", SummaryText(summary))?;
-        writeln!(
-            f,
-            "written to {} ({bytes} bytes, secrets {secrets})",
-            file.display()
-        )
+        f.write_str(&Terminal::stdout().paragraph(&SummaryText(summary).to_string()))?;
+        let bytes = counted(*bytes, "byte", "bytes");
+        let headline = format!("wrote {} ({bytes}, secrets {secrets})", file.display());
+        write!(f, "{}", Diagnostic::new(Level::Ok, headline))
     }
 }
 
@@ -105,10 +104,11 @@ impl fmt::Display for SummaryText<'_> {
             reread,
             data_bytes,
         } = self.0;
-        write!(
-            f,
-            "read {znodes} znodes ({data_bytes} bytes) under {chroot} from {source}: "
-        )?;
+        let (znodes, bytes) = (
+            counted(*znodes, "znode", "znodes"),
+            counted(*data_bytes, "byte", "bytes"),
+        );
+        write!(f, "read {znodes} ({bytes}) under {chroot} from {source}: ")?;
         if *consistent_cut {
             write!(f, "consistent as of zxid {last_zxid}")?;
         } else {
@@ -118,7 +118,11 @@ impl fmt::Display for SummaryText<'_> {
             )?;
         }
         if *reread > 0 {
-            write!(f, "; {reread} znodes changed during the read and were read again")?;
+            write!(
+                f,
+                "; reread {} that changed during the read",
+                counted(*reread, "znode", "znodes")
+            )?;
         }
         Ok(())
     }

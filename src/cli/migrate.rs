@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::Outcome;
 use super::capture::SummaryText;
-use super::findings::FindingsText;
 use super::source::SourceArgs;
-use crate::output::Output;
+use crate::output::{Column, Diagnostic, FindingsText, Level, Output, Terminal};
 use crate::{
     Acceptance, Destination, MigrateOptions, MigrateOutput, RecordSummary, Source, WrittenController,
 };
@@ -69,8 +69,13 @@ impl Migrate {
 
 impl fmt::Display for MigrateOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}", SummaryText(&self.source))?;
-        write!(f, "{}", FindingsText(&self.findings))?;
+        let terminal = Terminal::stdout();
+        writeln!(
+            f,
+            "{}",
+            terminal.paragraph(&SummaryText(&self.source).to_string())
+        )?;
+        write!(f, "{}", FindingsText::new(&self.findings))?;
         let Some(RecordSummary {
             cluster_id,
             records,
@@ -78,26 +83,43 @@ impl fmt::Display for MigrateOutput {
             voters,
         }) = &self.records
         else {
-            return writeln!(
+            let blockers = counted(self.blockers, "blocker", "blockers");
+            let conclusion = Diagnostic::new(Level::Error, format!("{blockers}; nothing was written"));
+            return write!(
                 f,
-                "{} blockers; nothing was written. Fix them, or override them with --accept CODE",
-                self.blockers
+                "{}",
+                conclusion.line("next", "fix the errors above, then run migrate again")
             );
         };
-        let total: u64 = records.values().sum();
+        let rows = records
+            .iter()
+            .map(|(kind, count)| [grouped(*count), (*kind).to_owned()]);
         writeln!(
             f,
-            "cluster {cluster_id} for Kafka {} (metadata.version {}): {total} records, digest {digest}",
-            self.release, self.metadata_version
+            "{}",
+            terminal.table([Column::Right("RECORDS"), Column::Left("TYPE")], rows)
         )?;
-        for (kind, count) in records {
-            writeln!(f, "{count:>10}  {kind}")?;
-        }
         let voters: Vec<String> = voters.iter().map(NodeId::to_string).collect();
-        writeln!(f, "voters: {}", voters.join(", "))?;
-        if self.dry_run {
-            return writeln!(f, "dry run: nothing was written");
-        }
+        let fields = [
+            ("cluster id:", cluster_id.clone()),
+            (
+                "release:",
+                format!(
+                    "Kafka {} (metadata.version {})",
+                    self.release, self.metadata_version
+                ),
+            ),
+            (
+                "voters:",
+                if voters.is_empty() {
+                    "none".to_owned()
+                } else {
+                    voters.join(", ")
+                },
+            ),
+            ("digest:", digest.clone()),
+        ];
+        writeln!(f, "{}", terminal.fields(fields))?;
         for WrittenController {
             node_id,
             config,
@@ -105,18 +127,28 @@ impl fmt::Display for MigrateOutput {
             verified,
         } in &self.controllers
         {
-            writeln!(
-                f,
-                "controller {node_id}: wrote {}, read it back and verified it ({verified} entities \
-                 compared); start it with {}",
-                checkpoint.display(),
-                config.display()
-            )?;
+            let verified = counted(*verified, "entity matches", "entities match");
+            let written = Diagnostic::new(Level::Info, format!("read back; {verified} the source"))
+                .title(format!("controller {node_id}"))
+                .line("snapshot", checkpoint.display())
+                .line("config", config.display());
+            writeln!(f, "{written}")?;
         }
-        writeln!(
-            f,
-            "next: run record-offsets and prepare-broker on each broker; then start all controllers, and \
-             only then the brokers"
-        )
+        let total = counted(records.values().sum::<u64>(), "record", "records");
+        let (headline, next) = match self.dry_run {
+            true => (
+                format!("dry run with {total}; nothing was written"),
+                "run migrate without --dry-run",
+            ),
+            false => (
+                format!(
+                    "wrote and verified {total} for {}",
+                    counted(self.controllers.len(), "controller", "controllers")
+                ),
+                "run record-offsets and prepare-broker on each broker; then start all controllers, and only \
+                 then the brokers",
+            ),
+        };
+        write!(f, "{}", Diagnostic::new(Level::Ok, headline).line("next", next))
     }
 }

@@ -12,7 +12,6 @@ mod cleanup;
 mod completions;
 mod dump;
 mod finalize;
-mod findings;
 mod format;
 mod help;
 mod man;

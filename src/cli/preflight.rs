@@ -5,14 +5,14 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
+use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::Outcome;
 use super::capture::SummaryText;
-use super::findings::FindingsText;
 use super::source::SourceArgs;
-use crate::output::Output;
+use crate::output::{Column, Diagnostic, FindingsText, Level, Output, Terminal};
 use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, Source};
 
 /// Check a cluster for migration blockers.
@@ -71,130 +71,130 @@ impl fmt::Display for PreflightOutput {
             totals,
             not_migrated,
         } = &self.report;
-        writeln!(f, "{}", SummaryText(&self.source))?;
-        write!(f, "{}", FindingsText(findings))?;
-        write!(f, "{}", RequiredBrokersText(required_brokers))?;
-        writeln!(f, "in the cluster: {}", TotalsText(totals))?;
-        writeln!(f, "not migrated: {}", NotMigratedText(not_migrated))?;
-        if let Some(shadow) = &self.shadow {
-            return shadow.write_conclusion(f, self.blockers);
-        }
-        let (release, level) = (self.release, self.metadata_version);
-        if self.blockers > 0 {
-            return writeln!(
-                f,
-                "blockers for Kafka {release}: {}; next: fix them, then run preflight again",
-                self.blockers
-            );
-        }
-        let target = format!("Kafka {release} (metadata.version {level})");
-        let is_running = findings
-            .iter()
-            .any(|finding| finding.code == Code::BrokersRunning);
-        let (verdict, flags) = match (self.accepted, is_running) {
-            (0, false) => ("no blockers for", ""),
-            (0, true) => ("no blockers for", ""),
-            _ => ("only accepted blockers for", " with the same --accept"),
-        };
-        if is_running {
-            writeln!(
-                f,
-                "{verdict} {target}, but brokers are still running; next: stop them, then migrate{flags}"
-            )
-        } else {
-            writeln!(f, "{verdict} {target}; next: migrate{flags}")
-        }
-    }
-}
-
-/// Formats the required brokers (sole in-sync replicas) as a table; empty if there are none.
-struct RequiredBrokersText<'a>(&'a [RequiredBroker]);
-
-impl fmt::Display for RequiredBrokersText<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.is_empty() {
-            return Ok(());
-        }
+        let terminal = Terminal::stdout();
         writeln!(
             f,
-            "start these brokers first; each is the sole in-sync replica of some partitions:"
+            "{}",
+            terminal.paragraph(&SummaryText(&self.source).to_string())
         )?;
-        writeln!(f, "{:>8} {:>10} {:>15}", "broker", "partitions", "with followers")?;
-        for RequiredBroker {
-            broker,
-            partitions,
-            replicated,
-            examples,
-        } in self.0
-        {
-            let more = if u64::try_from(examples.len()).is_ok_and(|shown| shown < *partitions) {
-                ", …"
+        write!(f, "{}", FindingsText::new(findings))?;
+        write_required_brokers(f, required_brokers)?;
+        let counts = [
+            ("in the cluster:", totals_text(totals)),
+            ("not migrated:", not_migrated_text(not_migrated)),
+        ];
+        writeln!(f, "{}", terminal.fields(counts))?;
+        match &self.shadow {
+            Some(shadow) => shadow.write_conclusion(f, self.blockers),
+            None => write!(f, "{}", self.conclusion()),
+        }
+    }
+}
+
+impl PreflightOutput {
+    /// Returns the verdict and the next step of an offline migration.
+    fn conclusion(&self) -> Diagnostic {
+        let target = format!(
+            "Kafka {} (metadata.version {})",
+            self.release, self.metadata_version
+        );
+        if self.blockers > 0 {
+            let blockers = counted(self.blockers, "blocker", "blockers");
+            return Diagnostic::new(Level::Error, format!("{blockers} for {target}"))
+                .line("next", "fix the errors above, then run preflight again");
+        }
+        let (blockers, flags) = match self.accepted {
+            0 => ("no blockers".to_owned(), ""),
+            accepted => (
+                counted(accepted, "accepted blocker", "accepted blockers"),
+                " with the same --accept",
+            ),
+        };
+        let has = |test: fn(&Finding) -> bool, step| {
+            if self.report.findings.iter().any(test) {
+                step
             } else {
                 ""
-            };
-            let examples = examples.join(", ");
-            // The id's `Display` ignores the width, so pad it as a string.
-            let broker = broker.to_string();
-            writeln!(
-                f,
-                "{broker:>8} {partitions:>10} {replicated:>15}  {examples}{more}"
-            )?;
-        }
-        Ok(())
+            }
+        };
+        let review = has(
+            |finding| finding.severity == Severity::Warning,
+            "review the warnings above, then ",
+        );
+        let stop = has(
+            |finding| finding.code == Code::BrokersRunning,
+            "stop all brokers and ",
+        );
+        Diagnostic::new(Level::Ok, format!("{blockers} for {target}"))
+            .line("next", format!("{review}{stop}run `kraft-bridge migrate`{flags}"))
     }
 }
 
-struct TotalsText<'a>(&'a ClusterTotals);
-
-impl fmt::Display for TotalsText<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let totals = self.0;
-        write_counts(
-            f,
-            &[
-                (totals.running_brokers, "running brokers"),
-                (totals.topics, "topics"),
-                (totals.partitions, "partitions"),
-                (totals.topic_configs, "topic configs"),
-                (totals.broker_configs, "broker configs"),
-                (totals.quotas, "quotas"),
-                (totals.acls, "ACLs"),
-                (totals.scram_credentials, "SCRAM credentials"),
-                (totals.delegation_tokens, "delegation tokens"),
-            ],
-        )
+/// Writes the required brokers (sole in-sync replicas) as a table, if there are any.
+fn write_required_brokers(f: &mut fmt::Formatter<'_>, brokers: &[RequiredBroker]) -> fmt::Result {
+    if brokers.is_empty() {
+        return Ok(());
     }
+    let terminal = Terminal::stdout();
+    let heading = "start these brokers first; each is the sole in-sync replica of some partitions:";
+    let columns = [
+        Column::Right("BROKER"),
+        Column::Right("PARTITIONS"),
+        Column::Right("WITH FOLLOWERS"),
+        Column::Left("EXAMPLES"),
+    ];
+    let rows = brokers.iter().map(|required| {
+        [
+            required.broker.to_string(),
+            grouped(required.partitions),
+            grouped(required.replicated),
+            required.examples.join(", "),
+        ]
+    });
+    writeln!(
+        f,
+        "{}{}",
+        terminal.paragraph(heading),
+        terminal.table(columns, rows)
+    )
 }
 
-struct NotMigratedText<'a>(&'a NotMigratedCounts);
-
-impl fmt::Display for NotMigratedText<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let not_migrated = self.0;
-        write_counts(
-            f,
-            &[
-                (not_migrated.topics, "topics"),
-                (not_migrated.partitions, "partitions"),
-                (not_migrated.topic_configs, "topic configs"),
-                (not_migrated.broker_configs, "broker configs"),
-                (not_migrated.delegation_tokens, "delegation tokens"),
-                (not_migrated.consumer_offsets, "ZooKeeper-based consumer offsets"),
-                (not_migrated.requests, "requests"),
-                (not_migrated.features, "features"),
-                (not_migrated.other, "other items"),
-            ],
-        )
-    }
+fn totals_text(totals: &ClusterTotals) -> String {
+    counts_text([
+        (totals.running_brokers, "running broker"),
+        (totals.topics, "topic"),
+        (totals.partitions, "partition"),
+        (totals.topic_configs, "topic config"),
+        (totals.broker_configs, "broker config"),
+        (totals.quotas, "quota"),
+        (totals.acls, "ACL"),
+        (totals.scram_credentials, "SCRAM credential"),
+        (totals.delegation_tokens, "delegation token"),
+    ])
 }
 
-/// Writes the non-zero counts with their labels.
-fn write_counts(f: &mut fmt::Formatter<'_>, counts: &[(usize, &str)]) -> fmt::Result {
-    let counts = counts.iter().filter(|(count, _)| *count > 0);
-    let counts: Vec<String> = counts.map(|(count, noun)| format!("{noun} {count}")).collect();
-    if counts.is_empty() {
-        f.write_str("nothing")
-    } else {
-        f.write_str(&counts.join(", "))
+fn not_migrated_text(counts: &NotMigratedCounts) -> String {
+    counts_text([
+        (counts.topics, "topic"),
+        (counts.partitions, "partition"),
+        (counts.topic_configs, "topic config"),
+        (counts.broker_configs, "broker config"),
+        (counts.delegation_tokens, "delegation token"),
+        (counts.consumer_offsets, "ZooKeeper-based consumer offset"),
+        (counts.requests, "admin request"),
+        (counts.features, "feature"),
+        (counts.other, "other item"),
+    ])
+}
+
+/// Lists the non-zero counts with their nouns, whose plurals must end in -s.
+fn counts_text(counts: [(usize, &str); 9]) -> String {
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    let counts: Vec<String> = counts
+        .map(|(count, noun)| counted(count, noun, &format!("{noun}s")))
+        .collect();
+    match counts.is_empty() {
+        true => "nothing".to_owned(),
+        false => counts.join(", "),
     }
 }

@@ -18,7 +18,7 @@ use super::Outcome;
 use crate::broker_dir::{LogDir, replica_offsets};
 use crate::clock;
 use crate::data_check::{BrokerOffsets, FORMAT_VERSION};
-use crate::output::Output;
+use crate::output::{Diagnostic, Level, Output};
 
 /// Record a stopped broker's offsets for `verify --offsets`.
 ///
@@ -126,13 +126,13 @@ fn identity(directories: &[LogDir]) -> anyhow::Result<(NodeId, Option<String>)> 
 
 impl fmt::Display for RecordOffsetsOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
+        let headline = format!(
             "broker {}: recorded the offsets of {} and {} in {}",
             self.broker_id,
-            counted(self.replicas as u64, "replica", "replicas"),
-            counted(self.groups as u64, "consumer group", "consumer groups"),
+            counted(self.replicas, "replica", "replicas"),
+            counted(self.groups, "consumer group", "consumer groups"),
             self.file.display()
-        )
+        );
+        write!(f, "{}", Diagnostic::new(Level::Ok, headline))
     }
 }

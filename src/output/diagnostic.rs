@@ -53,7 +53,8 @@ impl From<Severity> for Level {
 #[derive(Clone, Debug)]
 pub(crate) struct Diagnostic {
     level: Level,
-    code: Option<String>,
+    /// The text before the colon.
+    title: String,
     headline: String,
     /// Pairs of label and text.
     lines: Vec<(&'static str, String)>,
@@ -62,17 +63,24 @@ pub(crate) struct Diagnostic {
 impl Diagnostic {
     /// Creates a diagnostic without a code or labelled lines.
     pub(crate) fn new(level: impl Into<Level>, headline: impl Display) -> Diagnostic {
+        let level = level.into();
         Diagnostic {
-            level: level.into(),
-            code: None,
+            level,
+            title: level.name_and_color().0.to_owned(),
             headline: headline.to_string(),
             lines: Vec::new(),
         }
     }
 
     /// Sets the code, which is shown in brackets.
-    pub(crate) fn code(mut self, code: impl Display) -> Diagnostic {
-        self.code = Some(code.to_string());
+    pub(crate) fn code(self, code: impl Display) -> Diagnostic {
+        let title = format!("{}[{code}]", self.title);
+        self.title(title)
+    }
+
+    /// Replaces the name of the level, for example with a verdict.
+    pub(crate) fn title(mut self, title: impl Display) -> Diagnostic {
+        self.title = Escaped(&title.to_string()).to_string();
         self
     }
 
@@ -86,15 +94,11 @@ impl Diagnostic {
     /// Returns the diagnostic as laid out for `terminal`, with a trailing newline.
     pub(crate) fn render(&self, terminal: Terminal) -> String {
         let bold = Style::new().bold();
-        let (name, color) = self.level.name_and_color();
-        let title = match &self.code {
-            Some(code) => format!("{name}[{}]", Escaped(code)),
-            None => name.to_owned(),
-        };
+        let (title, (_, color)) = (&self.title, self.level.name_and_color());
         let headline = terminal.wrap(&self.headline, title.len() + 2, 4);
         let mut text = format!(
             "{}: {}\n",
-            terminal.paint(color.on_default().bold(), &title),
+            terminal.paint(color.on_default().bold(), title),
             terminal.paint(bold, &headline)
         );
         let indent = self.lines.iter().map(|(label, _)| label.len()).max().unwrap_or(0) + 4;

@@ -5,6 +5,7 @@
 
 mod diagnostic;
 mod error;
+mod findings;
 pub(crate) mod progress;
 mod table;
 mod terminal;
@@ -16,10 +17,9 @@ use std::io::{self, BufWriter, StdoutLock, Write};
 
 use serde::Serialize;
 
-#[allow(unused_imports)]
 pub(crate) use self::diagnostic::{Diagnostic, Level};
-#[allow(unused_imports)]
 pub(crate) use self::error::error_message;
+pub(crate) use self::findings::FindingsText;
 pub(crate) use self::table::Column;
 pub(crate) use self::terminal::Terminal;
 

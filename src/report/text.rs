@@ -1,4 +1,4 @@
-//! The text report: verdict, scope, differences (most severe first) and next step.
+//! The text report: scope, totals, differences and findings (most severe first), verdict and next step.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,16 +6,17 @@ use std::fmt;
 use kraft_bridge_migration::diff::{Difference, Kind};
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::parity::summary::{LINE_MAX, line, verdict};
-use kraft_bridge_migration::parity::{KraftSide, Notice, ParityReport, Totals, ZookeeperSide, summary};
+use kraft_bridge_migration::parity::{
+    KraftSide, Notice, ParityReport, Totals, Verdict, ZookeeperSide, summary,
+};
 use kraft_bridge_protocol::text::{Escaped, counted, grouped};
 
 use super::next::next;
+use crate::output::{Column, Diagnostic, FindingsText, Level, Terminal};
 use crate::report::age::age;
 
 /// Maximum number of differences printed; the rest are counted.
 const DIFFERENCES_MAX: usize = 50;
-/// Maximum number of notices printed; the rest are counted.
-const NOTICES_MAX: usize = 20;
 
 /// Formats a report as text.
 pub(crate) struct ReportText<'a>(pub(crate) &'a ParityReport);
@@ -23,21 +24,22 @@ pub(crate) struct ReportText<'a>(pub(crate) &'a ParityReport);
 impl fmt::Display for ReportText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
-        write!(f, "{}", ReportSummary(report))?;
-        if let Some(data) = &report.data {
-            write_notices(f, "data", &data.problems)?;
-            write_notices(f, "data, ignored", &data.ignored)?;
-        }
+        writeln!(f, "{}", scope(report))?;
         write_totals(f, report)?;
         write_differences(f, report)?;
-        if !(report.explained.is_empty() && report.ignored.is_empty()) {
-            writeln!(f)?;
-        }
+        let data = report.data.iter();
+        let problems = data.clone().flat_map(|data| &data.problems);
+        write!(f, "{}", FindingsText::from_notices(problems))?;
+        write_notices(f, "not compared:", &report.not_compared)?;
+        write_notices(
+            f,
+            "ignored in the data check:",
+            data.flat_map(|data| &data.ignored),
+        )?;
+        write_notices(f, "notes:", &report.notices)?;
         write_explained(f, report)?;
         write_ignored(f, &report.ignored)?;
-        write_notices(f, "not compared", &report.not_compared)?;
-        write_notices(f, "note", &report.notices)?;
-        writeln!(f, "\nnext: {}", next(report))
+        write!(f, "{}", conclusion(report).line("next", next(report)))
     }
 }
 
@@ -46,15 +48,26 @@ pub(crate) struct ReportSummary<'a>(pub(crate) &'a ParityReport);
 
 impl fmt::Display for ReportSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let report = self.0;
-        writeln!(f, "{}", verdict(report))?;
-        write_zookeeper(f, &report.zookeeper, &report.time)?;
-        write_kraft(f, &report.kraft)?;
-        if let Some(check) = &report.data {
-            writeln!(f, "data: {}", summary::scope(check))?;
-        }
-        writeln!(f, "compared at {}{}", Escaped(&report.time), settled(report))
+        write!(f, "{}{}", conclusion(self.0), scope(self.0))
     }
+}
+
+fn conclusion(report: &ParityReport) -> Diagnostic {
+    let level = if report.verdict == Verdict::Equal {
+        Level::Ok
+    } else {
+        Level::Error
+    };
+    Diagnostic::new(level, summary::outcome(report)).title(report.verdict)
+}
+
+/// Describes what was compared, and when.
+fn scope(report: &ParityReport) -> String {
+    let mut fields = Vec::from(zookeeper_fields(&report.zookeeper, &report.time));
+    fields.extend(kraft_fields(&report.kraft));
+    fields.extend(report.data.as_ref().map(|check| ("data:", summary::scope(check))));
+    fields.push(("compared at:", format!("{}{}", report.time, settled(report))));
+    Terminal::stdout().fields(fields)
 }
 
 /// Describes the differences that were resolved by rereading; empty if nothing was reread.
@@ -68,85 +81,86 @@ fn settled(report: &ParityReport) -> String {
     format!("; differences were reread {rounds}, and {settled} settled")
 }
 
-fn write_zookeeper(f: &mut fmt::Formatter<'_>, side: &ZookeeperSide, time: &str) -> fmt::Result {
-    writeln!(f, "ZooKeeper: {}", Escaped(&side.source))?;
+fn zookeeper_fields(side: &ZookeeperSide, time: &str) -> [(&'static str, String); 4] {
     let znodes = counted(side.znodes, "znode", "znodes");
-    write!(f, "    zxid {} to {}, {znodes}", side.first_zxid, side.last_zxid)?;
+    let mut state = format!("zxid {} to {}, {znodes}", side.first_zxid, side.last_zxid);
     if let Some(last_modified) = &side.last_modified {
-        write!(f, ", last modified {}", Escaped(last_modified))?;
-        age(last_modified, time).map_or(Ok(()), |age| write!(f, " ({age})"))?;
+        state += &format!(", last modified {last_modified}");
+        state.extend(age(last_modified, time).map(|age| format!(" ({age})")));
     }
-    writeln!(f)?;
     if let Some(migration) = &side.migration {
-        writeln!(
-            f,
-            "    migrated up to offset {} of epoch {}",
+        state += &format!(
+            ", migrated up to offset {} of epoch {}",
             migration.kraft_metadata_offset, migration.kraft_metadata_epoch
-        )?;
+        );
     }
-    write_identity(f, side.cluster_id.as_deref(), &side.digest)
+    [
+        ("ZooKeeper:", side.source.clone()),
+        ("  state:", state),
+        (
+            "  cluster id:",
+            side.cluster_id.as_deref().unwrap_or("none").to_owned(),
+        ),
+        ("  digest:", side.digest.clone()),
+    ]
 }
 
-fn write_kraft(f: &mut fmt::Formatter<'_>, side: &KraftSide) -> fmt::Result {
-    writeln!(f, "KRaft: {}", Escaped(&side.target))?;
+fn kraft_fields(side: &KraftSide) -> [(&'static str, String); 4] {
     let records = counted(side.records, "record", "records");
-    write!(
-        f,
-        "    end offset {}, epoch {}, {records}",
-        side.end_offset, side.epoch
-    )?;
-    if let Some(version) = &side.metadata_version {
-        write!(f, ", metadata.version {}", Escaped(version))?;
-    }
-    if let Some(state) = &side.migration_state {
-        write!(f, ", migration state {}", Escaped(state))?;
-    }
-    writeln!(f)?;
-    write_identity(f, side.cluster_id.as_deref(), &side.digest)
-}
-
-fn write_identity(f: &mut fmt::Formatter<'_>, cluster_id: Option<&str>, digest: &str) -> fmt::Result {
-    let cluster_id = cluster_id.unwrap_or("none");
-    writeln!(
-        f,
-        "    cluster id {}, digest {}",
-        Escaped(cluster_id),
-        Escaped(digest)
-    )
+    let mut state = format!("end offset {}, epoch {}, {records}", side.end_offset, side.epoch);
+    state.extend(
+        side.metadata_version
+            .iter()
+            .map(|version| format!(", metadata.version {version}")),
+    );
+    state.extend(
+        side.migration_state
+            .iter()
+            .map(|name| format!(", migration state {name}")),
+    );
+    [
+        ("KRaft:", side.target.clone()),
+        ("  state:", state),
+        (
+            "  cluster id:",
+            side.cluster_id.as_deref().unwrap_or("none").to_owned(),
+        ),
+        ("  digest:", side.digest.clone()),
+    ]
 }
 
 fn write_totals(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
-    const HEADINGS: [&str; 7] = [
-        "ZooKeeper",
-        "KRaft",
-        "missing",
-        "different",
-        "only in KRaft",
-        "explained",
-        "ignored",
-    ];
+    let terminal = Terminal::stdout();
+    let mut headings = [
+        "KIND",
+        "ZK",
+        "KRAFT",
+        "MISSING",
+        "DIFFER",
+        "EXTRA",
+        "EXPLAINED",
+        "IGNORED",
+    ]
+    .map(Column::Right);
+    headings[0] = Column::Left("KIND");
+    let rows = report.totals.iter().map(|(kind, totals)| {
+        let counts = columns(totals);
+        std::array::from_fn(|at| match at.checked_sub(1).map(|at| counts[at]) {
+            None => kind.title().to_owned(),
+            Some(0) => "-".to_owned(),
+            Some(count) => grouped(count),
+        })
+    });
     if !report.totals.is_empty() {
-        write!(f, "\n{:<20}", "")?;
-        HEADINGS
-            .iter()
-            .try_for_each(|heading| write!(f, "  {heading:>9}"))?;
-        writeln!(f)?;
-    }
-    for (kind, totals) in &report.totals {
-        write!(f, "{:<20}", kind.title())?;
-        for (heading, count) in HEADINGS.iter().zip(columns(totals)) {
-            let count = if count == 0 {
-                "-".to_owned()
-            } else {
-                grouped(count)
-            };
-            write!(f, "  {count:>width$}", width = heading.len().max(9))?;
-        }
-        writeln!(f)?;
+        writeln!(f, "{}", terminal.table(headings, rows))?;
     }
     if !report.excluded.is_empty() {
         let titles: Vec<_> = report.excluded.iter().copied().map(Kind::title).collect();
-        writeln!(f, "excluded: {}", titles.join(", "))?;
+        writeln!(
+            f,
+            "{}",
+            terminal.paragraph(&format!("excluded: {}", titles.join(", ")))
+        )?;
     }
     Ok(())
 }
@@ -172,42 +186,53 @@ fn columns(totals: &Totals) -> [u64; 7] {
     ]
 }
 
+/// Writes one diagnostic per kind with unexplained differences.
 fn write_differences(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
-    if !report.differences.is_empty() {
-        writeln!(f)?;
+    let shown = &report.differences[..report.differences.len().min(DIFFERENCES_MAX)];
+    let mut kinds = Vec::new();
+    for difference in shown {
+        if !kinds.contains(&difference.kind) {
+            kinds.push(difference.kind);
+        }
     }
-    let mut shown = 0;
-    for difference in report.differences.iter().take(DIFFERENCES_MAX) {
-        writeln!(f, "{}", line(difference))?;
-        shown += 1;
+    for kind in kinds {
+        let count = counted(
+            report.totals.get(&kind).map_or(0, Totals::unexplained),
+            "difference",
+            "differences",
+        );
+        let diagnostic = Diagnostic::new(Level::Error, format!("{}: {count}", kind.title()));
+        let differences = shown.iter().filter(|difference| difference.kind == kind);
+        writeln!(
+            f,
+            "{}",
+            differences.fold(diagnostic, |diagnostic, it| diagnostic.line("at", line(it)))
+        )?;
     }
-    let more = report
-        .totals
-        .values()
-        .map(Totals::unexplained)
-        .sum::<u64>()
-        .saturating_sub(shown);
-    if more > 0 {
-        writeln!(f, "… and {} more; see --json or --html", grouped(more))?;
+    let all: u64 = report.totals.values().map(Totals::unexplained).sum();
+    match all.saturating_sub(shown.len() as u64) {
+        0 => Ok(()),
+        more => writeln!(f, "… and {} more; see --json or --html\n", grouped(more)),
     }
-    Ok(())
 }
 
 /// Writes the count, the reason and an example for each rule that explains differences.
 fn write_explained(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     for (rule, differences) in by_rule(&report.explained) {
-        let Some(rule_use) = report.rules.get(rule) else {
-            continue;
-        };
-        writeln!(
-            f,
-            "explained by {}: {}  {}",
-            Escaped(rule),
-            grouped(rule_use.differences),
-            Escaped(&rule_use.text)
-        )?;
-        if let Some(example) = differences.first() {
-            writeln!(f, "    for example {}", line(example))?;
+        if let (Some(rule_use), Some(example)) = (report.rules.get(rule), differences.first()) {
+            let headline = counted(
+                rule_use.differences,
+                "difference is explained",
+                "differences are explained",
+            );
+            let diagnostic = Diagnostic::new(Level::Info, headline).code(rule);
+            writeln!(
+                f,
+                "{}",
+                diagnostic
+                    .line("reason", &rule_use.text)
+                    .line("example", line(example))
+            )?;
         }
     }
     Ok(())
@@ -223,44 +248,27 @@ pub(super) fn by_rule(differences: &[Difference]) -> BTreeMap<&str, Vec<&Differe
     rules
 }
 
-fn counts(differences: &[&Difference]) -> String {
-    grouped(u64::try_from(differences.len()).unwrap_or(u64::MAX))
-}
-
 fn write_ignored(f: &mut fmt::Formatter<'_>, ignored: &[Difference]) -> fmt::Result {
     for (rule, differences) in by_rule(ignored) {
-        writeln!(f, "ignored by {}: {}", Escaped(rule), counts(&differences))?;
+        let count = counted(differences.len(), "difference is", "differences are");
+        writeln!(
+            f,
+            "{}",
+            Diagnostic::new(Level::Info, format!("{count} ignored")).line("rule", rule)
+        )?;
     }
     Ok(())
 }
 
-fn write_notices(f: &mut fmt::Formatter<'_>, heading: &str, notices: &[Notice]) -> fmt::Result {
-    if !notices.is_empty() {
-        writeln!(f)?;
-    }
-    for notice in notices.iter().take(NOTICES_MAX) {
-        let text = format!(
-            "{heading}: {}{} [{}] {} → {}",
-            severity(notice.severity),
-            notice.path,
-            notice.code,
-            notice.problem,
-            notice.action
-        );
-        writeln!(f, "{}", Escaped(&text).truncated(LINE_MAX))?;
-    }
-    let more = notices.len().saturating_sub(NOTICES_MAX);
-    if more > 0 {
-        writeln!(f, "{heading}: … and {more} more; see --json or --html")?;
-    }
-    Ok(())
-}
-
-fn severity(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Info => "",
-        Severity::Warning => "warning: ",
-        Severity::Blocker => "BLOCKER: ",
+/// Writes notices below a heading, if there are any.
+fn write_notices<'a>(
+    f: &mut fmt::Formatter<'_>,
+    heading: &str,
+    notices: impl IntoIterator<Item = &'a Notice>,
+) -> fmt::Result {
+    match FindingsText::from_notices(notices).to_string().as_str() {
+        "" => Ok(()),
+        text => write!(f, "{heading}\n{text}"),
     }
 }
 

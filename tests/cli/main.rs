@@ -23,5 +23,6 @@ mod private_files;
 mod record_offsets;
 mod serve;
 mod support;
+mod terminal_output;
 mod verify;
 mod verify_report;

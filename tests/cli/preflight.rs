@@ -34,18 +34,6 @@ fn closed_stdout_preserves_the_exit_code() {
 }
 
 #[test]
-fn blockers_come_first_and_next_step_last() {
-    let (code, text) = preflight(&data_directory(), &[]);
-    let lines: Vec<&str> = text.lines().collect();
-    assert_eq!(code, Some(1));
-    assert!(lines[1].starts_with("BLOCKER: /brokers/topics/topic-9 [undecodable]"));
-    assert_eq!(
-        lines[lines.len() - 1],
-        "blockers for Kafka 4.3: 1; next: fix them, then run preflight again"
-    );
-}
-
-#[test]
 fn json_lists_all_findings_and_required_brokers() {
     let (code, text) = preflight(&data_directory(), &["--json"]);
     let json: Value = serde_json::from_str(&text).unwrap();
@@ -74,13 +62,14 @@ fn many_topics_without_id_are_summarized() {
     let (code, text) = preflight(&file, &["--release-version", "3.9"]);
 
     assert_eq!(code, Some(0));
-    assert!(text.lines().count() < 20, "{text}");
+    assert!(text.lines().count() < 35, "{text}");
     assert!(
-        text.contains("and 9995 more [topic-without-id]; use --json to list them all"),
+        text.contains("and 9,995 more") && text.contains("use --json to list all 10,000 findings"),
         "{text}"
     );
     assert!(
-        text.ends_with("no blockers for Kafka 3.9 (metadata.version 3.9-IV0); next: migrate\n"),
+        text.contains("\nok: no blockers for Kafka 3.9 (metadata.version 3.9-IV0)\n")
+            && text.ends_with("run `kraft-bridge migrate`\n"),
         "{text}"
     );
 }
@@ -92,9 +81,9 @@ fn running_brokers_alone_are_not_a_blocker() {
     let file = capture(dir.path(), &[("/brokers/ids/1", broker)]);
     let (code, text) = preflight(&file, &[]);
     assert_eq!(code, Some(0));
-    assert!(!text.contains("BLOCKER"), "{text}");
+    assert!(!text.contains("error["), "{text}");
     assert!(
-        text.ends_with("brokers are still running; next: stop them, then migrate\n"),
+        text.ends_with("stop all brokers and run `kraft-bridge migrate`\n"),
         "{text}"
     );
 }
@@ -106,9 +95,9 @@ fn accepted_blocker_exits_0_and_is_named_in_the_last_line() {
         &["--accept", "undecodable@/brokers/topics/topic-9"],
     );
     assert_eq!(code, Some(0));
-    assert!(!text.contains("BLOCKER"), "{text}");
-    assert!(text.contains("not carried: topics 1, "), "{text}");
-    assert!(text.ends_with("then migrate with the same --accept\n"), "{text}");
+    assert!(!text.contains("error["), "{text}");
+    assert!(text.contains("not migrated:    1 topic, "), "{text}");
+    assert!(text.ends_with("migrate` with the same --accept\n"), "{text}");
 }
 
 #[test]

@@ -132,6 +132,48 @@ fn printed(mut command: Command, code: i32) -> (String, String) {
     )
 }
 
+/// Returns true if the diagnostic that starts with `title` mentions `subject`.
+fn has_finding(output: &str, title: &str, subject: &str) -> bool {
+    output
+        .split("\n\n")
+        .any(|diagnostic| diagnostic.starts_with(title) && diagnostic.contains(subject))
+}
+
+#[test]
+fn output_matches_snapshot() {
+    let host = BrokerHost::new();
+    let mut transcript = String::new();
+    let mut record = |mut command: Command, code| {
+        let output = command
+            .env("COLUMNS", "80")
+            .current_dir(host.root.path())
+            .assert()
+            .code(code);
+        transcript += &String::from_utf8_lossy(&output.get_output().stdout);
+        transcript += "----\n";
+    };
+    let command = |arguments: &str| {
+        let mut command = kraft_bridge();
+        command
+            .args(arguments.split(' '))
+            .args(["--config", "server.properties"]);
+        command
+    };
+    // Relative paths keep the name of the temporary directory out of the output.
+    let config = host
+        .text("server.properties")
+        .replace(&format!("{}/", host.root.path().display()), "");
+    host.write("server.properties", &config);
+
+    record(command("prepare-broker --from cluster.capture"), 0);
+    record(command("prepare-broker --from cluster.capture --apply"), 0);
+    record(command("prepare-broker --undo"), 0);
+    fs::remove_dir_all(host.path("a/orders-0")).unwrap();
+    record(command("prepare-broker --from cluster.capture --apply"), 1);
+
+    kraft_bridge_harness::assert_snapshot("fixtures/output/prepare-broker.txt", &transcript);
+}
+
 #[test]
 fn preview_prints_the_plan_and_modifies_nothing() {
     let host = BrokerHost::new();
@@ -143,7 +185,7 @@ fn preview_prints_the_plan_and_modifies_nothing() {
         "broker 1 of cluster cluster",
         "b: 3 replicas",
         "write partition.metadata with the topic id to 2 replicas",
-        "[topic-pending-deletion] topic doomed was pending deletion",
+        "[topic-pending-deletion]: topic doomed was pending deletion",
         "use --apply to make these changes",
     ] {
         assert!(plan.contains(line), "{line} is missing in {plan}");
@@ -237,7 +279,7 @@ fn blocker_prevents_changes_to_all_directories() {
     let (output, _) = printed(host.prepare(&["--apply"]), 1);
 
     assert!(
-        output.contains("[cluster-id-mismatch] the directory belongs to cluster another"),
+        output.contains("[cluster-id-mismatch]: the directory belongs to cluster another"),
         "{output}"
     );
     assert_eq!(tree(host.root.path()), before);
@@ -250,7 +292,7 @@ fn missing_in_sync_replica_must_be_accepted() {
 
     let (output, _) = printed(host.prepare(&["--apply"]), 1);
     assert!(
-        output.contains("BLOCKER: orders-0 [replica-in-sync-missing]"),
+        has_finding(&output, "error[replica-in-sync-missing]", "orders-0"),
         "{output}"
     );
 
@@ -271,7 +313,7 @@ fn source_older_than_last_leader_epoch_is_a_blocker() {
     host.write(leader_epochs, "0\n3\n0 0\n3 17\n5 40\n");
     let (output, _) = printed(host.prepare(&["--apply"]), 1);
     assert!(
-        output.contains("[source-out-of-date] the replica has leader epoch 5"),
+        output.contains("[source-out-of-date]: the replica has leader epoch 5"),
         "{output}"
     );
 
@@ -325,14 +367,20 @@ fn live_preview_reports_old_formats_as_warnings() {
 
     let (preview, _) = printed(host.prepare(&[]), 0);
 
-    for line in [
-        "warning: orders-1 [old-format-compacted]",
-        "warning: old-topic-0 [old-format-retention]",
-        "warning: orders-1 [old-format-time-search]",
-        "--apply needs the broker stopped\n",
+    for (title, replica) in [
+        ("warning[old-format-compacted]", "orders-1"),
+        ("warning[old-format-retention]", "old-topic-0"),
+        ("warning[old-format-time-search]", "orders-1"),
     ] {
-        assert!(preview.contains(line), "{line} is missing in {preview}");
+        assert!(
+            has_finding(&preview, title, replica),
+            "{title} is missing in {preview}"
+        );
     }
+    assert!(
+        preview.ends_with("--apply requires the broker to be stopped\n"),
+        "{preview}"
+    );
     printed(host.prepare(&["--apply"]), 1);
     let (online, _) = printed(host.prepare(&["--online"]), 1);
     assert!(
@@ -394,7 +442,7 @@ fn tiered_topic_needs_remote_storage_in_the_new_file() {
     let (blocked, _) = printed(host.prepare(&[]), 1);
 
     assert!(
-        blocked.contains("[remote-storage-disabled] topic orders"),
+        blocked.contains("[remote-storage-disabled]: topic orders"),
         "{blocked}"
     );
     let enabled = host.text("server.properties") + "remote.log.storage.system.enable=true";

@@ -138,7 +138,7 @@ fn verify_rejects_offsets_from_another_cluster() {
     let plain = with_source(&["verify", "--target=out"]).success();
     let text = String::from_utf8_lossy(&plain.get_output().stdout);
     assert!(
-        text.starts_with("equal: metadata is equal; messages were not checked"),
+        text.contains("\nequal: metadata is equal; messages were not checked"),
         "{text}"
     );
     for (offsets, expected) in [

@@ -2,6 +2,7 @@
 
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
+use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId};
 
 use super::kind::Kind;
@@ -202,7 +203,9 @@ impl Diff<'_> {
 fn summary(id: Option<String>, partitions: usize, configs: usize) -> DiffValue {
     let id = id.unwrap_or_else(|| "none".to_owned());
     DiffValue::plain(format_args!(
-        "id {id}, {partitions} partitions, {configs} configs"
+        "id {id}, {}, {}",
+        counted(partitions, "partition", "partitions"),
+        counted(configs, "config", "configs")
     ))
 }
 

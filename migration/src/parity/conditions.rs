@@ -129,7 +129,8 @@ fn rolled_back(wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
     }
     let is_unrecorded =
         (features.migration_state, relation) == (Some(ZkMigrationState::Migration), Relation::Copied);
-    let problem = "the log records a migration in progress, but ZooKeeper has no record of it, so it appears to have been rolled back";
+    let problem = "the log records a migration in progress, but ZooKeeper has no record of it, so it appears to have \
+         been rolled back";
     is_unrecorded.then(|| finding(problem).into())
 }
 

@@ -52,6 +52,11 @@ pub fn one_line_summary(report: &ParityReport) -> String {
 
 /// Returns the verdict as a sentence.
 pub fn verdict(report: &ParityReport) -> String {
+    format!("{}: {}", report.verdict, outcome(report))
+}
+
+/// Returns what the comparison found, without the name of the verdict.
+pub fn outcome(report: &ParityReport) -> String {
     let sum = |field: fn(&Totals) -> u64| report.totals.values().map(field).sum::<u64>();
     let suffix = match (sum(|totals| totals.explained), sum(|totals| totals.ignored)) {
         (0, 0) => String::new(),
@@ -79,7 +84,7 @@ pub fn verdict(report: &ParityReport) -> String {
             )
         }
     };
-    format!("{}: {found}{suffix}", report.verdict)
+    found + &suffix
 }
 
 /// Formats a difference as one line of bounded length.

@@ -60,7 +60,8 @@ impl ZkMetadata {
 
     /// Marks the ACLs as not compared, because they are in `store`, which was not read.
     pub fn without_acls(mut self, store: &str) -> ZkMetadata {
-        self.findings.extend(ACL_ROOTS.map(|path| Code::AclStoreNotRead.at(path.to_owned(), format!("the authorizer stores its ACLs in {store}, which was not read")).with_advice("ACLs were not compared", "pass the broker's server.properties, or a capture created from it, as --from, or use --only to compare the rest")));
+        self.findings.extend(ACL_ROOTS.map(|path| Code::AclStoreNotRead.at(path.to_owned(), format!("the authorizer stores its ACLs in {store}, which was not read")).with_advice("ACLs were not compared", "pass the broker's server.properties, or a capture created from it, as --from, or use --only to \
+             compare the rest")));
         self
     }
 

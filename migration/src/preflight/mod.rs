@@ -102,7 +102,10 @@ impl PreflightReport {
             .filter(|finding| finding.code == Code::BrokersRunning);
         for finding in running {
             finding.severity = Severity::Warning;
-            finding.fix = "stop all brokers before you capture the cluster for `migrate`, which rejects this source. If they are already stopped, the source is out of date".into();
+            finding.fix =
+                "stop all brokers before you capture the cluster for `migrate`, which rejects this source. \
+                 If they are already stopped, the source is out of date"
+                    .into();
         }
         self
     }

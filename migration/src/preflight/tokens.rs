@@ -33,8 +33,14 @@ fn secret_key(preflight: &Preflight<'_>, count: usize, findings: &mut Findings) 
     findings.push(match preflight.broker {
         Some(broker) if !broker.delegation_tokens => Code::TokenSecretRequired.at(
             ROOT,
-            format!("the cluster has {tokens}, but {} sets neither delegation.token.secret.key nor delegation.token.master.key", broker.file),
+            format!(
+                "the cluster has {tokens}, but {} sets neither delegation.token.secret.key nor \
+                 delegation.token.master.key",
+                broker.file
+            ),
         ),
-        _ => Code::TokenSecretRequired.at(ROOT, format!("the cluster has {tokens}")).with_severity(Severity::Info),
+        _ => Code::TokenSecretRequired
+            .at(ROOT, format!("the cluster has {tokens}"))
+            .with_severity(Severity::Info),
     });
 }

@@ -69,7 +69,8 @@ fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
             Some(id) => by_id.entry(id).or_default().push(name),
             None if findings.is_unknown(&topic_path(name)) => {}
             None if lost.contains(name) => findings.add(Code::TopicWithoutId, topic_path(name), "the topic has no id, although other topics do"),
-            None => findings.push(Code::TopicWithoutId.at(topic_path(name), "the topic has no id").with_severity(Severity::Info).with_advice("an id is derived from the topic's name and creation zxid; prepare-broker writes it to the brokers' log directories", "")),
+            None => findings.push(Code::TopicWithoutId.at(topic_path(name), "the topic has no id").with_severity(Severity::Info).with_advice("an id is derived from the topic's name and creation zxid; prepare-broker writes it to the \
+                 brokers' log directories", "")),
         }
     }
     for (id, names) in by_id {

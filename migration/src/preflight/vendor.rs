@@ -14,7 +14,8 @@ use crate::finding::{Code, Severity};
 use crate::legacy::paths::topic_path;
 use crate::translate::target::Target;
 
-/// Confluent Server features that are visible to clients, by the suffix of a `confluent.` key that enables them.
+/// Confluent Server features that are visible to clients, by the suffix of a `confluent.` key that enables
+/// them.
 const FEATURES: [(&str, Code); 5] = [
     (".tier.enable", Code::VendorTieredStorage),
     (".tier.feature", Code::VendorTieredStorage),

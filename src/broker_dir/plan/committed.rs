@@ -42,7 +42,14 @@ pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut
                         .get(&name.partition)
                         .is_some_and(|it| it.sync != ReplicaSync::OutOfSync) =>
             {
-                findings.add(Code::ReplicaTruncated, &path, format!("the replica was in sync and ends at offset {end}, but {HIGH_WATERMARKS} shows that {committed} was committed"));
+                findings.add(
+                    Code::ReplicaTruncated,
+                    &path,
+                    format!(
+                        "the replica was in sync and ends at offset {end}, but {HIGH_WATERMARKS} shows that \
+                     {committed} was committed"
+                    ),
+                );
             }
             _ => {}
         }

@@ -253,11 +253,16 @@ fn choose<'a>(
         .collect();
     let reason = match (current, &written[..]) {
         (Some(current), _) if current.replica.segments.was_written => {
-            format!("the new replica has records, up to offset {}", current.end_offset())
+            format!(
+                "the new replica has records, up to offset {}",
+                current.end_offset()
+            )
         }
         (_, []) => return strays.first().copied(),
         (_, [only]) => return Some(**only),
-        _ => "the partition has several stray directories with records; the one with the newest segment files was served last".to_owned(),
+        _ => "the partition has several stray directories with records; the one with the newest segment \
+             files was served last"
+            .to_owned(),
     };
     for stray in written {
         let problem = format!(

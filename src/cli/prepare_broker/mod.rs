@@ -283,5 +283,6 @@ fn running_brokers_finding(cluster: &LegacyCluster) -> Option<Finding> {
     let is_copied = cluster
         .migration
         .is_some_and(|migration| migration.log_end().is_some());
-    (!is_copied && !brokers.is_empty()).then(|| Code::BrokersRunning.at("/brokers/ids", format!("{} running when the source was read: {}", counted(brokers.len(), "broker was", "brokers were"), short_list(&brokers))).with_advice("a broker started in KRaft mode now would treat all its replicas as strays", "stop all brokers and read the source again; for an online migration, wait until `kraft-bridge status` shows the state Migration"))
+    (!is_copied && !brokers.is_empty()).then(|| Code::BrokersRunning.at("/brokers/ids", format!("{} running when the source was read: {}", counted(brokers.len(), "broker was", "brokers were"), short_list(&brokers))).with_advice("a broker started in KRaft mode now would treat all its replicas as strays", "stop all brokers and read the source again; for an online migration, wait until `kraft-bridge \
+         status` shows the state Migration"))
 }

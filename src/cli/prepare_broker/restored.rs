@@ -17,9 +17,8 @@ use serde::Serialize;
 
 use crate::broker_dir::{LogDir, epoch_end_offset};
 use crate::cli::Outcome;
-use crate::cli::findings::FindingsText;
 use crate::data_check::{Baseline, PartitionBaseline};
-use crate::output::Output;
+use crate::output::{Diagnostic, FindingsText, Level, Output};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -72,7 +71,8 @@ fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> O
     let path = path.display().to_string();
     if end_offset < committed {
         let problem = format!(
-            "the pre-migration records of this replica end at offset {end_offset}, but {committed} was committed; the ISR at shutdown was {isr}"
+            "the pre-migration records of this replica end at offset {end_offset}, but {committed} was \
+             committed; the ISR at shutdown was {isr}"
         );
         return Some(Code::ReplicaIncomplete.at(path, problem));
     }
@@ -83,14 +83,20 @@ fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> O
 
 impl fmt::Display for CheckOffsetsOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", FindingsText(&self.findings))?;
+        write!(f, "{}", FindingsText::new(&self.findings))?;
         let (broker, replicas) = (self.node_id, counted(self.replicas, "replica", "replicas"));
-        match self.findings.len() {
-            0 => writeln!(f, "broker {broker}: no committed record is missing in {replicas}"),
-            failed => writeln!(
-                f,
-                "broker {broker}: {failed} of {replicas} failed the check; do not start any broker yet"
+        let conclusion = match self.findings.len() {
+            0 => Diagnostic::new(
+                Level::Ok,
+                format!("broker {broker}: no committed record is missing in {replicas}"),
             ),
-        }
+            failed => Diagnostic::new(
+                Level::Error,
+                format!(
+                    "broker {broker}: {failed} of {replicas} failed the check; do not start any broker yet"
+                ),
+            ),
+        };
+        write!(f, "{conclusion}")
     }
 }

@@ -2,65 +2,96 @@
 
 use std::fmt;
 
+use kraft_bridge_protocol::text::counted;
 use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
 
 use super::{PrepareOutput, UndoOutput};
 use crate::broker_dir::{ASIDE_PREFIX, DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
-use crate::cli::findings::FindingsText;
+use crate::output::{Diagnostic, FindingsText, Level, Terminal};
 use crate::workflows::accept::count_blockers;
 
 impl fmt::Display for PrepareOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "broker {} of cluster {}", self.node_id, self.cluster_id)?;
+        let terminal = Terminal::stdout();
+        writeln!(
+            f,
+            "{}",
+            terminal.paragraph(&format!("broker {} of cluster {}", self.node_id, self.cluster_id))
+        )?;
         for directory in &self.plan.directories {
-            write_directory(f, directory)?;
+            let replicas = counted(directory.replicas, "replica", "replicas");
+            f.write_str(&terminal.paragraph(&format!("{}: {replicas}", directory.path.display())))?;
+            for step in steps(directory) {
+                writeln!(f, "  {}", terminal.wrap(&step, 2, 4))?;
+            }
+            writeln!(f)?;
         }
-        writeln!(f)?;
-        write!(f, "{}", FindingsText(&self.plan.findings))?;
+        write!(
+            f,
+            "{}{}",
+            FindingsText::new(&self.plan.findings),
+            self.conclusion()
+        )
+    }
+}
+
+impl PrepareOutput {
+    /// Returns the result and the next step.
+    fn conclusion(&self) -> Diagnostic {
+        let ok = |headline| Diagnostic::new(Level::Ok, headline);
         let blockers = count_blockers(&self.plan.findings);
         match () {
-            () if blockers > 0 => writeln!(f, "{blockers} blockers; nothing was changed"),
-            () if self.dual_write => writeln!(
-                f,
-                "the online migration has reached dual write, so --apply is not needed; start the broker \
-                 with this file unless it already uses it"
+            () if blockers > 0 => {
+                let blockers = counted(blockers, "blocker", "blockers");
+                Diagnostic::new(Level::Error, format!("{blockers}; nothing was changed"))
+                    .line("next", "fix the errors above, then run prepare-broker again")
+            }
+            () if self.dual_write => {
+                ok("the online migration has reached dual write, so --apply is not needed").line(
+                    "next",
+                    "start the broker with this file unless it already uses it",
+                )
+            }
+            () if self.cluster_is_running => ok(
+                "preview of a live cluster; nothing was changed. --apply requires the broker to be \
+                     stopped",
             ),
-            () if self.cluster_is_running => writeln!(
-                f,
-                "preview of a live cluster; nothing was changed. --apply requires the broker to be stopped"
+            () if self.plan.is_empty() => ok("nothing to do"),
+            () if self.applied && self.plan.restores_strays => ok("restored the stray directories").line(
+                "next",
+                "leave the controllers unchanged. Before starting any broker, run this command on every \
+                 other broker, then run `prepare-broker --check-offsets` on all of them",
             ),
-            () if self.plan.is_empty() => writeln!(f, "nothing to do"),
-            () if self.applied && self.plan.restores_strays => writeln!(
-                f,
-                "done; leave the controllers unchanged. Before starting any broker, run this command on \
-                 every other broker, then run prepare-broker --check-offsets on all of them"
-            ),
-            () if self.applied => writeln!(f, "done; use --undo to revert the changes"),
-            () => writeln!(f, "nothing was changed; use --apply to make these changes"),
+            () if self.applied => ok("the broker is prepared for KRaft mode; --undo reverts the changes"),
+            () => ok("no blockers; nothing was changed").line("next", "use --apply to make these changes"),
         }
     }
 }
 
 impl fmt::Display for UndoOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "broker {}", self.node_id)?;
         for directory in &self.undone.directories {
-            writeln!(
-                f,
-                "{}: {} steps undone",
-                directory.path.display(),
-                directory.steps.len()
+            let steps = counted(directory.steps.len(), "step", "steps");
+            f.write_str(
+                &Terminal::stdout().paragraph(&format!("{}: {steps} undone", directory.path.display())),
             )?;
         }
-        for kept in &self.undone.kept {
-            writeln!(
+        for kept in &self.undone.left {
+            let warning = Diagnostic::new(
+                Level::Warning,
+                format!("{} was written by `migrate`", kept.display()),
+            );
+            write!(
                 f,
-                "{}: written by `migrate`; remove it and the bootstrap.checkpoint next to it before \
-                 starting the old Kafka",
-                kept.display()
+                "{}",
+                warning.line(
+                    "fix",
+                    "remove it and the bootstrap.checkpoint next to it before starting the old Kafka"
+                )
             )?;
         }
-        writeln!(f, "all changes of --apply were reverted")
+        let headline = format!("broker {}: all changes of --apply were reverted", self.node_id);
+        write!(f, "{}", Diagnostic::new(Level::Ok, headline))
     }
 }
 
@@ -69,62 +100,75 @@ fn is_in_replica(file: &str) -> bool {
         .is_some_and(|(directory, _)| directory != METADATA_PARTITION)
 }
 
-fn write_directory(f: &mut fmt::Formatter<'_>, directory: &DirectoryPlan) -> fmt::Result {
-    writeln!(f)?;
-    writeln!(f, "{}: {} replicas", directory.path.display(), directory.replicas)?;
+/// Describes the steps of a directory, one per line.
+fn steps(directory: &DirectoryPlan) -> Vec<String> {
     if directory.steps.is_empty() {
-        return writeln!(f, "  nothing to do");
+        return vec!["nothing to do".to_owned()];
     }
-    let (mut ids, mut set_aside, mut epochs, mut indexes, mut discarded) = (0, 0, 0, 0, 0);
+    let mut lines = Vec::new();
+    let [mut ids, mut set_aside, mut epochs, mut indexes, mut discarded] = [0_u64; 5];
     for FileStep { file, change } in &directory.steps {
         match change {
             FileChange::Write { .. } if file.ends_with(PARTITION_METADATA) => ids += 1,
             FileChange::Write { .. } if file == HIGH_WATERMARKS => {
-                writeln!(f, "  write {file}: high watermarks of restored replicas")?;
+                lines.push(format!("write {file}: high watermarks of restored replicas"))
             }
-            FileChange::Write { after, .. } => writeln!(f, "  write {file}: {after}")?,
+            FileChange::Write { after, .. } => lines.push(format!("write {file}: {after}")),
             FileChange::SetAside { .. } if is_in_replica(file) && file.ends_with(LEADER_EPOCHS) => {
                 epochs += 1
             }
             FileChange::SetAside { .. } if is_in_replica(file) => indexes += 1,
             FileChange::SetAside { .. } => set_aside += 1,
             FileChange::Discard { .. } => discarded += 1,
-            FileChange::Restore { to, end_offset } => {
-                writeln!(f, "  restore {to} with log end offset {end_offset} from {file}")?;
-            }
-            FileChange::RemoveDirectory => writeln!(f, "  remove {file} after moving its files aside")?,
+            FileChange::Restore { to, end_offset } => lines.push(format!(
+                "restore {to} with log end offset {end_offset} from {file}"
+            )),
+            FileChange::RemoveDirectory => lines.push(format!("remove {file} after moving its files aside")),
         }
     }
-    if set_aside > 0 {
-        writeln!(
-            f,
-            "  move {set_aside} files from an earlier start in KRaft mode aside, to {ASIDE_PREFIX}…"
-        )?;
-    }
-    if discarded > 0 {
-        writeln!(
-            f,
-            "  discard the empty replicas that strays replace (replicas: {discarded})"
-        )?;
-    }
-    if indexes > 0 {
-        writeln!(
-            f,
-            "  move aside preallocated indexes, which Kafka rebuilds (files: {indexes})"
-        )?;
-    }
-    if epochs > 0 {
-        writeln!(
-            f,
-            "  move aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 (replicas: \
-             {epochs})"
-        )?;
-    }
-    if ids > 0 {
-        writeln!(
-            f,
-            "  write {PARTITION_METADATA} with the topic id to {ids} replicas"
-        )?;
-    }
-    Ok(())
+    let files = |count| counted(count, "file", "files");
+    let replicas = |count| counted(count, "replica", "replicas");
+    let summaries = [
+        (
+            set_aside,
+            format!(
+                "move {} from an earlier start in KRaft mode aside, to {ASIDE_PREFIX}…",
+                files(set_aside)
+            ),
+        ),
+        (
+            discarded,
+            format!(
+                "discard the empty replicas that strays replace ({})",
+                replicas(discarded)
+            ),
+        ),
+        (
+            indexes,
+            format!(
+                "move aside preallocated indexes, which Kafka rebuilds ({})",
+                files(indexes)
+            ),
+        ),
+        (
+            epochs,
+            format!(
+                "move aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 ({})",
+                replicas(epochs)
+            ),
+        ),
+        (
+            ids,
+            format!(
+                "write {PARTITION_METADATA} with the topic id to {}",
+                replicas(ids)
+            ),
+        ),
+    ];
+    lines.extend(
+        summaries
+            .into_iter()
+            .filter_map(|(count, line)| (count > 0).then_some(line)),
+    );
+    lines
 }

@@ -62,7 +62,8 @@ fn initial_count(properties: &Properties, key: &str, default: i32) -> Option<i32
 }
 
 fn thread_blocker(path: &Path, rejected: &str) -> Finding {
-    Code::DynamicThreads.at(path.display().to_string(), format!("the broker's dynamic configs set {rejected}, which is more than double or less than half the value from this file"))
+    Code::DynamicThreads.at(path.display().to_string(), format!("the broker's dynamic configs set {rejected}, which is more than double or less than half the value \
+         from this file"))
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use kraft_bridge_config::HostPort;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::text::counted;
 use watch::Watch;
 
 use super::Outcome;
@@ -131,8 +132,8 @@ fn outcome(verdict: Verdict, not_compared: &[Notice]) -> anyhow::Result<Outcome>
         Verdict::Different => Ok(Outcome::ProblemsFound),
         Verdict::Inconclusive => {
             anyhow::bail!(
-                "the result is inconclusive: {} items could not be compared",
-                not_compared.len()
+                "the result is inconclusive: {} could not be compared",
+                counted(not_compared.len(), "item", "items")
             )
         }
     }

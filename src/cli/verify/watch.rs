@@ -10,6 +10,7 @@ use kraft_bridge_migration::parity::{
 use kraft_bridge_migration::znode::{Zxid, rfc3339};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::Offset;
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::outcome;
@@ -184,7 +185,8 @@ impl fmt::Display for PassLine {
         } = self;
         write!(
             f,
-            "{time}  {verdict}: {differences} differences at zxid {last_zxid} and offset {end_offset}"
+            "{time}  {verdict}: {} at zxid {last_zxid} and offset {end_offset}",
+            counted(*differences, "difference", "differences")
         )?;
         if *settled > 0 {
             write!(f, ", {settled} settled")?;

@@ -16,6 +16,7 @@ use serde::Serialize;
 
 use super::standbys::wrong_chroots;
 use crate::admin::{QuorumUri, describe_quorum, send_to_leader};
+use crate::output::{Diagnostic, Level};
 use crate::verify::{KraftMetadata, LogSource};
 
 /// Status of the controllers in the shadow phase.
@@ -80,22 +81,30 @@ impl ShadowStatus {
     /// Writes what the controllers are waiting for, and the next step given the number of `blockers`.
     pub(crate) fn write_conclusion(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
         for reason in &self.waiting_for {
-            writeln!(f, "controllers are waiting: {reason}")?;
+            writeln!(
+                f,
+                "{}",
+                Diagnostic::new(Level::Warning, reason).title("controllers are waiting")
+            )?;
         }
-        let conclusion = match (blockers, self.is_ready) {
-            (0, true) => {
-                "the controllers are waiting only for the brokers; next: run verify, then restart the \
-                 brokers in migration mode"
-            }
-            (0, false) if self.waiting_for.is_empty() => {
-                "the controllers are still reading ZooKeeper; next: run preflight again"
-            }
-            _ => {
-                "the controllers cannot start the migration; next: fix the problems above, then run \
-                 preflight again"
-            }
+        let (level, headline, next) = match (blockers, self.is_ready) {
+            (0, true) => (
+                Level::Ok,
+                "the controllers are waiting only for the brokers",
+                "run verify, then restart the brokers in migration mode",
+            ),
+            (0, false) if self.waiting_for.is_empty() => (
+                Level::Error,
+                "the controllers are still reading ZooKeeper",
+                "run preflight again",
+            ),
+            _ => (
+                Level::Error,
+                "the controllers cannot start the migration",
+                "fix the problems above, then run preflight again",
+            ),
         };
-        writeln!(f, "{conclusion}")
+        write!(f, "{}", Diagnostic::new(level, headline).line("next", next))
     }
 }
 

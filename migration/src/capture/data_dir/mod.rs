@@ -32,6 +32,7 @@ use std::path::{Path, PathBuf};
 
 use coverage::{Coverage, coverage};
 use files::{DataFile, Files, Logs};
+use kraft_bridge_protocol::text::counted;
 use overlay::Overlay;
 use scan::{Delivery, Scan};
 pub use snapshot::{SnapshotReader, StoredZnode};
@@ -171,9 +172,9 @@ impl DataDir {
             .snapshot
             .map_or("no snapshot".to_owned(), |file| name(&file.path));
         format!(
-            "{} ({snapshot}, {} log files)",
+            "{} ({snapshot}, {})",
             self.data_dir.display(),
-            tree.logs.count()
+            counted(tree.logs.count(), "log file", "log files")
         )
     }
 

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::catalogue::cluster;
 use super::equal_pairs::any_side;
 use crate::diff::Kind;
-use crate::finding::{Code, Severity};
+use crate::finding::Code;
 use crate::parity::{CompareOptions, IgnoreList, Verdict};
 use crate::testing::{ClusterPair, KraftOrigin, Znodes, any_legacy_cluster};
 

@@ -70,17 +70,24 @@ fn fill(cluster: &Cluster) {
 fn check_preview(cluster: &Cluster) {
     let preview = cluster.prepare(1, &[]);
     println!("{preview}");
-    for line in [
-        "untreated-0 [old-format-compacted]",
-        "rewritten-0 [old-format-compacted]",
-        "exposed-0 [old-format-retention]",
-        "exposed-0 [old-format-time-search]",
-        "__consumer_offsets-0 [offsets-with-fixed-expiry]",
-        r#"(groups: "idle", "recommitted")"#,
+    for (subject, code) in [
+        ("untreated-0", "[old-format-compacted]"),
+        ("rewritten-0", "[old-format-compacted]"),
+        ("exposed-0", "[old-format-retention]"),
+        ("exposed-0", "[old-format-time-search]"),
+        ("__consumer_offsets-0", "[offsets-with-fixed-expiry]"),
+        (
+            r#"(groups: "idle", "recommitted")"#,
+            "[offsets-with-fixed-expiry]",
+        ),
     ] {
-        assert!(preview.contains(line), "{line} is missing");
+        let mut diagnostics = preview.split("\n\n");
+        assert!(
+            diagnostics.any(|text| text.contains(code) && text.contains(subject)),
+            "{code} is missing for {subject}"
+        );
     }
-    assert!(!preview.contains("plain-0") && !preview.contains("BLOCKER"));
+    assert!(!preview.contains("plain-0") && !preview.contains("error["));
 }
 
 fn rewrite_keys(cluster: &Cluster) {

@@ -52,10 +52,12 @@ fn restored_strays_serve_all_messages() {
         assert!(cluster.prepare(id, &[]).ends_with("nothing to do\n"));
     }
     let incomplete = cluster.check_offsets(1, 1);
-    let expected = "out-of-sync-0 [replica-incomplete] the records from before the migration end at offset 60 here, \
-         but 100";
+    let expected =
+        "[replica-incomplete]: the pre-migration records of this replica end at offset 60, but 100";
     assert!(
-        incomplete.contains(expected) && incomplete.contains("1 of 4 replicas"),
+        incomplete.contains(expected)
+            && incomplete.contains("out-of-sync-0")
+            && incomplete.contains("1 of 4 replicas"),
         "{incomplete}"
     );
     cluster.check_offsets(2, 0);

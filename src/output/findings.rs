@@ -1,0 +1,157 @@
+//! Findings as diagnostics: most severe first, and grouped by code.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
+use kraft_bridge_migration::parity::summary::LINE_MAX;
+use kraft_bridge_protocol::text::{Escaped, counted, short_list};
+
+use super::Diagnostic;
+use crate::Acceptance;
+
+/// Maximum number of findings described per diagnostic.
+const EXAMPLES_MAX: usize = 5;
+
+/// The part that the findings of one diagnostic share.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Group<'a> {
+    severity: Reverse<Severity>,
+    code: &'a str,
+    /// Impact and fix.
+    advice: (&'a str, &'a str),
+}
+
+/// Findings for display. Each diagnostic is followed by an empty line.
+#[derive(Default)]
+pub(crate) struct FindingsText<'a> {
+    /// Path and problem of each finding.
+    groups: BTreeMap<Group<'a>, Vec<(&'a str, &'a str)>>,
+    /// True if the command takes `--accept`.
+    offers_accept: bool,
+}
+
+impl<'a> FindingsText<'a> {
+    /// Groups the findings of a command that takes `--accept`.
+    pub(crate) fn new(findings: &'a [Finding]) -> FindingsText<'a> {
+        let mut text = FindingsText {
+            offers_accept: true,
+            ..FindingsText::default()
+        };
+        for finding in findings {
+            let group = Group {
+                severity: Reverse(finding.severity),
+                code: finding.code.name(),
+                advice: (finding.impact, &finding.fix),
+            };
+            text.groups
+                .entry(group)
+                .or_default()
+                .push((&finding.path, &finding.problem));
+        }
+        text
+    }
+
+    /// Groups the notices of a parity report.
+    pub(crate) fn from_notices(notices: impl IntoIterator<Item = &'a Notice>) -> FindingsText<'a> {
+        let mut text = FindingsText::default();
+        for notice in notices {
+            let group = Group {
+                severity: Reverse(notice.severity),
+                code: &notice.code,
+                advice: notice.advice(),
+            };
+            text.groups
+                .entry(group)
+                .or_default()
+                .push((&notice.path, &notice.problem));
+        }
+        text
+    }
+}
+
+impl fmt::Display for FindingsText<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (group, findings) in &self.groups {
+            let (code, (impact, fix)) = (group.code, group.advice);
+            let is_overridable = self.offers_accept && group.severity.0 == Severity::Blocker;
+            let accept = accept_option(code, findings[0].0).filter(|_| is_overridable);
+            let has_note = Code::from_name(code).is_some_and(|code| !code.info().note.is_empty());
+            let link =
+                (has_note && group.severity.0 > Severity::Info).then(|| format!("docs/findings.md#{code}"));
+            let mut diagnostic = describe(group, findings).code(code).line("impact", impact);
+            let fix = (!fix.is_empty()).then(|| fix.to_owned());
+            for (label, text) in [("fix", fix), ("accept", accept), ("see", link)] {
+                if let Some(text) = text {
+                    diagnostic = diagnostic.line(label, text);
+                }
+            }
+            writeln!(f, "{diagnostic}")?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns a diagnostic with the headline and the locations of a non-empty group.
+fn describe(group: &Group<'_>, findings: &[(&str, &str)]) -> Diagnostic {
+    let bounded = |text: &str| Escaped(text).truncated(LINE_MAX);
+    let (severity, (path, problem)) = (group.severity.0, findings[0]);
+    let count = counted(findings.len(), "finding", "findings");
+    if findings.len() == 1 {
+        return Diagnostic::new(severity, bounded(problem)).line("at", bounded(path));
+    }
+    let mut diagnostic;
+    if findings.iter().all(|(_, other)| *other == problem) {
+        let paths = short_list(findings.iter().map(|(path, _)| bounded(path)));
+        diagnostic = Diagnostic::new(severity, format!("{} ({count})", bounded(problem))).line("at", paths);
+    } else {
+        let summary = Code::from_name(group.code).map_or(group.code, |code| code.info().summary);
+        diagnostic = Diagnostic::new(severity, format!("{summary} ({count})"));
+        for (path, problem) in findings.iter().take(EXAMPLES_MAX) {
+            diagnostic = diagnostic.line("at", format!("{}: {}", bounded(path), bounded(problem)));
+        }
+    }
+    match findings.len() > EXAMPLES_MAX {
+        true => diagnostic.line("", format!("use --json to list all {count}")),
+        false => diagnostic,
+    }
+}
+
+/// Returns how to override a blocker, if `--accept` allows that.
+fn accept_option(code: &str, path: &str) -> Option<String> {
+    let is_valid = |argument: &String| argument.parse::<Acceptance>().is_ok();
+    let argument = [code.to_owned(), format!("{code}@{path}")]
+        .into_iter()
+        .find(is_valid)?;
+    // Znode names can contain characters that a shell interprets, such as those of `<default>`.
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "@/._-%".contains(character);
+    Some(match argument.chars().all(is_plain) {
+        true => format!("to continue anyway, pass `--accept {argument}`"),
+        false => format!(
+            "to continue anyway, pass `--accept '{}'`",
+            argument.replace('\'', r"'\''")
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn findings_are_grouped_by_code_and_sorted_by_severity() {
+        let mut findings = Vec::new();
+        for index in 0..7 {
+            findings.push(Code::DuplicateAcl.at(format!("/kafka-acl/Topic/t{index}"), "duplicate ACL"));
+            findings
+                .push(Code::UnknownQuota.at("/config/users/a", format!("key{index} is not a valid quota")));
+        }
+        findings.push(Code::NoClusterId.at("/cluster/id", "the cluster has no id"));
+        findings.push(Code::Undecodable.at("/config/users/<default>", "malformed payload: \u{1b}[2J"));
+
+        let text = FindingsText::new(&findings).to_string();
+
+        kraft_bridge_harness::assert_snapshot("fixtures/output/grouped-findings.txt", &text);
+    }
+}
