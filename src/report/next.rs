@@ -161,7 +161,7 @@ pub(super) fn next(report: &ParityReport) -> String {
     let has = |notices: &[Notice], code| notices.iter().any(|notice| notice.is(code));
     let first = report.differences.first();
     if let Some(problem) = report.data.as_ref().and_then(|data| data.problems.first()) {
-        return format!("{}: {}", Escaped(&problem.path), Escaped(&problem.action));
+        return format!("{}: {}", Escaped(&problem.path), remedy(problem));
     }
     if first.is_none_or(|first| first.kind != Kind::ClusterId) {
         if has(&report.not_compared, Code::MigrationNotStarted) {
@@ -176,12 +176,19 @@ pub(super) fn next(report: &ParityReport) -> String {
         (Verdict::Inconclusive, _, Some(gap)) => {
             let gaps = counted(report.not_compared.len() as u64, "item was", "items were");
             format!(
-                "{gaps} not compared, so the result is inconclusive. {}",
-                Escaped(&gap.action)
+                "{gaps} not compared, so the result is inconclusive; {}",
+                remedy(gap)
             )
         }
         (Verdict::Equal, ..) => for_equal(report).to_owned(),
         _ => "Verify again: the report contains no details.".to_owned(),
+    }
+}
+
+/// Returns the fix of a notice, or its whole action if it has none.
+fn remedy(notice: &Notice) -> Escaped<'_> {
+    match notice.advice() {
+        (action, "") | (_, action) => Escaped(action),
     }
 }
 
@@ -357,7 +364,7 @@ mod tests {
 
     #[test]
     fn data_problem_precedes_metadata_differences() {
-        assert!(next(&sample::small()).starts_with("partition orders-0: Stop all producers"));
+        assert!(next(&sample::small()).starts_with("partition orders-0: stop all producers"));
     }
 
     #[test]

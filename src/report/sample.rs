@@ -116,15 +116,15 @@ pub(super) fn small() -> ParityReport {
         Severity::Blocker,
         "/config/users/bob",
         "undecodable",
-        "the quota is no number",
-        "Mend the znode, then verify again",
+        "the quota is not a number",
+        "not compared. Fix: repair the znode, then verify again",
     )];
     report.notices = vec![notice(
         Severity::Info,
         "/controller",
         "controller-alive",
         "broker 2 is the active controller",
-        "Nothing to do",
+        "no action is needed",
     )];
     report.settling = Settling {
         rounds: 2,
@@ -292,14 +292,14 @@ fn data_check() -> DataCheck {
             "partition orders-0",
             "records-lost",
             "committed records at offsets 0 to 2999 are not in the leader's log",
-            "Stop all producers and brokers now.",
+            "messages are lost. Fix: stop all producers and brokers now",
         )],
         ignored: vec![notice(
             Severity::Info,
             "group replay",
             "group-offsets-lower",
             "1 committed offset is lower than at shutdown; orders-0 was 70 and is 0",
-            "The group reads messages again.",
+            "the group will reprocess messages",
         )],
     }
 }

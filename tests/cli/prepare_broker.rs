@@ -143,7 +143,7 @@ fn has_finding(output: &str, title: &str, subject: &str) -> bool {
 fn output_matches_snapshot() {
     let host = BrokerHost::new();
     let mut transcript = String::new();
-    let mut record = |mut command: Command, code| {
+    let mut record = |mut command: Command, code: i32| {
         let output = command
             .env("COLUMNS", "80")
             .current_dir(host.root.path())

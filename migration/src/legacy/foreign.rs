@@ -112,7 +112,7 @@ mod tests {
         let mut foreign = ForeignZnodes::default();
         assert!(foreign.insert("/storm/a"));
         assert!(!foreign.insert("/storm/a"));
-        assert_eq!(problems(&foreign), ["/storm 1 non-Kafka znodes in this subtree"]);
+        assert_eq!(problems(&foreign), ["/storm 1 non-Kafka znode in this subtree"]);
     }
 
     #[test]
@@ -126,8 +126,8 @@ mod tests {
         assert_eq!(
             problems(&foreign),
             [
-                "/admin/mine 1 non-Kafka znodes in this subtree",
-                "/storm-2 1 non-Kafka znodes in this subtree"
+                "/admin/mine 1 non-Kafka znode in this subtree",
+                "/storm-2 1 non-Kafka znode in this subtree"
             ]
         );
     }

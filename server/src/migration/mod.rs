@@ -16,8 +16,7 @@ mod rollback;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(super) use api::MigrationApi;
-pub(super) use api::MigrationTaskProgress;
+pub(super) use api::{MigrationApi, MigrationTaskProgress};
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::online::driver::{

@@ -76,7 +76,7 @@ impl fmt::Display for UndoOutput {
                 &Terminal::stdout().paragraph(&format!("{}: {steps} undone", directory.path.display())),
             )?;
         }
-        for kept in &self.undone.left {
+        for kept in &self.undone.kept {
             let warning = Diagnostic::new(
                 Level::Warning,
                 format!("{} was written by `migrate`", kept.display()),

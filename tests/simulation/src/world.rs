@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use kraft_bridge_controller::ControllerConfig;
 use kraft_bridge_raft::log::{Flush, FlushResult};
 use kraft_bridge_raft::node::Outgoing;
 use kraft_bridge_raft::quorum::{CallId, Input, RequestFailure, RequestId, VoterSet};
@@ -27,7 +28,6 @@ use crate::random::Random;
 use crate::replica;
 use crate::scenario::Scenario;
 use crate::snapshots::PendingSnapshot;
-use kraft_bridge_controller::ControllerConfig;
 
 /// Maximum number of steps without time advancing before a busy loop is reported.
 const STEPS_IN_PLACE_MAX: u32 = 10_000;

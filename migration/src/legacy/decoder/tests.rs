@@ -475,7 +475,7 @@ fn foreign_znodes_are_counted_by_subtree() {
     assert_eq!(
         found,
         [
-            ("/admin/mine", "1 non-Kafka znodes in this subtree"),
+            ("/admin/mine", "1 non-Kafka znode in this subtree"),
             ("/storm", "2 non-Kafka znodes in this subtree")
         ]
     );

@@ -80,7 +80,7 @@ fn advice_for_a_started_migration_covers_a_finalized_one() {
     given.znodes.push(("/controller", controller.to_owned()));
     let action = given.report().findings.remove(0).action();
     assert!(
-        action.contains("If it is finalized") && action.contains("`kraft-bridge status`"),
+        action.contains("if the migration is finalized") && action.contains("`kraft-bridge status`"),
         "{action}"
     );
 }
@@ -99,7 +99,7 @@ fn assigned_broker_not_running_is_reported_with_topics() {
     assert_eq!(report.findings[1].path, "/brokers/ids/9");
     assert_eq!(
         report.findings[1].problem,
-        "broker 9 is not running; it hosts 1 replicas (topics: t) and is the sole in-sync replica of 0 \
+        "broker 9 is not running; it hosts 1 replica (topics: t) and is the sole in-sync replica of 0 \
          partitions"
     );
 }

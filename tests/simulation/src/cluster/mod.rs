@@ -24,6 +24,7 @@ mod plan;
 use acked::Acked;
 use brokers::Broker;
 use clients::Client;
+use kraft_bridge_controller::ControllerConfig;
 use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
@@ -33,7 +34,6 @@ use plan::ClusterPlan;
 use crate::invariants::Violation;
 use crate::random::Random;
 use crate::world::{Event, World};
-use kraft_bridge_controller::ControllerConfig;
 
 /// A topic id and partition index.
 type PartitionKey = (Uuid, PartitionId);

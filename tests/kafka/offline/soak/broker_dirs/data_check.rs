@@ -35,6 +35,16 @@ fn assert_contains(report: &str, expected: &[&str]) {
     }
 }
 
+/// Asserts that the error with this code contains all of `parts`.
+fn assert_finding(output: &str, code: &str, parts: &[&str]) {
+    let title = format!("error[{code}]");
+    let diagnostic = output.split("\n\n").find(|text| text.starts_with(&title));
+    assert_contains(
+        diagnostic.unwrap_or_else(|| panic!("{title} is missing in {output}")),
+        parts,
+    );
+}
+
 #[test]
 #[ignore = "soak test"]
 fn skipped_prepare_broker_is_reported_even_after_a_refill() {
@@ -43,16 +53,23 @@ fn skipped_prepare_broker_is_reported_even_after_a_refill() {
     cluster.start(&[1, 2]);
     cluster.witness(&["await 2 120 isr", "produce orders 1500 10 10"]);
 
-    assert_contains(
-        &cluster.verify(1),
+    let output = cluster.verify(1);
+    for partition in ["partition old-0", "partition orders-0", "partition orders-1"] {
+        assert_finding(
+            &output,
+            "records-lost",
+            &[partition, "committed records at offsets 0 to 999"],
+        );
+    }
+    assert_finding(
+        &output,
+        "group-offsets-missing",
         &[
-            "partition old-0 [records-lost] committed records at offsets 0 to 999",
-            "partition orders-0 [records-lost] committed records at offsets 0 to 999",
-            "partition orders-1 [records-lost] committed records at offsets 0 to 999",
-            "group billing [group-offsets-missing] 2 committed offsets are missing; orders-0 was 500",
-            "Stop all producers and brokers now",
+            "group billing",
+            "2 committed offsets are missing; orders-0 was 500",
         ],
     );
+    assert_contains(&output, &["stop all producers and brokers now"]);
 }
 
 #[test]
@@ -89,14 +106,20 @@ fn complete_migration_passes_until_records_and_offsets_are_deleted() {
         "--reset-offsets --group billing --topic orders:0 --to-offset 7 --execute",
     );
 
-    assert_contains(
-        &cluster.verify(1),
+    let output = cluster.verify(1);
+    assert_contains(&output, &["different: 3 differences need attention"]);
+    assert_finding(
+        &output,
+        "records-deleted",
+        &["partition orders-1", "committed records at offsets 0 to 299"],
+    );
+    assert_finding(&output, "group-offsets-missing", &["group audit"]);
+    assert_finding(
+        &output,
+        "group-offsets-lower",
         &[
-            "different: 3 differences need attention",
-            "partition orders-1 [records-deleted] committed records at offsets 0 to 299",
-            "group audit [group-offsets-missing]",
-            "group billing [group-offsets-lower] 1 committed offset is lower than at shutdown; orders-0 was \
-             500 and is 7",
+            "group billing",
+            "1 committed offset is lower than at shutdown; orders-0 was 500 and is 7",
         ],
     );
 }
