@@ -34,6 +34,7 @@
 //! # anyhow::Ok(())
 //! ```
 
+mod accept;
 mod admin;
 mod bench;
 mod broker_dir;
@@ -46,11 +47,12 @@ mod report;
 mod verify;
 mod workflows;
 
+pub use accept::Acceptance;
 pub use admin::{QuorumUri, QuorumUriError};
 pub use data_check::DataCheckOptions;
 pub use kraft_bridge_metadata::release::Release;
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};
 pub use workflows::{
-    Acceptance, Destination, MigrateOptions, MigrateOutput, MigrationMethod, PreflightOutput, RecordSummary,
+    Destination, MigrateOptions, MigrateOutput, MigrationMethod, PreflightOutput, RecordSummary,
     ShadowStatus, Source, VerifyOptions, WrittenController, migrate, preflight, verify,
 };

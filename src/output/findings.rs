@@ -9,7 +9,7 @@ use kraft_bridge_migration::parity::summary::LINE_MAX;
 use kraft_bridge_protocol::text::{Escaped, counted, short_list};
 
 use super::Diagnostic;
-use crate::Acceptance;
+use crate::accept::Acceptance;
 
 /// Maximum number of findings described per diagnostic.
 const EXAMPLES_MAX: usize = 5;

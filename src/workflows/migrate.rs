@@ -18,10 +18,10 @@ use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::Serialize;
 
-use super::accept::{Acceptance, accept, count_blockers};
 use super::preflight::report;
 use super::source::Source;
 use super::verify::default_compare_options;
+use crate::accept::{Acceptance, accept, count_blockers};
 use crate::offline::{OutputDir, RecordTally, check_configs, controllers, read_back, verify_written};
 use crate::output::progress;
 

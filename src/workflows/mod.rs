@@ -1,13 +1,11 @@
 //! The library's workflows, which the commands of the same names call. They take plain options and return
 //! their results as data.
 
-pub(crate) mod accept;
 mod migrate;
 mod preflight;
 pub(crate) mod source;
 mod verify;
 
-pub use accept::Acceptance;
 pub use migrate::{Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate};
 pub use preflight::{MigrationMethod, PreflightOutput, ShadowStatus, preflight};
 pub use source::Source;

@@ -27,11 +27,11 @@ use self::phase::Phase;
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::Source;
+use crate::accept::{Acceptance, accept};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan};
 use crate::offline::weakened_security;
 use crate::output::Output;
-use crate::workflows::accept::{Acceptance, accept};
 use crate::workflows::source::CapturedCluster;
 
 /// Prepare a broker's log directories for KRaft mode.

@@ -6,9 +6,9 @@ use kraft_bridge_protocol::text::counted;
 use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
 
 use super::{PrepareOutput, UndoOutput};
+use crate::accept::count_blockers;
 use crate::broker_dir::{ASIDE_PREFIX, DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
 use crate::output::{Diagnostic, FindingsText, Level, Terminal};
-use crate::workflows::accept::count_blockers;
 
 impl fmt::Display for PrepareOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -14,8 +14,8 @@ use kraft_bridge_migration::translate::target::Target;
 use serde::Serialize;
 
 pub use self::shadow::ShadowStatus;
-use super::accept::{Acceptance, accept, count_blockers};
 use super::source::{CapturedCluster, Source};
+use crate::accept::{Acceptance, accept, count_blockers};
 use crate::admin::QuorumUri;
 
 /// The migration that [`preflight`] checks for.
