@@ -41,5 +41,4 @@ pub use listeners::protocol_for_listener_name;
 pub(crate) use listeners::{ControllerEndpoint, Listeners};
 pub use properties::{Properties, listener_prefix};
 pub use protection::{ProtectedListener, Protection, legacy_listeners};
-pub use quorum::HostPort;
 pub(crate) use quorum::QuorumSettings;

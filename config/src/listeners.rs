@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
+use kraft_bridge_protocol::endpoint::Endpoint;
 
-use crate::{ConfigError, HostPort, Properties};
+use crate::{ConfigError, Properties};
 
 pub(super) const LISTENERS: &str = "listeners";
 const ADVERTISED: &str = "advertised.listeners";
@@ -89,7 +90,7 @@ impl Listeners {
     pub(super) fn controller_endpoints(
         &self,
         properties: &Properties,
-        voter: Option<&HostPort>,
+        voter: Option<&Endpoint>,
     ) -> Result<Vec<ControllerEndpoint>, ConfigError> {
         self.listeners
             .iter()
@@ -102,7 +103,7 @@ impl Listeners {
         &self,
         listener: &Listener,
         properties: &Properties,
-        voter: Option<&HostPort>,
+        voter: Option<&Endpoint>,
     ) -> Result<ControllerEndpoint, ConfigError> {
         let advertised = self.advertised.iter().find(|other| other.name == listener.name);
         let effective = advertised.unwrap_or(listener);
@@ -325,7 +326,7 @@ mod tests {
         Listeners::decode(&properties(text))
     }
 
-    fn endpoints(text: &str, voter: Option<&HostPort>) -> Result<Vec<String>, ConfigError> {
+    fn endpoints(text: &str, voter: Option<&Endpoint>) -> Result<Vec<String>, ConfigError> {
         let properties = properties(text);
         let endpoints = Listeners::decode(&properties)?.controller_endpoints(&properties, voter)?;
         Ok(endpoints
@@ -381,7 +382,7 @@ mod tests {
                 "{address}"
             );
             // Before Kafka 3.9, controllers cannot advertise listeners, so the voter list has the address.
-            let voter: HostPort = "c1:19093".parse().unwrap();
+            let voter: Endpoint = "c1:19093".parse().unwrap();
             assert_eq!(endpoints(&text, Some(&voter)).unwrap(), ["CONTROLLER c1 19093"]);
         }
     }

@@ -1,66 +1,22 @@
 //! Quorum settings: `controller.quorum.voters` (static) or `controller.quorum.bootstrap.servers`.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::str::FromStr;
 
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 
 use crate::{ConfigError, Properties};
 
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
-/// A host and a port, `host:port` or `[ipv6]:port`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct HostPort {
-    /// Host. IPv6 addresses have no brackets.
-    pub host: String,
-    /// Port.
-    pub port: u16,
-}
-
-impl fmt::Display for HostPort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.host.contains(':') {
-            write!(f, "[{}]:{}", self.host, self.port)
-        } else {
-            write!(f, "{}:{}", self.host, self.port)
-        }
-    }
-}
-
-/// An error parsing `host:port`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ParseHostPortError;
-
-impl FromStr for HostPort {
-    type Err = ParseHostPortError;
-
-    fn from_str(text: &str) -> Result<HostPort, ParseHostPortError> {
-        let (host, port) = text.rsplit_once(':').ok_or(ParseHostPortError)?;
-        let host = match host.strip_prefix('[') {
-            Some(rest) => rest.strip_suffix(']').ok_or(ParseHostPortError)?,
-            None if host.contains(':') => return Err(ParseHostPortError),
-            None => host,
-        };
-        if host.is_empty() {
-            return Err(ParseHostPortError);
-        }
-        Ok(HostPort {
-            host: host.to_owned(),
-            port: port.parse().map_err(|_| ParseHostPortError)?,
-        })
-    }
-}
-
 /// The configured controller addresses. At least one of the two lists is non-empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumSettings {
     /// Static voters (kraft.version 0); empty if the voters are dynamic (kraft.version 1).
-    pub voters: BTreeMap<NodeId, HostPort>,
+    pub voters: BTreeMap<NodeId, Endpoint>,
     /// Addresses for discovering the controllers.
-    pub bootstrap_servers: Vec<HostPort>,
+    pub bootstrap_servers: Vec<Endpoint>,
 }
 
 impl QuorumSettings {
@@ -90,7 +46,7 @@ impl QuorumSettings {
     }
 }
 
-fn voters(properties: &Properties) -> Result<BTreeMap<NodeId, HostPort>, ConfigError> {
+fn voters(properties: &Properties) -> Result<BTreeMap<NodeId, Endpoint>, ConfigError> {
     let mut voters = BTreeMap::new();
     for entry in properties.list(VOTERS)? {
         let (id, address) = entry
@@ -106,9 +62,9 @@ fn voters(properties: &Properties) -> Result<BTreeMap<NodeId, HostPort>, ConfigE
     Ok(voters)
 }
 
-fn bootstrap_servers(properties: &Properties) -> Result<Vec<HostPort>, ConfigError> {
+fn bootstrap_servers(properties: &Properties) -> Result<Vec<Endpoint>, ConfigError> {
     let parse = |entry: &str| {
-        entry.parse().map_err(|ParseHostPortError| {
+        entry.parse().map_err(|ParseEndpointError| {
             properties.invalid(
                 BOOTSTRAP_SERVERS,
                 format!("{entry:?} is not of the form host:port"),

@@ -1,8 +1,9 @@
-//! Network address of a quorum node.
+//! Network address of a broker or controller.
 
 use std::fmt;
+use std::str::FromStr;
 
-/// The host and port of a listener.
+/// The host and port of a listener, written as `host:port` or `[ipv6]:port`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {
     /// Host name or IP address. IPv6 addresses have no brackets.
@@ -17,5 +18,30 @@ impl fmt::Display for Endpoint {
             true => write!(f, "[{}]:{}", self.host, self.port),
             false => write!(f, "{}:{}", self.host, self.port),
         }
+    }
+}
+
+/// Error for a string that is not an [`Endpoint`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("expected host:port")]
+pub struct ParseEndpointError;
+
+impl FromStr for Endpoint {
+    type Err = ParseEndpointError;
+
+    fn from_str(text: &str) -> Result<Endpoint, ParseEndpointError> {
+        let (host, port) = text.rsplit_once(':').ok_or(ParseEndpointError)?;
+        let host = match host.strip_prefix('[') {
+            Some(rest) => rest.strip_suffix(']').ok_or(ParseEndpointError)?,
+            None if host.contains(':') => return Err(ParseEndpointError),
+            None => host,
+        };
+        if host.is_empty() {
+            return Err(ParseEndpointError);
+        }
+        Ok(Endpoint {
+            host: host.to_owned(),
+            port: port.parse().map_err(|_| ParseEndpointError)?,
+        })
     }
 }

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use kraft_bridge_config::HostPort;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 /// Prefix of a quorum URI.
@@ -45,8 +44,8 @@ impl FromStr for QuorumUri {
             });
         }
         let servers = rest.trim_end_matches('/').split(',').map(|server| {
-            let HostPort { host, port } = server.trim().parse().ok()?;
-            (port > 0).then_some(Endpoint { host, port })
+            let endpoint: Endpoint = server.trim().parse().ok()?;
+            (endpoint.port > 0).then_some(endpoint)
         });
         match servers.collect::<Option<Vec<_>>>() {
             Some(servers) => Ok(QuorumUri { servers }),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_bridge_config::{ConfigError, HostPort, KafkaConfig, Properties};
+use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_controller::{ControllerSettings, TokenSecret, group_limit_keys, inherited_keys};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_network::clock::wall;
@@ -69,7 +69,7 @@ fn voters(config: &KafkaConfig) -> VoterSet {
     VoterSet::new(config.quorum.voters.iter().map(|(id, address)| {
         let listener = Listener {
             name: name.clone(),
-            endpoint: endpoint(address),
+            endpoint: address.clone(),
         };
         let voter = Voter {
             directory: Uuid::ZERO,
@@ -85,10 +85,10 @@ fn voters(config: &KafkaConfig) -> VoterSet {
 fn bootstrap_servers(config: &KafkaConfig) -> Vec<Endpoint> {
     let quorum = &config.quorum;
     if !quorum.bootstrap_servers.is_empty() {
-        return quorum.bootstrap_servers.iter().map(endpoint).collect();
+        return quorum.bootstrap_servers.clone();
     }
     let others = quorum.voters.iter().filter(|(id, _)| **id != config.node_id);
-    others.map(|(_, address)| endpoint(address)).collect()
+    others.map(|(_, address)| address.clone()).collect()
 }
 
 /// Returns this node's advertised listeners, in the order of `controller.listener.names`.
@@ -104,13 +104,6 @@ fn listeners(config: &KafkaConfig) -> Result<Vec<Listener>, ConfigError> {
         },
     });
     Ok(listeners.collect())
-}
-
-fn endpoint(address: &HostPort) -> Endpoint {
-    Endpoint {
-        host: address.host.clone(),
-        port: address.port,
-    }
 }
 
 fn timeouts(properties: &Properties, keeps_leadership: bool) -> Result<Timeouts, ConfigError> {

@@ -8,10 +8,11 @@ use std::str::FromStr;
 
 use anyhow::{Context, bail};
 use clap::Args;
-use kraft_bridge_config::{HostPort, KafkaConfig, zookeeper_credentials};
+use kraft_bridge_config::{KafkaConfig, zookeeper_credentials};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
 use serde::Serialize;
@@ -59,7 +60,7 @@ pub(crate) struct Format {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct InitialController {
     id: NodeId,
-    address: HostPort,
+    address: Endpoint,
     directory_id: Uuid,
 }
 

@@ -6,10 +6,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use kraft_bridge_config::HostPort;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
-use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
 use watch::Watch;
 
@@ -148,7 +147,6 @@ fn duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| format!("invalid duration {text:?}; expected a value such as 30s, 5m or 1h30m"))
 }
 
-fn endpoint(text: &str) -> Result<Endpoint, &'static str> {
-    let HostPort { host, port } = text.trim().parse().map_err(|_| "expected host:port")?;
-    Ok(Endpoint { host, port })
+fn endpoint(text: &str) -> Result<Endpoint, ParseEndpointError> {
+    text.trim().parse()
 }
