@@ -298,7 +298,7 @@ macro_rules! messages {
                 out: &mut Vec<u8>,
             ) -> Result<(), $crate::messages::EncodeError> {
                 let version = form.version;
-                let lacks = |field| Err($crate::messages::EncodeError::FieldNotInVersion {
+                let unsupported = |field| Err($crate::messages::EncodeError::FieldNotInVersion {
                     message: stringify!($name),
                     field,
                     version,
@@ -306,7 +306,7 @@ macro_rules! messages {
                 $(
                     if !$crate::messages!(@versions $since $(, $until)?).contains(&version) {
                         $crate::messages!(
-                            @lacks lacks, self.$field, stringify!($field),
+                            @unsupported unsupported, self.$field, stringify!($field),
                             ($crate::messages!(@default $type $(, $default)?)), $type $(, $dropped)?
                         );
                     } else {
@@ -314,7 +314,7 @@ macro_rules! messages {
                     }
                 )*
                 if !form.flexible {
-                    return if self.unknown_tags.is_empty() { Ok(()) } else { lacks("unknown_tags") };
+                    return if self.unknown_tags.is_empty() { Ok(()) } else { unsupported("unknown_tags") };
                 }
                 let mut tags = $crate::messages::TagWriter::new(&self.unknown_tags, out);
                 $( $crate::messages!(
@@ -332,9 +332,9 @@ macro_rules! messages {
             ) -> Result<Self, $crate::wire::WireError> {
                 let version = form.version;
                 $(
-                    let is_there = $crate::messages!(@versions $since $(, $until)?).contains(&version);
+                    let is_present = $crate::messages!(@versions $since $(, $until)?).contains(&version);
                     let mut $field: $type = $crate::messages!(
-                        @read_plain is_there, form, reader, stringify!($field),
+                        @read_plain is_present, form, reader, stringify!($field),
                         ($crate::messages!(@default $type $(, $default)?)) $(, $tag)?
                     );
                 )*
@@ -394,11 +394,11 @@ macro_rules! messages {
     (@default $type:ty, $default:expr) => { $default };
     (@default $type:ty) => { <$type>::default() };
 
-    (@lacks $lacks:ident, $value:expr, $field:expr, $default:expr, $type:ty, dropped) => {};
-    (@lacks $lacks:ident, $value:expr, $field:expr, $default:expr, $type:ty) => {
+    (@unsupported $unsupported:ident, $value:expr, $field:expr, $default:expr, $type:ty, dropped) => {};
+    (@unsupported $unsupported:ident, $value:expr, $field:expr, $default:expr, $type:ty) => {
         let default: $type = $default;
         if $value != default {
-            return $lacks($field);
+            return $unsupported($field);
         }
     };
 
@@ -415,9 +415,9 @@ macro_rules! messages {
     };
     (@write_tagged $tags:ident, $form:ident, $since:literal, $value:expr, $default:expr, $type:ty) => {};
 
-    (@read_plain $is_there:ident, $form:ident, $reader:ident, $field:expr, $default:expr, $tag:literal) => { $default };
-    (@read_plain $is_there:ident, $form:ident, $reader:ident, $field:expr, $default:expr) => {
-        if $is_there {
+    (@read_plain $is_present:ident, $form:ident, $reader:ident, $field:expr, $default:expr, $tag:literal) => { $default };
+    (@read_plain $is_present:ident, $form:ident, $reader:ident, $field:expr, $default:expr) => {
+        if $is_present {
             $crate::wire::Wire::read_in($form, $reader, $field)?
         } else {
             $default

@@ -7,7 +7,7 @@ pub trait Requester {
     /// Returns true if the client may perform `operation` on the resource. Logs a denial.
     fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool;
 
-    /// Like `may`, but does not log a denial. Use it when a denial does not fail the request.
+    /// Like [`Self::authorize`], but does not log a denial. Use it when a denial does not fail the request.
     fn authorize_silently(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
         self.authorize(operation, resource_type, name)
     }

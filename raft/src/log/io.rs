@@ -271,7 +271,7 @@ impl DiskFile for RealFile {
     }
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
-        self.file.set_len(length).map_err(self.error("cut"))
+        self.file.set_len(length).map_err(self.error("truncate"))
     }
 
     fn sync(&self) -> Result<(), FileError> {

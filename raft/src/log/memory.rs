@@ -375,7 +375,7 @@ impl DiskFile for MemoryFile {
 
     fn truncate(&self, length: u64) -> Result<(), FileError> {
         let length = usize::try_from(length).unwrap_or(usize::MAX);
-        self.change(Change::Truncate(length), "cut")
+        self.change(Change::Truncate(length), "truncate")
     }
 
     fn sync(&self) -> Result<(), FileError> {

@@ -10,7 +10,7 @@ pub(super) fn line(request: &AnyRequest) -> String {
             let topics = request.topic_states.iter().flat_map(|topic| {
                 let partition = |partition: &UpdateMetadataPartition| {
                     let leader = match partition.leader {
-                        LeaderOrDeleted::NoLeader => "of nobody".to_owned(),
+                        LeaderOrDeleted::NoLeader => "without leader".to_owned(),
                         LeaderOrDeleted::Broker(id) => format!("of {id}"),
                         LeaderOrDeleted::Deleted => "deleted".to_owned(),
                     };

@@ -484,7 +484,7 @@ fn changes_are_coalesced_while_batch_is_in_flight() {
     assert_eq!(acknowledged, [(NodeId(1), Some(first_offset))]);
     assert_eq!(
         sent_to(&brokers.poll(), 1)[0],
-        "UpdateMetadata Incremental: orders-0 of 1, orders-1 of nobody"
+        "UpdateMetadata Incremental: orders-0 of 1, orders-1 without leader"
     );
 }
 
