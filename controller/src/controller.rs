@@ -113,33 +113,7 @@ impl Controller {
         Ok(draft.finish())
     }
 
-    /// Names of the Kafka APIs that the controller handles.
-    pub const APIS: [&str; 22] = [
-        "BrokerRegistration",
-        "BrokerHeartbeat",
-        "UnregisterBroker",
-        "ControllerRegistration",
-        "AlterPartition",
-        "AssignReplicasToDirs",
-        "AllocateProducerIds",
-        "CreateTopics",
-        "DeleteTopics",
-        "CreatePartitions",
-        "AlterPartitionReassignments",
-        "IncrementalAlterConfigs",
-        "AlterConfigs",
-        "ElectLeaders",
-        "CreateAcls",
-        "DeleteAcls",
-        "AlterUserScramCredentials",
-        "AlterClientQuotas",
-        "CreateDelegationToken",
-        "RenewDelegationToken",
-        "ExpireDelegationToken",
-        "UpdateFeatures",
-    ];
-
-    /// Handles a request. Returns `None` if its API is not in [`Controller::APIS`], and for most APIs while
+    /// Handles a request. Returns `None` if the API table names another handler, and for most APIs while
     /// ZooKeeper is the source of truth; the caller then responds with `NOT_CONTROLLER`.
     ///
     /// `now` must be monotonic, and the caller must already have authorized the request at the API level.

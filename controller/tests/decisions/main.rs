@@ -4,6 +4,7 @@
 
 mod acls;
 mod activation;
+mod apis;
 mod broker_modes;
 mod brokers;
 mod configs;

@@ -101,7 +101,7 @@ mod tests {
     use kraft_bridge_metadata::authorizer::{AclIndex, Authorizer, AuthorizerMode};
     use kraft_bridge_metadata::records::{AclPermission, PatternType};
     use kraft_bridge_protocol::rpc::{
-        CreateTopicsRequest, DescribeClusterRequest, DescribeQuorumRequest, UpdateFeaturesRequest,
+        CreateTopicsRequest, DescribeClusterRequest, DescribeQuorumRequest, Handler, UpdateFeaturesRequest,
         VoteRequest,
     };
 
@@ -145,6 +145,15 @@ mod tests {
         assert_eq!(allowed(AclOperation::Alter), [false, true, true, true]);
         assert_eq!(allowed(AclOperation::All), [true; 4]);
         assert_eq!(allowed(AclOperation::Create), [false; 4]);
+    }
+
+    #[test]
+    fn only_the_listeners_own_apis_require_no_permission() {
+        for request in AnyRequest::defaults() {
+            let api = request.api();
+            let is_open = required_permission(&request) == RequiredPermission::Open;
+            assert_eq!(is_open, api.handler == Some(Handler::Listener), "{}", api.name);
+        }
     }
 
     #[test]

@@ -12,8 +12,8 @@
 
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
-    AnyResponse, Api, ApiVersion, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, Request, RequestHeader,
-    SaslAuthenticateRequest, SaslHandshakeRequest,
+    APIS, AnyResponse, Api, ApiVersion, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, Handler,
+    RequestHeader,
 };
 
 use super::FeatureInfo;
@@ -25,16 +25,8 @@ const LEVEL_0_SINCE: i16 = 4;
 
 /// Returns the handler's APIs together with those that the listener handles itself.
 pub(super) fn served(handler: Vec<ApiVersion>) -> Vec<ApiVersion> {
-    fn versions_of<R: Request>() -> ApiVersion {
-        let api = i16::try_from(R::KEY).ok().and_then(Api::from_key);
-        api.and_then(Api::versions)
-            .expect("the listener's APIs are in the API table")
-    }
-    let builtin = [
-        versions_of::<SaslHandshakeRequest>(),
-        versions_of::<ApiVersionsRequest>(),
-        versions_of::<SaslAuthenticateRequest>(),
-    ];
+    let builtin = APIS.iter().filter(|api| api.handler == Some(Handler::Listener));
+    let builtin: Vec<ApiVersion> = builtin.filter_map(Api::versions).collect();
     let mut all = handler;
     all.retain(|api| builtin.iter().all(|builtin| builtin.api_key != api.api_key));
     all.extend(builtin);

@@ -1,7 +1,10 @@
 //! The APIs that a controller serves or sends to ZooKeeper-mode brokers. One table drives header parsing,
-//! body decoding and ApiVersions responses.
+//! body decoding, routing, forwarding, error responses and ApiVersions responses.
 //!
-//! Source: `ApiKeys` of Kafka 3.9.2 and 4.3.1; the lists are in `fixtures/rpc`.
+//! After adding a row, `required_permission` in the `network` crate does not compile, and a test of the row's
+//! [`Handler`] fails, until they cover the new API.
+//!
+//! Source: Kafka's `ApiKeys`; the list of each tested release is in `fixtures/rpc`.
 
 use std::ops::RangeInclusive;
 
@@ -18,14 +21,29 @@ pub struct Api {
     pub key: u32,
     /// The API name, as Kafka prints it.
     pub name: &'static str,
-    /// Versions that a Kafka 3.9.2 controller advertises.
-    pub kafka_3_9: Option<RangeInclusive<i16>>,
-    /// Versions that a Kafka 4.3.1 controller advertises.
-    pub kafka_4_3: Option<RangeInclusive<i16>>,
+    /// The component that handles requests; `None` if the API is not implemented.
+    pub handler: Option<Handler>,
+    /// True if a broker may forward a client's request in an envelope (KIP-590).
+    pub is_forwardable: bool,
     /// First flexible version (KIP-482), or [`i16::MAX`] if there is none.
     pub flexible_since: i16,
     /// Versions that this module can encode and decode; `None` if the API is not implemented.
     pub known: Option<RangeInclusive<i16>>,
+}
+
+/// The component that handles an API's requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Handler {
+    /// The listener, which also accepts these requests before authentication.
+    Listener,
+    /// The Raft state machine.
+    Raft,
+    /// The active controller's state machine.
+    Controller,
+    /// The controller process on any node, outside both state machines.
+    Server,
+    /// A ZooKeeper-mode broker. Controllers only send these requests.
+    Broker,
 }
 
 impl Api {
@@ -48,24 +66,24 @@ impl Api {
 
 macro_rules! apis {
     (
-        known { $( $name:ident ($request:ident) $kafka_3_9:expr, $kafka_4_3:expr; )* }
-        unknown { $( $other:ident, key $key:literal, flexible since $since:literal: $other_3_9:expr, $other_4_3:expr; )* }
+        known { $( $name:ident ($request:ident) $handler:ident, $is_forwardable:literal, $error:ident; )* }
+        unknown { $( $other:ident, key $key:literal, flexible since $since:literal; )* }
     ) => {
         /// All APIs.
         pub const APIS: &[Api] = &[
             $( Api {
                 key: $request::KEY,
                 name: stringify!($name),
-                kafka_3_9: $kafka_3_9,
-                kafka_4_3: $kafka_4_3,
+                handler: Some(Handler::$handler),
+                is_forwardable: $is_forwardable,
                 flexible_since: $request::FLEXIBLE_SINCE,
                 known: Some($request::VERSIONS),
             }, )*
             $( Api {
                 key: $key,
                 name: stringify!($other),
-                kafka_3_9: $other_3_9,
-                kafka_4_3: $other_4_3,
+                handler: None,
+                is_forwardable: false,
                 flexible_since: $since,
                 known: None,
             }, )*
@@ -77,6 +95,11 @@ macro_rules! apis {
         pub enum AnyRequest { $( $name($request), )* }
 
         impl AnyRequest {
+            /// Returns one request of each implemented API, with default values.
+            pub fn defaults() -> Vec<AnyRequest> {
+                vec![$( AnyRequest::$name($request::default()), )*]
+            }
+
             /// Returns the request's API.
             pub fn api(&self) -> &'static Api {
                 let key = match self { $( AnyRequest::$name(_) => $request::KEY, )* };
@@ -164,6 +187,31 @@ macro_rules! apis {
                 }
             }
         }
+
+        /// Like [`error_response()`], with an error message for the APIs whose clients show one.
+        pub fn error_response_with_message(
+            request: &AnyRequest,
+            error_code: ErrorCode,
+            message: Option<&str>,
+        ) -> AnyResponse {
+            match request {
+                $( AnyRequest::$name(_body) => {
+                    AnyResponse::$name(apis!(@error $error, $request, _body, error_code, message))
+                } )*
+            }
+        }
+    };
+
+    (@error code, $request:ident, $body:ident, $code:ident, $message:ident) => {{
+        type Response = <$request as Request>::Response;
+        Response { error_code: $code, ..Default::default() }
+    }};
+    (@error code_and_message, $request:ident, $body:ident, $code:ident, $message:ident) => {{
+        type Response = <$request as Request>::Response;
+        Response { error_code: $code, error_message: $message.map(str::to_owned), ..Default::default() }
+    }};
+    (@error $function:ident, $request:ident, $body:ident, $code:ident, $message:ident) => {
+        error_response::$function($body, $code, $message)
     };
 }
 
@@ -174,57 +222,58 @@ fn unknown(api_key: i16, reader: &Reader<'_>) -> WireError {
     })
 }
 
+// `fwd` is `Api::is_forwardable`. The error response is `code` (a top-level error code), `code_and_message`,
+// or the name of a function in `error_response.rs` that sets the error on each resource.
 apis! {
     known {
-        //                                                         3.9.2         4.3.1
-        Fetch (FetchRequest)                                       Some(0..=17), Some(4..=18);
-        SaslHandshake (SaslHandshakeRequest)                       Some(0..=1),  Some(0..=1);
-        ApiVersions (ApiVersionsRequest)                           Some(0..=4),  Some(0..=4);
-        CreateTopics (CreateTopicsRequest)                         Some(0..=7),  Some(2..=7);
-        DeleteTopics (DeleteTopicsRequest)                         Some(0..=6),  Some(1..=6);
-        DescribeAcls (DescribeAclsRequest)                         Some(0..=3),  Some(1..=3);
-        CreateAcls (CreateAclsRequest)                             Some(0..=3),  Some(1..=3);
-        DeleteAcls (DeleteAclsRequest)                             Some(0..=3),  Some(1..=3);
-        DescribeConfigs (DescribeConfigsRequest)                   Some(0..=4),  Some(1..=4);
-        AlterConfigs (AlterConfigsRequest)                         Some(0..=2),  Some(0..=2);
-        SaslAuthenticate (SaslAuthenticateRequest)                 Some(0..=2),  Some(0..=2);
-        CreatePartitions (CreatePartitionsRequest)                 Some(0..=3),  Some(0..=3);
-        CreateDelegationToken (CreateDelegationTokenRequest)       Some(0..=3),  Some(1..=3);
-        RenewDelegationToken (RenewDelegationTokenRequest)         Some(0..=2),  Some(1..=2);
-        ExpireDelegationToken (ExpireDelegationTokenRequest)       Some(0..=2),  Some(1..=2);
-        ElectLeaders (ElectLeadersRequest)                         Some(0..=2),  Some(0..=2);
-        IncrementalAlterConfigs (IncrementalAlterConfigsRequest)   Some(0..=1),  Some(0..=1);
-        Vote (VoteRequest)                                         Some(0..=1),  Some(0..=2);
-        BeginQuorumEpoch (BeginQuorumEpochRequest)                 Some(0..=1),  Some(0..=1);
-        EndQuorumEpoch (EndQuorumEpochRequest)                     Some(0..=1),  Some(0..=1);
-        DescribeQuorum (DescribeQuorumRequest)                     Some(0..=2),  Some(0..=2);
-        AlterClientQuotas (AlterClientQuotasRequest)               Some(0..=1),  Some(0..=1);
-        AlterUserScramCredentials (AlterUserScramCredentialsRequest) Some(0..=0), Some(0..=0);
-        AlterPartitionReassignments (AlterPartitionReassignmentsRequest) Some(0..=0), Some(0..=1);
-        ListPartitionReassignments (ListPartitionReassignmentsRequest) Some(0..=0), Some(0..=0);
-        AlterPartition (AlterPartitionRequest)                     Some(0..=3),  Some(2..=3);
-        UpdateFeatures (UpdateFeaturesRequest)                     Some(0..=1),  Some(0..=2);
-        Envelope (EnvelopeRequest)                                 Some(0..=0),  Some(0..=0);
-        FetchSnapshot (FetchSnapshotRequest)                       Some(0..=1),  Some(0..=1);
-        DescribeCluster (DescribeClusterRequest)                   Some(0..=1),  Some(0..=2);
-        BrokerRegistration (BrokerRegistrationRequest)             Some(0..=4),  Some(0..=4);
-        BrokerHeartbeat (BrokerHeartbeatRequest)                   Some(0..=1),  Some(0..=2);
-        UnregisterBroker (UnregisterBrokerRequest)                 Some(0..=0),  Some(0..=0);
-        AllocateProducerIds (AllocateProducerIdsRequest)           Some(0..=0),  Some(0..=0);
-        ControllerRegistration (ControllerRegistrationRequest)     Some(0..=0),  Some(0..=0);
-        AssignReplicasToDirs (AssignReplicasToDirsRequest)         Some(0..=0),  Some(0..=0);
-        AddRaftVoter (AddRaftVoterRequest)                         Some(0..=0),  Some(0..=1);
-        RemoveRaftVoter (RemoveRaftVoterRequest)                   Some(0..=0),  Some(0..=0);
-        UpdateRaftVoter (UpdateRaftVoterRequest)                   Some(0..=0),  Some(0..=0);
-        LeaderAndIsr (LeaderAndIsrRequest)                         None,         None;
-        StopReplica (StopReplicaRequest)                           None,         None;
-        UpdateMetadata (UpdateMetadataRequest)                     None,         None;
-        OnlineMigration (OnlineMigrationRequest)                   None,         None;
+        // API (request)                                                 handler     fwd    error response
+        Fetch (FetchRequest)                                             Raft,       false, code;
+        SaslHandshake (SaslHandshakeRequest)                             Listener,   false, code;
+        ApiVersions (ApiVersionsRequest)                                 Listener,   false, code;
+        CreateTopics (CreateTopicsRequest)                               Controller, true,  create_topics;
+        DeleteTopics (DeleteTopicsRequest)                               Controller, true,  delete_topics;
+        DescribeAcls (DescribeAclsRequest)                               Server,     false, code_and_message;
+        CreateAcls (CreateAclsRequest)                                   Controller, true,  create_acls;
+        DeleteAcls (DeleteAclsRequest)                                   Controller, true,  delete_acls;
+        DescribeConfigs (DescribeConfigsRequest)                         Server,     false, describe_configs;
+        AlterConfigs (AlterConfigsRequest)                               Controller, true,  alter_configs;
+        SaslAuthenticate (SaslAuthenticateRequest)                       Listener,   false, code;
+        CreatePartitions (CreatePartitionsRequest)                       Controller, true,  create_partitions;
+        CreateDelegationToken (CreateDelegationTokenRequest)             Controller, true,  code;
+        RenewDelegationToken (RenewDelegationTokenRequest)               Controller, true,  code;
+        ExpireDelegationToken (ExpireDelegationTokenRequest)             Controller, true,  code;
+        ElectLeaders (ElectLeadersRequest)                               Controller, true,  elect_leaders;
+        IncrementalAlterConfigs (IncrementalAlterConfigsRequest)         Controller, true,  incremental_alter_configs;
+        Vote (VoteRequest)                                               Raft,       false, code;
+        BeginQuorumEpoch (BeginQuorumEpochRequest)                       Raft,       false, code;
+        EndQuorumEpoch (EndQuorumEpochRequest)                           Raft,       false, code;
+        DescribeQuorum (DescribeQuorumRequest)                           Raft,       true,  code;
+        AlterClientQuotas (AlterClientQuotasRequest)                     Controller, true,  alter_client_quotas;
+        AlterUserScramCredentials (AlterUserScramCredentialsRequest)     Controller, true,  alter_scram;
+        AlterPartitionReassignments (AlterPartitionReassignmentsRequest) Controller, true,  alter_reassignments;
+        ListPartitionReassignments (ListPartitionReassignmentsRequest)   Server,     true,  code_and_message;
+        AlterPartition (AlterPartitionRequest)                           Controller, false, code;
+        UpdateFeatures (UpdateFeaturesRequest)                           Controller, true,  code_and_message;
+        Envelope (EnvelopeRequest)                                       Server,     false, code;
+        FetchSnapshot (FetchSnapshotRequest)                             Raft,       false, code;
+        DescribeCluster (DescribeClusterRequest)                         Server,     false, code_and_message;
+        BrokerRegistration (BrokerRegistrationRequest)                   Controller, false, code;
+        BrokerHeartbeat (BrokerHeartbeatRequest)                         Controller, false, code;
+        UnregisterBroker (UnregisterBrokerRequest)                       Controller, true,  code;
+        AllocateProducerIds (AllocateProducerIdsRequest)                 Controller, false, code;
+        ControllerRegistration (ControllerRegistrationRequest)           Controller, false, code;
+        AssignReplicasToDirs (AssignReplicasToDirsRequest)               Controller, false, code;
+        AddRaftVoter (AddRaftVoterRequest)                               Raft,       true,  code;
+        RemoveRaftVoter (RemoveRaftVoterRequest)                         Raft,       true,  code;
+        UpdateRaftVoter (UpdateRaftVoterRequest)                         Raft,       false, code;
+        LeaderAndIsr (LeaderAndIsrRequest)                               Broker,     false, code;
+        StopReplica (StopReplicaRequest)                                 Broker,     false, code;
+        UpdateMetadata (UpdateMetadataRequest)                           Broker,     false, code;
+        OnlineMigration (OnlineMigrationRequest)                         Server,     false, code;
     }
     unknown {
-        //                                                         3.9.2         4.3.1
-        ControlledShutdown, key 7, flexible since 3:               Some(0..=3),  None;
-        DescribeDelegationToken, key 41, flexible since 2:         Some(0..=3),  Some(1..=3);
-        DescribeUserScramCredentials, key 50, flexible since 0:    Some(0..=0),  Some(0..=0);
+        ControlledShutdown, key 7, flexible since 3;
+        DescribeDelegationToken, key 41, flexible since 2;
+        DescribeUserScramCredentials, key 50, flexible since 0;
     }
 }

@@ -1,8 +1,11 @@
 //! Builds error responses, with the error code in every position that the API defines for one.
+//!
+//! The API table generates the responses that have only a top-level error, and names the functions here for
+//! the others.
 
 use std::collections::BTreeSet;
 
-use super::{AnyRequest, AnyResponse, ErrorCode};
+use super::{AnyRequest, AnyResponse, ErrorCode, error_response_with_message};
 use crate::{Uuid, rpc};
 
 /// Builds the response to a request that failed entirely, with the same error for each resource.
@@ -10,99 +13,7 @@ pub fn error_response(request: &AnyRequest, error_code: ErrorCode) -> AnyRespons
     error_response_with_message(request, error_code, None)
 }
 
-/// Like [`error_response`], with an error message for the APIs whose clients show one.
-pub fn error_response_with_message(
-    request: &AnyRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> AnyResponse {
-    use AnyRequest as Q;
-    use AnyResponse as A;
-    /// Most responses have a single top-level error code.
-    macro_rules! top_level_errors {
-        ($($name:ident ($response:ident)),*; with message: $($worded:ident ($worded_response:ident)),*) => {
-            match request {
-                $( Q::$worded(_) => A::$worded(rpc::$worded_response {
-                    error_code,
-                    error_message: message.map(str::to_owned),
-                    ..Default::default()
-                }), )*
-                Q::AlterPartitionReassignments(request) => {
-                    A::AlterPartitionReassignments(alter_reassignments(request, error_code, message))
-                }
-                $( Q::$name(_) => A::$name(rpc::$response {
-                    error_code,
-                    ..Default::default()
-                }), )*
-                Q::CreateTopics(request) => A::CreateTopics(create_topics(request, error_code, message)),
-                Q::DeleteTopics(request) => A::DeleteTopics(delete_topics(request, error_code, message)),
-                Q::CreatePartitions(request) => A::CreatePartitions(create_partitions(request, error_code, message)),
-                Q::ElectLeaders(request) => A::ElectLeaders(elect_leaders(request, error_code)),
-                Q::IncrementalAlterConfigs(request) => {
-                    let names = request.resources.iter();
-                    let names = names.map(|one| (one.resource_type, &one.resource_name));
-                    A::IncrementalAlterConfigs(rpc::IncrementalAlterConfigsResponse {
-                        responses: resources(names, error_code, message),
-                        ..Default::default()
-                    })
-                }
-                Q::AlterConfigs(request) => {
-                    let names = request.resources.iter();
-                    let names = names.map(|one| (one.resource_type, &one.resource_name));
-                    A::AlterConfigs(rpc::AlterConfigsResponse {
-                        responses: resources(names, error_code, message),
-                        ..Default::default()
-                    })
-                }
-                Q::DescribeConfigs(request) => A::DescribeConfigs(describe_configs(request, error_code, message)),
-                Q::CreateAcls(request) => A::CreateAcls(create_acls(request, error_code, message)),
-                Q::DeleteAcls(request) => A::DeleteAcls(delete_acls(request, error_code, message)),
-                Q::AlterClientQuotas(request) => {
-                    A::AlterClientQuotas(alter_client_quotas(request, error_code))
-                }
-                Q::AlterUserScramCredentials(request) => {
-                    A::AlterUserScramCredentials(alter_scram(request, error_code, message))
-                }
-            }
-        };
-    }
-    top_level_errors!(
-        Fetch(FetchResponse),
-        SaslHandshake(SaslHandshakeResponse),
-        ApiVersions(ApiVersionsResponse),
-        SaslAuthenticate(SaslAuthenticateResponse),
-        Vote(VoteResponse),
-        BeginQuorumEpoch(BeginQuorumEpochResponse),
-        EndQuorumEpoch(EndQuorumEpochResponse),
-        DescribeQuorum(DescribeQuorumResponse),
-        AlterPartition(AlterPartitionResponse),
-        Envelope(EnvelopeResponse),
-        FetchSnapshot(FetchSnapshotResponse),
-        CreateDelegationToken(CreateDelegationTokenResponse),
-        RenewDelegationToken(RenewDelegationTokenResponse),
-        ExpireDelegationToken(ExpireDelegationTokenResponse),
-        BrokerRegistration(BrokerRegistrationResponse),
-        BrokerHeartbeat(BrokerHeartbeatResponse),
-        UnregisterBroker(UnregisterBrokerResponse),
-        AllocateProducerIds(AllocateProducerIdsResponse),
-        ControllerRegistration(ControllerRegistrationResponse),
-        AssignReplicasToDirs(AssignReplicasToDirsResponse),
-        AddRaftVoter(AddRaftVoterResponse),
-        RemoveRaftVoter(RemoveRaftVoterResponse),
-        UpdateRaftVoter(UpdateRaftVoterResponse),
-        LeaderAndIsr(LeaderAndIsrResponse),
-        StopReplica(StopReplicaResponse),
-        UpdateMetadata(UpdateMetadataResponse),
-        OnlineMigration(OnlineMigrationResponse);
-        with message:
-        ListPartitionReassignments(ListPartitionReassignmentsResponse),
-        UpdateFeatures(UpdateFeaturesResponse),
-        DescribeCluster(DescribeClusterResponse),
-        DescribeAcls(DescribeAclsResponse)
-    )
-}
-
-fn create_topics(
+pub(super) fn create_topics(
     request: &rpc::CreateTopicsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -119,7 +30,7 @@ fn create_topics(
     }
 }
 
-fn delete_topics(
+pub(super) fn delete_topics(
     request: &rpc::DeleteTopicsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -147,7 +58,7 @@ fn delete_topics(
     }
 }
 
-fn create_partitions(
+pub(super) fn create_partitions(
     request: &rpc::CreatePartitionsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -166,7 +77,7 @@ fn create_partitions(
 
 /// Lists every partition: the Java client raises `UnknownServerException` if one is missing, whatever the
 /// top-level error is.
-fn alter_reassignments(
+pub(super) fn alter_reassignments(
     request: &rpc::AlterPartitionReassignmentsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -191,7 +102,11 @@ fn alter_reassignments(
     }
 }
 
-fn elect_leaders(request: &rpc::ElectLeadersRequest, error_code: ErrorCode) -> rpc::ElectLeadersResponse {
+pub(super) fn elect_leaders(
+    request: &rpc::ElectLeadersRequest,
+    error_code: ErrorCode,
+    _message: Option<&str>,
+) -> rpc::ElectLeadersResponse {
     let topics = request.topic_partitions.iter().flatten();
     let results = topics.map(|topic| {
         let partitions = topic.partitions.iter().map(|partition_id| rpc::ElectedPartition {
@@ -212,7 +127,33 @@ fn elect_leaders(request: &rpc::ElectLeadersRequest, error_code: ErrorCode) -> r
     }
 }
 
-fn resources<'a>(
+pub(super) fn incremental_alter_configs(
+    request: &rpc::IncrementalAlterConfigsRequest,
+    error_code: ErrorCode,
+    message: Option<&str>,
+) -> rpc::IncrementalAlterConfigsResponse {
+    let resources = request.resources.iter();
+    let names = resources.map(|resource| (resource.resource_type, &resource.resource_name));
+    rpc::IncrementalAlterConfigsResponse {
+        responses: altered_resources(names, error_code, message),
+        ..Default::default()
+    }
+}
+
+pub(super) fn alter_configs(
+    request: &rpc::AlterConfigsRequest,
+    error_code: ErrorCode,
+    message: Option<&str>,
+) -> rpc::AlterConfigsResponse {
+    let resources = request.resources.iter();
+    let names = resources.map(|resource| (resource.resource_type, &resource.resource_name));
+    rpc::AlterConfigsResponse {
+        responses: altered_resources(names, error_code, message),
+        ..Default::default()
+    }
+}
+
+fn altered_resources<'a>(
     names: impl Iterator<Item = (i8, &'a String)>,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -227,7 +168,7 @@ fn resources<'a>(
     responses.collect()
 }
 
-fn describe_configs(
+pub(super) fn describe_configs(
     request: &rpc::DescribeConfigsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -245,7 +186,7 @@ fn describe_configs(
     }
 }
 
-fn create_acls(
+pub(super) fn create_acls(
     request: &rpc::CreateAclsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -261,7 +202,7 @@ fn create_acls(
     }
 }
 
-fn delete_acls(
+pub(super) fn delete_acls(
     request: &rpc::DeleteAclsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -277,9 +218,10 @@ fn delete_acls(
     }
 }
 
-fn alter_client_quotas(
+pub(super) fn alter_client_quotas(
     request: &rpc::AlterClientQuotasRequest,
     error_code: ErrorCode,
+    _message: Option<&str>,
 ) -> rpc::AlterClientQuotasResponse {
     let entries = request.entries.iter().map(|entry| rpc::AlteredQuota {
         error_code,
@@ -292,7 +234,7 @@ fn alter_client_quotas(
     }
 }
 
-fn alter_scram(
+pub(super) fn alter_scram(
     request: &rpc::AlterUserScramCredentialsRequest,
     error_code: ErrorCode,
     message: Option<&str>,
@@ -317,33 +259,24 @@ fn alter_scram(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::messages::Message;
     use crate::rpc::{
-        BrokerHeartbeatRequest, CreatableTopic, CreateTopicsRequest, ElectLeadersRequest, EnvelopeRequest,
-        FetchRequest, TopicPartitions,
+        CreatableTopic, CreateTopicsRequest, ElectLeadersRequest, EnvelopeRequest, TopicPartitions,
     };
 
     const ERROR: ErrorCode = ErrorCode::NotController;
 
-    /// Asserts that the error response can be encoded in every version.
-    fn assert_encodes<R: Message>(request: &AnyRequest) {
-        let response = error_response(request, ERROR);
-        for version in R::VERSIONS {
-            assert!(response.frame(version, 1).is_ok(), "{} {version}", R::NAME);
-        }
-    }
-
     #[test]
     fn error_response_encodes_in_every_version() {
-        assert_encodes::<FetchRequest>(&AnyRequest::Fetch(FetchRequest::default()));
-        assert_encodes::<BrokerHeartbeatRequest>(&AnyRequest::BrokerHeartbeat(
-            BrokerHeartbeatRequest::default(),
-        ));
-        let request = ElectLeadersRequest {
+        let election = AnyRequest::ElectLeaders(ElectLeadersRequest {
             topic_partitions: Some(vec![TopicPartitions::default()]),
             ..Default::default()
-        };
-        assert_encodes::<ElectLeadersRequest>(&AnyRequest::ElectLeaders(request));
+        });
+        for request in AnyRequest::defaults().into_iter().chain([election]) {
+            let (api, response) = (request.api(), error_response(&request, ERROR));
+            for version in api.known.clone().unwrap() {
+                assert_eq!(response.frame(version, 1).err(), None, "{} {version}", api.name);
+            }
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Dispatches inbound requests to their handlers.
 
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, Handler};
 
 use super::Raft;
 use super::effects::{CallId, Effect, RaftResponse};
@@ -9,18 +9,7 @@ impl Raft {
     /// Returns true if the quorum handles `request`. Only such requests may be passed in
     /// [`Input::Request`](super::Input::Request).
     pub fn handles(request: &AnyRequest) -> bool {
-        matches!(
-            request,
-            AnyRequest::Fetch(_)
-                | AnyRequest::FetchSnapshot(_)
-                | AnyRequest::Vote(_)
-                | AnyRequest::BeginQuorumEpoch(_)
-                | AnyRequest::EndQuorumEpoch(_)
-                | AnyRequest::DescribeQuorum(_)
-                | AnyRequest::AddRaftVoter(_)
-                | AnyRequest::RemoveRaftVoter(_)
-                | AnyRequest::UpdateRaftVoter(_)
-        )
+        request.api().handler == Some(Handler::Raft)
     }
 
     pub(super) fn handle_request(&mut self, call: CallId, listener: &str, request: AnyRequest) {

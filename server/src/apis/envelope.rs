@@ -11,30 +11,6 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::wire::{Blob, Reader};
 
-/// The forwardable APIs that this controller serves.
-const FORWARDED: [&str; 20] = [
-    "CreateTopics",
-    "DeleteTopics",
-    "CreatePartitions",
-    "AlterPartitionReassignments",
-    "ListPartitionReassignments",
-    "ElectLeaders",
-    "IncrementalAlterConfigs",
-    "AlterConfigs",
-    "AlterClientQuotas",
-    "AlterUserScramCredentials",
-    "CreateAcls",
-    "DeleteAcls",
-    "CreateDelegationToken",
-    "RenewDelegationToken",
-    "ExpireDelegationToken",
-    "DescribeQuorum",
-    "UpdateFeatures",
-    "UnregisterBroker",
-    "AddRaftVoter",
-    "RemoveRaftVoter",
-];
-
 /// The contents of an envelope.
 pub(super) struct ForwardedRequest {
     /// The original client, with the address that the broker saw.
@@ -58,7 +34,7 @@ pub(super) fn decode(
     let mut reader = Reader::for_frame(&envelope.request_data.0);
     let header = RequestHeader::decode(&mut reader).map_err(|_| ErrorCode::InvalidRequest)?;
     let api = Api::from_key(header.api_key).ok_or(ErrorCode::InvalidRequest)?;
-    if !FORWARDED.contains(&api.name) {
+    if !api.is_forwardable {
         return Err(ErrorCode::InvalidRequest);
     }
     let is_supported = api
@@ -137,12 +113,10 @@ fn address(bytes: &[u8]) -> Option<SocketAddr> {
 
 #[cfg(test)]
 mod tests {
-    use std::ops::RangeInclusive;
-
     use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::messages::Message;
     use kraft_bridge_protocol::rpc::{
-        APIS, AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, VoteRequest,
+        AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, VoteRequest,
     };
 
     use super::*;
@@ -180,16 +154,6 @@ mod tests {
             let forwarded = decode(&broker(), &envelope(&request))
                 .map(|forwarded| (forwarded.context.principal, forwarded.request));
             assert_eq!(forwarded, Ok(("User:alice".to_owned(), request)));
-        }
-    }
-
-    /// A broker advertises only the versions that its controller also supports.
-    #[test]
-    fn forwarded_apis_support_oldest_kafka_3_9_version() {
-        let first =
-            |versions: &Option<RangeInclusive<i16>>| versions.as_ref().map(|versions| *versions.start());
-        for api in APIS.iter().filter(|api| FORWARDED.contains(&api.name)) {
-            assert_eq!(first(&api.known), first(&api.kafka_3_9), "{}", api.name);
         }
     }
 

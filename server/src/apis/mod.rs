@@ -13,8 +13,7 @@ use std::sync::{Arc, PoisonError, RwLockReadGuard};
 use envelope::ForwardedRequest;
 pub(crate) use fetch_gate::FetchGate;
 use kraft_bridge_controller::{
-    ConfigDescriber, Controller, TokenSecret, check_length, describe_acls, fast_heartbeat_response,
-    list_reassignments,
+    ConfigDescriber, TokenSecret, check_length, describe_acls, fast_heartbeat_response, list_reassignments,
 };
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::{MetadataImage, ScramCredential};
@@ -23,9 +22,9 @@ use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, TokenCredential, deny_unauthorized,
 };
 use kraft_bridge_protocol::rpc::{
-    APIS, AnyRequest, AnyResponse, ApiVersion, DescribeAclsRequest, DescribeAclsResponse,
+    APIS, AnyRequest, AnyResponse, Api, ApiVersion, DescribeAclsRequest, DescribeAclsResponse,
     DescribeClusterRequest, DescribeClusterResponse, EnvelopeRequest, EnvelopeResponse, ErrorCode,
-    FinalizedFeature, error_response_with_message,
+    FinalizedFeature, Handler, error_response_with_message,
 };
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
 pub(crate) use listeners::start;
@@ -37,26 +36,6 @@ use crate::loader::{LoadedImage, SharedImage};
 use crate::migration::MigrationApi;
 use crate::raft::RaftStatus;
 use crate::raft::driver::{RaftEvent, RaftHandle};
-
-/// APIs served by the Raft node or from the image, in addition to the listener's own and
-/// [`Controller::APIS`].
-const SERVED: [&str; 15] = [
-    "DescribeCluster",
-    "ListPartitionReassignments",
-    "DescribeAcls",
-    "DescribeConfigs",
-    "Envelope",
-    "Fetch",
-    "Vote",
-    "BeginQuorumEpoch",
-    "EndQuorumEpoch",
-    "DescribeQuorum",
-    "FetchSnapshot",
-    "AddRaftVoter",
-    "RemoveRaftVoter",
-    "UpdateRaftVoter",
-    "OnlineMigration",
-];
 
 /// Routes each request to the Raft node or the controller, or serves it from the image.
 pub(super) struct ControllerApis {
@@ -162,7 +141,7 @@ impl ControllerApis {
                     Some("No Authorizer is configured."),
                 )
             }
-            request if Controller::APIS.contains(&request.api().name) => {
+            request if request.api().handler == Some(Handler::Controller) => {
                 let (fast_response, broker) = (
                     self.fast_heartbeat_response(&request),
                     fetch_gate::broker_id(&request),
@@ -265,9 +244,8 @@ impl ControllerApis {
 
 impl RequestHandler for ControllerApis {
     fn apis(&self) -> Vec<ApiVersion> {
-        let is_served = |name| SERVED.contains(&name) || Controller::APIS.contains(&name);
-        let served = APIS.iter().filter(|api| is_served(api.name));
-        served.filter_map(|api| api.versions()).collect()
+        let served = APIS.iter().filter(|api| api.handler != Some(Handler::Broker));
+        served.filter_map(Api::versions).collect()
     }
 
     fn features(&self) -> FeatureInfo {
@@ -390,6 +368,21 @@ mod tests {
                 .unwrap()
                 .contains("split it into smaller requests")
         );
+    }
+
+    #[tokio::test]
+    async fn server_apis_are_handled_outside_the_state_machines() {
+        let (apis, ..) = test_apis(watch::channel(status(Some(LEADER))).1);
+        replay(&apis.image);
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let requests = AnyRequest::defaults().into_iter();
+        for request in requests.filter(|request| request.api().handler == Some(Handler::Server)) {
+            let api = request.api();
+            let version = *api.known.as_ref().unwrap().end();
+            // No state machine is running, so a queued request would hang.
+            let response = timeout(Duration::from_secs(30), apis.handle(&context, version, request));
+            assert!(response.await.is_ok(), "`dispatch` has no arm for {}", api.name);
+        }
     }
 
     #[tokio::test]

@@ -32,6 +32,7 @@ pub mod secured;
 mod snapshot;
 pub mod stopped;
 pub mod tools;
+pub mod versions;
 pub mod znodes;
 pub mod zookeeper;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_harness::pause;
+use kraft_bridge_harness::versions::controller_api_versions;
 use kraft_bridge_protocol::BrokerEpoch;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest,
@@ -87,13 +88,7 @@ fn served(release: &Release, bridge: &mut Side) -> BTreeSet<&'static str> {
             .iter()
             .any(|api| u32::try_from(api.api_key) == Ok(key))
     };
-    let in_release = |api: &Api| {
-        if release.is_4 {
-            api.kafka_4_3.is_some()
-        } else {
-            api.kafka_3_9.is_some()
-        }
-    };
+    let in_release = |api: &Api| controller_api_versions(release.version, api.key).is_some();
     known
         .filter(|api| is_served(api.key) && in_release(api))
         .map(|api| api.name)

@@ -10,6 +10,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::process::tail;
+use kraft_bridge_harness::versions::controller_api_versions;
 use kraft_bridge_harness::{Process, Properties, free_port, kafka, pause};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
@@ -230,11 +231,7 @@ fn bridge_command(config: &std::path::Path) -> Command {
 
 /// Returns the API versions that both kraft-bridge and the release support.
 pub(crate) fn versions(release: &Release, api: &Api) -> std::ops::RangeInclusive<i16> {
-    let supported = if release.is_4 {
-        &api.kafka_4_3
-    } else {
-        &api.kafka_3_9
-    };
-    let (known, supported) = (api.known.clone().unwrap(), supported.clone().unwrap());
+    let known = api.known.clone().unwrap();
+    let supported = controller_api_versions(release.version, api.key).unwrap();
     *known.start().max(supported.start())..=*known.end().min(supported.end())
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::{ClientConfig, SaslCredentials, SaslMechanism};
+use kraft_bridge_harness::versions::{KAFKA_3_9, controller_api_versions};
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
@@ -74,7 +75,7 @@ impl Fixture {
         let (header, request) = socket.receive().await;
         assert!(matches!(request, AnyRequest::ApiVersions(_)), "{request:?}");
         assert_eq!(header.api_version, 4);
-        let versions = api_versions(|api| api.kafka_3_9.clone());
+        let versions = api_versions(|api| controller_api_versions(KAFKA_3_9, api.key));
         socket.respond(&header, &AnyResponse::ApiVersions(versions)).await;
         socket
     }
@@ -317,7 +318,7 @@ async fn slow_connection_setup_is_reused_by_next_request() {
     cancelled.abort();
     let pending = fixture.send(describe());
 
-    let versions = api_versions(|api| api.kafka_3_9.clone());
+    let versions = api_versions(|api| controller_api_versions(KAFKA_3_9, api.key));
     socket.respond(&header, &AnyResponse::ApiVersions(versions)).await;
     socket.serve_describe(pending).await;
     socket.assert_no_request().await;
@@ -448,7 +449,7 @@ async fn api_versions_falls_back_for_peer_before_3_9() {
 
     let (header, _) = socket.receive().await;
     assert_eq!(header.api_version, 3);
-    let old = AnyResponse::ApiVersions(api_versions(|api| api.kafka_3_9.clone()));
+    let old = AnyResponse::ApiVersions(api_versions(|api| controller_api_versions(KAFKA_3_9, api.key)));
     socket.respond(&header, &old).await;
     assert_eq!(pending.await.unwrap().unwrap(), old);
 

@@ -1,56 +1,90 @@
 //! Tests the API table against the lists produced by Kafka's classes.
 
+use std::collections::BTreeMap;
+use std::fs;
 use std::ops::RangeInclusive;
+use std::path::Path;
 
 use super::*;
 
-/// One `key name lowest highest flexible` line per API of a Kafka 3.9.2 controller.
-const KAFKA_3_9: &str = include_str!("../../../../fixtures/rpc/apis-3.9.2.txt");
-/// The corresponding list for Kafka 4.3.1.
-const KAFKA_4_3: &str = include_str!("../../../../fixtures/rpc/apis-4.3.1.txt");
+/// The versions that a Kafka controller advertises, and the first flexible one among them.
+struct Advertised {
+    name: String,
+    versions: RangeInclusive<i16>,
+    flexible_since: i16,
+}
 
-/// Formats the table like Kafka's list. `versions` selects the release.
-fn format_apis(versions: impl Fn(&Api) -> Option<RangeInclusive<i16>>) -> Vec<String> {
-    let mut apis: Vec<&Api> = APIS.iter().collect();
-    apis.sort_by_key(|api| api.key);
-    let line = |api: &Api| {
-        let (lowest, highest) = versions(api)?.into_inner();
-        // Kafka's list gives the first flexible version that the release supports.
-        let flexible = match api.flexible_since.max(lowest) {
-            i16::MAX => "never".to_owned(),
-            since => since.to_string(),
-        };
-        Some(format!("{} {} {lowest} {highest} {flexible}", api.key, api.name))
+/// Loads each `fixtures/rpc/apis-VERSION.txt`, oldest release first, as a map from the API key.
+fn releases() -> Vec<BTreeMap<u32, Advertised>> {
+    let mut releases = BTreeMap::new();
+    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/rpc")).unwrap() {
+        let path = entry.unwrap().path();
+        if let Some(version) = path.file_stem().unwrap().to_str().unwrap().strip_prefix("apis-") {
+            let version: Vec<u32> = version.split('.').map(|part| part.parse().unwrap()).collect();
+            releases.insert(
+                version,
+                fs::read_to_string(&path).unwrap().lines().map(parse).collect(),
+            );
+        }
+    }
+    assert!(releases.len() >= 2);
+    releases.into_values().collect()
+}
+
+/// Parses a `key name lowest highest flexible` line.
+fn parse(line: &str) -> (u32, Advertised) {
+    let [key, name, lowest, highest, flexible] = line.split(' ').collect::<Vec<_>>().try_into().unwrap();
+    let advertised = Advertised {
+        name: name.to_owned(),
+        versions: lowest.parse().unwrap()..=highest.parse().unwrap(),
+        flexible_since: if flexible == "never" {
+            i16::MAX
+        } else {
+            flexible.parse().unwrap()
+        },
     };
-    apis.into_iter().filter_map(line).collect()
+    (key.parse().unwrap(), advertised)
 }
 
 #[test]
 fn api_table_matches_kafka_controllers() {
-    assert_eq!(
-        format_apis(|api| api.kafka_3_9.clone()),
-        KAFKA_3_9.lines().collect::<Vec<_>>()
-    );
-    assert_eq!(
-        format_apis(|api| api.kafka_4_3.clone()),
-        KAFKA_4_3.lines().collect::<Vec<_>>()
-    );
+    let releases = releases();
+    for (key, kafka) in releases.iter().flatten() {
+        let api = APIS.iter().find(|api| api.key == *key).expect(&kafka.name);
+        let flexible_since = api.flexible_since.max(*kafka.versions.start());
+        assert_eq!((api.name, flexible_since), (&*kafka.name, kafka.flexible_since));
+    }
+    for api in APIS {
+        let is_in_kafka = releases.iter().any(|release| release.contains_key(&api.key));
+        let is_expected = api.handler != Some(Handler::Broker) && api.name != "OnlineMigration";
+        assert_eq!(is_in_kafka, is_expected, "{}", api.name);
+    }
 }
 
 #[test]
-fn implemented_apis_support_versions_common_to_both_releases() {
-    for api in APIS {
-        let (Some(known), Some(old), Some(new)) = (&api.known, &api.kafka_3_9, &api.kafka_4_3) else {
+fn implemented_apis_support_every_version_of_the_newest_release() {
+    for (key, kafka) in releases().last().unwrap() {
+        let Some(known) = &APIS.iter().find(|api| api.key == *key).expect(&kafka.name).known else {
             continue;
         };
-        assert_eq!(known.end(), new.end(), "{}", api.name);
+        assert_eq!(known.end(), kafka.versions.end(), "{}", kafka.name);
         // The metadata log can only be fetched by topic id, which requires version 13.
-        let lowest = if api.name == "Fetch" {
+        let lowest = if kafka.name == "Fetch" {
             13
         } else {
-            *old.start().max(new.start())
+            *kafka.versions.start()
         };
-        assert!(*known.start() <= lowest, "{}", api.name);
+        assert!(*known.start() <= lowest, "{}", kafka.name);
+    }
+}
+
+/// A broker advertises only the versions that its controller also supports.
+#[test]
+fn forwardable_apis_support_the_lowest_version_of_the_oldest_release() {
+    let oldest = &releases()[0];
+    for api in APIS.iter().filter(|api| api.is_forwardable) {
+        let known = api.known.as_ref().unwrap();
+        assert_eq!(known.start(), oldest[&api.key].versions.start(), "{}", api.name);
     }
 }
 

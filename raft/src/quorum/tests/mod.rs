@@ -1,5 +1,6 @@
 //! Tests for elections and replication, on nodes with in-memory logs.
 
+mod apis;
 mod auto_update;
 mod failover;
 mod fetch_snapshot;

@@ -9,6 +9,8 @@ use anyhow::Context;
 use bytes::Bytes;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 
+use crate::versions::{KAFKA_3_9, KAFKA_4_3, controller_api_versions};
+
 /// Timeout for a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -70,7 +72,11 @@ impl AsFd for Connection {
 /// Returns the newest version that Kafka 3.9, Kafka 4.3 and kraft-bridge all support.
 fn version(request: &AnyRequest) -> anyhow::Result<i16> {
     let api = request.api();
-    let known = [&api.known, &api.kafka_3_9, &api.kafka_4_3];
-    let newest = known.into_iter().flatten().map(|versions| *versions.end());
+    let kafka = [KAFKA_3_9, KAFKA_4_3].map(|kafka| controller_api_versions(kafka, api.key));
+    let newest = kafka
+        .iter()
+        .chain([&api.known])
+        .flatten()
+        .map(|versions| *versions.end());
     newest.min().context("no controller supports this API")
 }

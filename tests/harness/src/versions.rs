@@ -1,0 +1,33 @@
+//! The Kafka versions that the tests run against and that the fixtures come from.
+//!
+//! The script `tests/harness/versions` prints each constant that is set to a string literal here, so keep
+//! them in order, oldest first.
+
+use std::fs;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+/// The last release with ZooKeeper mode.
+pub const KAFKA_3_9: &str = "3.9.2";
+/// The tested patch release of Kafka 4.3.
+pub const KAFKA_4_3: &str = "4.3.1";
+
+/// Returns the versions of an API that a controller of this Kafka version advertises, or `None` if it does
+/// not serve the API.
+///
+/// # Panics
+///
+/// If `fixtures/rpc` has no list for the Kafka version.
+pub fn controller_api_versions(kafka: &str, api_key: u32) -> Option<RangeInclusive<i16>> {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../fixtures/rpc/apis-{kafka}.txt"));
+    let list = fs::read_to_string(path).expect("fixtures/rpc/make has written the list");
+    // Each line is `key name lowest highest flexible`.
+    let prefix = format!("{api_key} ");
+    let fields: Vec<&str> = list
+        .lines()
+        .find(|line| line.starts_with(&prefix))?
+        .split(' ')
+        .collect();
+    let version = |index: usize| fields[index].parse().expect("a version is a number");
+    Some(version(2)..=version(3))
+}
