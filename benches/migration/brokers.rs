@@ -6,6 +6,7 @@ use std::thread::spawn;
 
 use anyhow::bail;
 use kraft_bridge_harness::rpc::brokers::{register, registration};
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
@@ -19,7 +20,7 @@ use crate::controllers::CLUSTER_ID;
 /// Number of brokers in the synthetic cluster.
 const BROKERS: i32 = 5;
 /// 3.9-IV0
-const METADATA_VERSION: i16 = 21;
+const METADATA_VERSION: i16 = MetadataVersion::LAST_WITH_ZOOKEEPER.0;
 
 /// Starts the brokers, registers them with the controllers at these ports, and unfences them.
 pub(crate) fn start(controllers: &[u16]) -> anyhow::Result<Vec<NodeId>> {

@@ -25,11 +25,6 @@ use crate::{
     acls, configs, controllers, features, migration, partitions, producer_ids, quotas, scram, tokens, topics,
 };
 
-/// 3.6-IV1: the first metadata version that supports transactions.
-pub(crate) const TRANSACTIONS: MetadataVersion = MetadataVersion(13);
-/// 3.3-IV1: the first metadata version that supports `NoOpRecord`.
-const NO_OPS: MetadataVersion = MetadataVersion(5);
-
 /// State machine of the active controller. It lives for one leader epoch.
 pub struct Controller {
     settings: ControllerSettings,
@@ -86,7 +81,7 @@ impl Controller {
     pub(crate) fn bootstrap(&mut self, records: Vec<MetadataRecord>) -> Vec<BatchBuilder> {
         let level = features::metadata_version_in(&records);
         let mut draft = Draft::new(&self.settings, &mut self.state);
-        if level >= TRANSACTIONS {
+        if level >= MetadataVersion::TRANSACTIONS {
             draft.push(BeginTransactionRecord {
                 name: Some("Bootstrap records".to_owned()),
                 ..Default::default()
@@ -97,7 +92,7 @@ impl Controller {
         }
         features::normalize_min_insync_replicas(&mut draft);
         migration::begin(&mut draft);
-        if level >= TRANSACTIONS {
+        if level >= MetadataVersion::TRANSACTIONS {
             draft.push(EndTransactionRecord::default());
         }
         draft.finish()
@@ -273,7 +268,7 @@ impl Controller {
 
 /// Appends a `NoOpRecord` so that replicas can measure their lag. Returns false: no work remains.
 fn write_no_op(draft: &mut Draft<'_>) -> bool {
-    if draft.metadata_version() >= NO_OPS {
+    if draft.metadata_version() >= MetadataVersion::NO_OP_RECORDS {
         draft.push(MetadataRecord::from(NoOpRecord::default()));
     }
     false

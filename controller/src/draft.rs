@@ -6,13 +6,12 @@ use std::iter::Sum;
 
 use kraft_bridge_metadata::image::{MetadataImage, ReplayError};
 use kraft_bridge_metadata::records::{MetadataRecord, ZkMigrationState};
-use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
+use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::ErrorCode;
 
-use crate::controller::TRANSACTIONS;
 use crate::decision::ApiError;
 use crate::delta_boundary::{self, DeltaKind};
 use crate::settings::ControllerSettings;
@@ -109,7 +108,7 @@ impl<'a> Draft<'a> {
     /// Appends a record that was not generated from this image and may therefore be invalid.
     pub(crate) fn try_push(&mut self, record: MetadataRecord) -> Result<(), InvalidRecordError> {
         let encoded = self.metadata_version().encode(&record)?;
-        if self.delta_kind.advance(&record) && self.metadata_version() >= TRANSACTIONS {
+        if self.delta_kind.advance(&record) && self.metadata_version() >= MetadataVersion::TRANSACTIONS {
             self.push_delta_boundary()?;
         }
         self.token_ids.apply(self.settings, &record);
@@ -148,6 +147,11 @@ impl<'a> Draft<'a> {
     /// Returns the metadata version that records are encoded at.
     pub(crate) fn metadata_version(&self) -> MetadataVersion {
         self.image.metadata_version()
+    }
+
+    /// Returns the release whose config definitions apply at the current metadata version.
+    pub(crate) fn release(&self) -> Release {
+        self.metadata_version().first_release()
     }
 
     /// Returns true if the cluster tracks eligible leader replicas (KIP-966).

@@ -15,15 +15,10 @@ use kraft_bridge_protocol::rpc::{
     ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatedFeature,
 };
 
-use crate::configs::{KAFKA_4, MIN_INSYNC_REPLICAS};
+use crate::configs::MIN_INSYNC_REPLICAS;
 use crate::decision::ApiError;
 use crate::draft::Draft;
 use crate::partitions;
-
-/// 3.3-IV3: the lowest metadata version that a request can set.
-const METADATA_VERSION_MIN: i16 = 7;
-/// Metadata versions that changed the record format. A downgrade below one would lose metadata.
-const FORMAT_CHANGES: [i16; 9] = [7, 8, 11, 13, 14, 15, 17, 23, 30];
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -60,7 +55,7 @@ pub(crate) fn update(
     UpdateFeaturesResponse {
         error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
         error_message: error.and_then(|error| error.message).map(|reason| {
-            match draft.metadata_version() >= KAFKA_4 {
+            match draft.metadata_version() >= MetadataVersion::KAFKA_4 {
                 true => format!(
                     "The update failed for all features since the following feature had an error: {reason}"
                 ),
@@ -239,21 +234,18 @@ fn check_metadata_version(draft: &Draft<'_>, update: &FeatureUpdate) -> Result<(
     if is_migrating {
         return invalid("Unable to modify metadata.version while a ZK migration is in progress.");
     }
-    if requested < METADATA_VERSION_MIN {
+    if MetadataVersion(requested) < MetadataVersion::MINIMUM {
         return invalid(&format!(
             "Unable to set a metadata.version less than {}",
-            MetadataVersion(METADATA_VERSION_MIN)
+            MetadataVersion::MINIMUM
         ));
     }
-    if FORMAT_CHANGES
-        .iter()
-        .any(|level| (requested + 1..=current).contains(level))
-    {
+    if MetadataVersion(current).is_lossy_downgrade(MetadataVersion(requested)) {
         let reason = match update.upgrade_type {
             UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
             _ => "Refusing to perform the requested downgrade because it might delete metadata information.",
         };
-        return match draft.metadata_version() >= KAFKA_4 {
+        return match draft.metadata_version() >= MetadataVersion::KAFKA_4 {
             true => Err(format!(
                 "Unsupported metadata.version downgrade from {current} to {requested}. {reason}"
             )),

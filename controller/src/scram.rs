@@ -23,8 +23,6 @@ use crate::decision::ApiError;
 use crate::draft::{Draft, Size};
 use crate::migration::INVALID_ZNODE_NAME;
 
-/// 3.5-IV2: the first metadata version that supports SCRAM records.
-const SCRAM: MetadataVersion = MetadataVersion(11);
 /// Allowed iteration counts of the password hash.
 const ITERATIONS: std::ops::RangeInclusive<i32> = 4096..=16_384;
 /// Maximum salt size in bytes, far above what Kafka's tools generate. A salt of megabytes would not fit in a
@@ -151,7 +149,7 @@ fn upsert(draft: &Draft<'_>, upsertion: &ScramUpsertion) -> Result<MetadataRecor
 
 /// Validates the metadata version and user name, and returns the mechanism.
 fn check(draft: &Draft<'_>, user: &str, mechanism: i8) -> Result<ScramMechanism, ApiError> {
-    if draft.metadata_version() < SCRAM {
+    if draft.metadata_version() < MetadataVersion::SCRAM {
         return Err(ApiError::new(
             ErrorCode::UnsupportedVersion,
             "The current metadata.version does not support SCRAM",

@@ -16,7 +16,7 @@ use super::report::{ReplayStats, rate};
 use super::snapshots::write_snapshot;
 
 const EPOCH: Epoch = Epoch(1);
-const BENCH_VERSION: MetadataVersion = MetadataVersion(21);
+const BENCH_VERSION: MetadataVersion = MetadataVersion::LAST_WITH_ZOOKEEPER;
 /// Records per batch.
 const BATCH_RECORDS: usize = 1000;
 /// Partitions per topic.

@@ -9,9 +9,6 @@ use kraft_bridge_protocol::NodeId;
 use crate::draft::Draft;
 use crate::partitions;
 
-/// 3.3-IV2: the first metadata version with `BrokerRegistrationChangeRecord`.
-const REGISTRATION_CHANGES: MetadataVersion = MetadataVersion(6);
-
 /// Removes a broker from all ISRs, then fences it.
 pub(crate) fn fence(draft: &mut Draft<'_>, broker: NodeId) {
     if !mutant!(KeepsFencedLeaders) {
@@ -28,7 +25,10 @@ pub(crate) fn unfence(draft: &mut Draft<'_>, broker: NodeId) {
 
 fn set_fenced(draft: &mut Draft<'_>, id: NodeId, fenced: bool) {
     let epoch = draft.image.brokers[&id].broker_epoch;
-    let record = match (draft.metadata_version() >= REGISTRATION_CHANGES, fenced) {
+    let record = match (
+        draft.metadata_version() >= MetadataVersion::REGISTRATION_CHANGES,
+        fenced,
+    ) {
         (true, _) => MetadataRecord::from(BrokerRegistrationChangeRecord {
             broker_id: id,
             broker_epoch: epoch,

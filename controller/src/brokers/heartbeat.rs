@@ -15,9 +15,6 @@ use super::{Sessions, check_epoch, fence, unfence};
 use crate::draft::Draft;
 use crate::partitions;
 
-/// 3.3-IV3: the first metadata version that records controlled shutdowns.
-const CONTROLLED_SHUTDOWN: MetadataVersion = MetadataVersion(7);
-
 /// A broker's state, as seen by the controller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
@@ -143,7 +140,7 @@ fn transition(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId, state:
 
 fn begin_shutdown(draft: &mut Draft<'_>, sessions: &mut Sessions, id: NodeId) {
     let epoch = draft.image.brokers[&id].broker_epoch;
-    if draft.metadata_version() >= CONTROLLED_SHUTDOWN {
+    if draft.metadata_version() >= MetadataVersion::CONTROLLED_SHUTDOWN {
         draft.push(BrokerRegistrationChangeRecord {
             broker_id: id,
             broker_epoch: epoch,

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::rpc::ConfigType;
 
 /// Definition of a broker config.
@@ -28,20 +29,20 @@ pub(super) const THROTTLES: [&str; 3] = [
 /// Broker config definitions by name.
 pub(super) type BrokerConfigs = BTreeMap<&'static str, BrokerConfig>;
 
-static KAFKA_3_CONFIGS: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-3.9.2.txt")));
-static KAFKA_4_CONFIGS: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-4.3.1.txt")));
+static KAFKA_3_9: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-3.9.2.txt")));
+static KAFKA_4_3: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-4.3.1.txt")));
 
-/// Returns all broker config definitions.
-pub(super) fn broker_configs(is_kafka_4: bool) -> &'static BrokerConfigs {
-    match is_kafka_4 {
-        true => &KAFKA_4_CONFIGS,
-        false => &KAFKA_3_CONFIGS,
+/// Returns all broker config definitions. A release without a table uses that of the next one.
+pub(super) fn broker_configs(release: Release) -> &'static BrokerConfigs {
+    match release {
+        Release::V3_6 | Release::V3_7 | Release::V3_8 | Release::V3_9 => &KAFKA_3_9,
+        Release::V4_0 | Release::V4_1 | Release::V4_2 | Release::V4_3 => &KAFKA_4_3,
     }
 }
 
 /// Returns the default of a list config, or `None` if `name` is not a list config.
-pub(super) fn default_list(name: &str, is_kafka_4: bool) -> Option<&'static str> {
-    let config = broker_configs(is_kafka_4).get(name)?;
+pub(super) fn default_list(name: &str, release: Release) -> Option<&'static str> {
+    let config = broker_configs(release).get(name)?;
     (config.config_type == ConfigType::List).then(|| config.default.unwrap_or_default())
 }
 
@@ -57,7 +58,7 @@ pub(super) fn strip_listener_prefix<'a>(configs: &BrokerConfigs, name: &'a str) 
 
 /// Returns true if the broker config is a password.
 pub(super) fn is_password(name: &str) -> bool {
-    let known = broker_configs(false);
+    let known = broker_configs(Release::V3_9);
     let config = known.get(strip_listener_prefix(known, name).unwrap_or(name));
     config.is_some_and(|config| config.config_type == ConfigType::Password)
 }
@@ -69,7 +70,7 @@ pub fn is_sensitive_broker_config(name: &str) -> bool {
         let config = known.get(strip_listener_prefix(known, name).unwrap_or(name));
         config.is_some_and(|config| config.config_type != ConfigType::Password)
     };
-    !THROTTLES.contains(&name) && ![false, true].map(broker_configs).into_iter().any(is_public)
+    !THROTTLES.contains(&name) && !Release::ALL.map(broker_configs).into_iter().any(is_public)
 }
 
 /// Parses a table of `name TAB type TAB dynamic|static TAB default` lines. The default is optional.
@@ -98,7 +99,7 @@ mod tests {
 
     #[test]
     fn listener_prefix_is_stripped_from_known_configs() {
-        let strip = |name| strip_listener_prefix(broker_configs(true), name);
+        let strip = |name| strip_listener_prefix(broker_configs(Release::NEWEST), name);
         for (name, expected) in [
             ("listener.name.c.ssl.key.password", Some("ssl.key.password")),
             ("listener.name.c.plain.sasl.jaas.config", Some("sasl.jaas.config")),
@@ -111,8 +112,10 @@ mod tests {
 
     #[test]
     fn defaults_depend_on_the_release() {
-        for (is_kafka_4, threads, protocol) in [(false, "1", Some("3.9-IV0")), (true, "4", None)] {
-            let configs = broker_configs(is_kafka_4);
+        for (release, threads, protocol) in
+            [(Release::V3_9, "1", Some("3.9-IV0")), (Release::V4_3, "4", None)]
+        {
+            let configs = broker_configs(release);
             assert_eq!(configs["group.coordinator.threads"].default, Some(threads));
             let legacy = configs.get("inter.broker.protocol.version");
             assert_eq!(legacy.and_then(|config| config.default), protocol);

@@ -15,6 +15,7 @@ use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{AclOperation, ConfigResource, ResourceType};
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     ConfigSource, ConfigSynonym, ConfigType, DescribableResource, DescribeConfigsRequest,
@@ -24,7 +25,7 @@ use kraft_bridge_protocol::rpc::{
 use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, strip_listener_prefix};
 use super::effective::{ConfigLayers, inherited, inherited_from, with_fallbacks};
 use super::resource::{check_not_empty, check_topic_exists};
-use super::topic::{KAFKA_4, topic_configs};
+use super::topic::topic_configs;
 use crate::decision::ApiError;
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::topics;
@@ -159,7 +160,7 @@ impl ConfigDescriber<'_> {
                 topic_synonym.into_iter().chain(broker_synonyms),
             )
         };
-        topic_configs(self.is_kafka_4()).map(config).collect()
+        topic_configs(self.release()).map(config).collect()
     }
 
     /// Describes the configs that are set on a resource which has only dynamic configs.
@@ -261,7 +262,7 @@ impl ConfigDescriber<'_> {
         let mut config = described(name, value, config_type, synonyms);
         config.read_only = match self.definitions().get(name) {
             Some(config) => !config.is_dynamic,
-            None => !(self.is_kafka_4() && THROTTLES.contains(&name)),
+            None => !(self.release().is_at_least_4() && THROTTLES.contains(&name)),
         };
         config.is_sensitive = is_sensitive;
         if is_sensitive {
@@ -309,12 +310,11 @@ impl ConfigDescriber<'_> {
     }
 
     fn definitions(&self) -> &'static BrokerConfigs {
-        broker_configs(self.is_kafka_4())
+        broker_configs(self.release())
     }
 
-    fn is_kafka_4(&self) -> bool {
-        let level = self.image.features.metadata_version();
-        level.is_some_and(|level| level >= KAFKA_4)
+    fn release(&self) -> Release {
+        self.image.metadata_version().first_release()
     }
 }
 

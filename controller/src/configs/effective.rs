@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::rpc::{ConfigSource, CreatedConfig};
 
-use super::{KAFKA_4, topic_configs};
+use super::topic_configs;
 use crate::draft::Draft;
 use crate::partitions::Election;
 
@@ -170,7 +170,7 @@ impl Draft<'_> {
     /// Returns all effective configs and their sources for a topic with these overrides, sorted by name.
     pub(crate) fn topic_configs(&self, overrides: &BTreeMap<String, String>) -> Vec<CreatedConfig> {
         let layers = self.config_layers();
-        topic_configs(self.metadata_version() >= KAFKA_4)
+        topic_configs(self.release())
             .map(|(name, _, default)| {
                 let overrides = overrides
                     .get(name)

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::rpc::ErrorCode;
 
 use super::broker::broker_configs;
-use super::topic::KAFKA_4;
 use super::value::{self, check_range, parse};
 use crate::decision::ApiError;
 use crate::draft::Draft;
@@ -53,7 +53,7 @@ const TIMEOUTS: [&str; 2] = ["session.timeout.ms", "heartbeat.interval.ms"];
 
 /// Returns the static broker configs that bound group configs.
 pub fn group_limit_keys() -> impl Iterator<Item = &'static str> {
-    let brokers = broker_configs(true).keys().copied();
+    let brokers = broker_configs(Release::NEWEST).keys().copied();
     brokers.filter(|key| {
         let limits = |name| ["min", "max"].map(|bound| limit_key(name, bound));
         // A group's timeouts are compared with each other, and either may come from the file.
@@ -75,7 +75,7 @@ fn limit_key(name: &str, bound: &str) -> String {
 
 /// Validates a group's configs.
 pub(crate) fn check_group(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
-    if draft.metadata_version() < KAFKA_4 {
+    if draft.metadata_version() < MetadataVersion::KAFKA_4 {
         return Err(ApiError::new(
             ErrorCode::InvalidRequest,
             "group configs require Kafka 4.0 or later",
@@ -114,8 +114,8 @@ fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), 
             check_range(name, number, &(*min..=i32::MAX))?;
             check_limits(limits, name, number)
         }
-        Boolean => value::Kind::Boolean.check(name, value, true),
-        OneOf(values) => value::Kind::OneOf(values).check(name, value, true),
+        Boolean => value::Kind::Boolean.check(name, value, Release::NEWEST),
+        OneOf(values) => value::Kind::OneOf(values).check(name, value, Release::NEWEST),
         OffsetReset if is_offset_reset(value.trim()) => Ok(()),
         OffsetReset => Err(value::invalid_value(
             name,
@@ -143,7 +143,7 @@ fn check_limits(limits: &BTreeMap<String, i32>, name: &str, number: i32) -> Resu
 
 /// Returns a broker config from this node's configuration file, or its default.
 fn broker_value(limits: &BTreeMap<String, i32>, key: &str) -> Option<i32> {
-    let default = || broker_configs(true).get(key)?.default?.parse().ok();
+    let default = || broker_configs(Release::NEWEST).get(key)?.default?.parse().ok();
     limits.get(key).copied().or_else(default)
 }
 

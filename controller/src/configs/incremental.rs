@@ -10,7 +10,6 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use super::resource::{Changes, alter_resources};
-use super::topic::KAFKA_4;
 use super::{broker, topic};
 use crate::decision::ApiError;
 use crate::draft::Draft;
@@ -78,10 +77,10 @@ fn edit_list(
     config: &AlterableConfig,
 ) -> Result<String, ApiError> {
     let name = config.name.as_str();
-    let is_kafka_4 = draft.metadata_version() >= KAFKA_4;
+    let release = draft.release();
     let default = match kind {
-        ConfigResource::Topic => topic::default_list(name, is_kafka_4),
-        ConfigResource::Broker => broker::default_list(name, is_kafka_4),
+        ConfigResource::Topic => topic::default_list(name, release),
+        ConfigResource::Broker => broker::default_list(name, release),
         // Only brokers know which of these configs are lists.
         ConfigResource::BrokerLogger | ConfigResource::ClientMetrics | ConfigResource::Group => None,
     };

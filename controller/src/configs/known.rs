@@ -16,12 +16,12 @@ const INTRODUCED: [(&str, Release); 5] = [
 
 /// Returns whether the release defines this topic config.
 pub fn is_topic_config(key: &str, release: Release) -> bool {
-    !is_newer(key, release) && topic_configs(release.is_at_least_4()).any(|(name, _, _)| name == key)
+    !is_newer(key, release) && topic_configs(release).any(|(name, _, _)| name == key)
 }
 
 /// Returns whether the release defines this broker config, with or without a listener prefix.
 pub fn is_broker_config(key: &str, release: Release) -> bool {
-    let configs = broker_configs(release.is_at_least_4());
+    let configs = broker_configs(release);
     let key = strip_listener_prefix(configs, key).unwrap_or(key);
     !is_newer(key, release) && (configs.contains_key(key) || THROTTLES.contains(&key))
 }

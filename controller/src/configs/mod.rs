@@ -25,4 +25,4 @@ pub(crate) use incremental::alter;
 pub use known::{is_broker_config, is_topic_config};
 pub(crate) use legacy_alter::replace;
 pub use topic::is_accepted_by_brokers;
-pub(crate) use topic::{KAFKA_4, check_topic, check_topic_change, topic_configs};
+pub(crate) use topic::{check_topic, check_topic_change, topic_configs};

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::ErrorCode;
 
-use super::topic::{KAFKA_4, number, value};
+use super::topic::{number, value};
 use super::value::{invalid_value, parse_boolean};
 use crate::decision::ApiError;
 use crate::draft::Draft;
@@ -45,7 +46,7 @@ pub(super) fn check(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Re
         );
     }
     if value(draft, configs, "cleanup.policy").contains("compact") {
-        return invalid(match draft.metadata_version() >= KAFKA_4 {
+        return invalid(match draft.metadata_version() >= MetadataVersion::KAFKA_4 {
             true => {
                 "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being \
                  an empty list."

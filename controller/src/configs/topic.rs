@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_metadata::release::MetadataVersion;
+use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType, ErrorCode};
 
 use super::effective::inherited;
@@ -17,21 +17,20 @@ use super::value::{Kind, VALUE_TOO_LONG};
 use crate::decision::ApiError;
 use crate::draft::Draft;
 
-/// 4.0-IV0: the first metadata version that 3.9 brokers do not support.
-pub(crate) const KAFKA_4: MetadataVersion = MetadataVersion(22);
 /// Maximum length of a value, in characters.
 const VALUE_MAX: usize = 32_767;
 
 /// The releases that define a config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Releases {
-    Both,
-    Only3,
-    Only4,
+    All,
+    Before(Release),
+    Since(Release),
 }
 
 use Kind::{Boolean, GzipLevel, Int, Long, MessageFormat, OneOf, Ratio, Replicas, SomeOf};
-use Releases::{Both, Only3, Only4};
+use Release::V4_0;
+use Releases::{All, Before, Since};
 
 const ANY_LONG: RangeInclusive<i64> = i64::MIN..=i64::MAX;
 const NOT_NEGATIVE: RangeInclusive<i64> = 0..=i64::MAX;
@@ -43,82 +42,87 @@ type Row = (&'static str, Kind, Releases, &'static str);
 
 /// All topic configs.
 const TOPIC_CONFIGS: &[Row] = &[
-    ("cleanup.policy", SomeOf(&["compact", "delete"]), Both, "delete"),
-    ("compression.gzip.level", GzipLevel, Both, "-1"),
-    ("compression.lz4.level", Int(1..=17), Both, "9"),
-    ("compression.type", OneOf(COMPRESSIONS), Both, "producer"),
-    ("compression.zstd.level", Int(-131_072..=22), Both, "3"),
-    ("delete.retention.ms", Long(NOT_NEGATIVE), Both, "86400000"),
-    ("file.delete.delay.ms", Long(NOT_NEGATIVE), Both, "60000"),
-    ("flush.messages", Long(POSITIVE), Both, "9223372036854775807"),
-    ("flush.ms", Long(NOT_NEGATIVE), Both, "9223372036854775807"),
-    ("follower.replication.throttled.replicas", Replicas, Both, ""),
-    ("index.interval.bytes", Int(0..=i32::MAX), Both, "4096"),
-    ("leader.replication.throttled.replicas", Replicas, Both, ""),
-    ("local.retention.bytes", Long(-2..=i64::MAX), Both, "-2"),
-    ("local.retention.ms", Long(-2..=i64::MAX), Both, "-2"),
+    ("cleanup.policy", SomeOf(&["compact", "delete"]), All, "delete"),
+    ("compression.gzip.level", GzipLevel, All, "-1"),
+    ("compression.lz4.level", Int(1..=17), All, "9"),
+    ("compression.type", OneOf(COMPRESSIONS), All, "producer"),
+    ("compression.zstd.level", Int(-131_072..=22), All, "3"),
+    ("delete.retention.ms", Long(NOT_NEGATIVE), All, "86400000"),
+    ("file.delete.delay.ms", Long(NOT_NEGATIVE), All, "60000"),
+    ("flush.messages", Long(POSITIVE), All, "9223372036854775807"),
+    ("flush.ms", Long(NOT_NEGATIVE), All, "9223372036854775807"),
+    ("follower.replication.throttled.replicas", Replicas, All, ""),
+    ("index.interval.bytes", Int(0..=i32::MAX), All, "4096"),
+    ("leader.replication.throttled.replicas", Replicas, All, ""),
+    ("local.retention.bytes", Long(-2..=i64::MAX), All, "-2"),
+    ("local.retention.ms", Long(-2..=i64::MAX), All, "-2"),
     (
         "max.compaction.lag.ms",
         Long(POSITIVE),
-        Both,
+        All,
         "9223372036854775807",
     ),
-    ("max.message.bytes", Int(0..=i32::MAX), Both, "1048588"),
-    ("message.downconversion.enable", Boolean, Only3, "true"),
-    ("message.format.version", MessageFormat, Only3, "3.0-IV1"),
+    ("max.message.bytes", Int(0..=i32::MAX), All, "1048588"),
+    ("message.downconversion.enable", Boolean, Before(V4_0), "true"),
+    ("message.format.version", MessageFormat, Before(V4_0), "3.0-IV1"),
     (
         "message.timestamp.after.max.ms",
         Long(NOT_NEGATIVE),
-        Only3,
+        Before(V4_0),
         "9223372036854775807",
     ),
     (
         "message.timestamp.after.max.ms",
         Long(NOT_NEGATIVE),
-        Only4,
+        Since(V4_0),
         "3600000",
     ),
     (
         "message.timestamp.before.max.ms",
         Long(NOT_NEGATIVE),
-        Both,
+        All,
         "9223372036854775807",
     ),
     (
         "message.timestamp.difference.max.ms",
         Long(NOT_NEGATIVE),
-        Only3,
+        Before(V4_0),
         "9223372036854775807",
     ),
     (
         "message.timestamp.type",
         OneOf(&["CreateTime", "LogAppendTime"]),
-        Both,
+        All,
         "CreateTime",
     ),
-    ("min.cleanable.dirty.ratio", Ratio, Both, "0.5"),
-    ("min.compaction.lag.ms", Long(NOT_NEGATIVE), Both, "0"),
-    ("min.insync.replicas", Int(1..=i32::MAX), Both, "1"),
-    ("preallocate", Boolean, Both, "false"),
-    ("remote.log.copy.disable", Boolean, Both, "false"),
-    ("remote.log.delete.on.disable", Boolean, Both, "false"),
-    ("remote.storage.enable", Boolean, Both, "false"),
-    ("retention.bytes", Long(ANY_LONG), Both, "-1"),
-    ("retention.ms", Long(-1..=i64::MAX), Both, "604800000"),
-    ("segment.bytes", Int(14..=i32::MAX), Only3, "1073741824"),
-    ("segment.bytes", Int(1_048_576..=i32::MAX), Only4, "1073741824"),
-    ("segment.index.bytes", Int(4..=i32::MAX), Both, "10485760"),
-    ("segment.jitter.ms", Long(NOT_NEGATIVE), Both, "0"),
-    ("segment.ms", Long(POSITIVE), Both, "604800000"),
-    ("unclean.leader.election.enable", Boolean, Both, "false"),
+    ("min.cleanable.dirty.ratio", Ratio, All, "0.5"),
+    ("min.compaction.lag.ms", Long(NOT_NEGATIVE), All, "0"),
+    ("min.insync.replicas", Int(1..=i32::MAX), All, "1"),
+    ("preallocate", Boolean, All, "false"),
+    ("remote.log.copy.disable", Boolean, All, "false"),
+    ("remote.log.delete.on.disable", Boolean, All, "false"),
+    ("remote.storage.enable", Boolean, All, "false"),
+    ("retention.bytes", Long(ANY_LONG), All, "-1"),
+    ("retention.ms", Long(-1..=i64::MAX), All, "604800000"),
+    ("segment.bytes", Int(14..=i32::MAX), Before(V4_0), "1073741824"),
+    (
+        "segment.bytes",
+        Int(1_048_576..=i32::MAX),
+        Since(V4_0),
+        "1073741824",
+    ),
+    ("segment.index.bytes", Int(4..=i32::MAX), All, "10485760"),
+    ("segment.jitter.ms", Long(NOT_NEGATIVE), All, "0"),
+    ("segment.ms", Long(POSITIVE), All, "604800000"),
+    ("unclean.leader.election.enable", Boolean, All, "false"),
 ];
 
 /// Validates a topic's configs, individually and in combination.
 pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
-    let is_kafka_4 = draft.metadata_version() >= KAFKA_4;
+    let release = draft.release();
     let newest = newest_supported(draft);
     for (name, value) in configs {
-        check_value(name, value, is_kafka_4)?;
+        check_value(name, value, release)?;
         if !is_accepted_by_brokers(name, value, newest) {
             return Err(ApiError::new(
                 ErrorCode::InvalidConfig,
@@ -151,8 +155,8 @@ pub(crate) fn check_topic_change(
     let overrides = draft.image.configs.get(ConfigResource::Topic, topic);
     let previous = |name: &str| overrides.and_then(|overrides| overrides.get(name));
     // Brokers ignore configs that were removed from Kafka, so an unchanged one must not fail the request.
-    let is_kafka_4 = draft.metadata_version() >= KAFKA_4;
-    configs.retain(|name, value| kind(name, is_kafka_4).is_some() || previous(name) != Some(value));
+    let release = draft.release();
+    configs.retain(|name, value| kind(name, release).is_some() || previous(name) != Some(value));
     check_topic(draft, &configs)?;
     remote_storage::check_disable(previous, &configs)
 }
@@ -160,26 +164,27 @@ pub(crate) fn check_topic_change(
 /// Returns true if brokers at this metadata version can start with this topic config. They ignore unknown
 /// keys.
 pub fn is_accepted_by_brokers(name: &str, value: &str, level: MetadataVersion) -> bool {
-    kind(name, level >= KAFKA_4).is_none_or(|kind| kind.check(name, value, level >= KAFKA_4).is_ok())
+    let release = level.first_release();
+    kind(name, release).is_none_or(|kind| kind.check(name, value, release).is_ok())
 }
 
 /// Returns the default of a list config, or `None` if `name` is not a list config.
-pub(super) fn default_list(name: &str, is_kafka_4: bool) -> Option<&'static str> {
-    let (_, kind, _, default) = row(name, is_kafka_4)?;
+pub(super) fn default_list(name: &str, release: Release) -> Option<&'static str> {
+    let (_, kind, _, default) = row(name, release)?;
     (config_type(kind) == ConfigType::List).then_some(default)
 }
 
 /// Returns a config's default value.
 fn default(draft: &Draft<'_>, name: &str) -> &'static str {
-    let row = row(name, draft.metadata_version() >= KAFKA_4);
+    let row = row(name, draft.release());
     row.map_or("", |(_, _, _, default)| default)
 }
 
 /// Returns the name, type and default of every topic config, sorted by name.
 pub(crate) fn topic_configs(
-    is_kafka_4: bool,
+    release: Release,
 ) -> impl Iterator<Item = (&'static str, ConfigType, &'static str)> {
-    rows(is_kafka_4).map(|(name, kind, _, default)| (*name, config_type(kind), *default))
+    rows(release).map(|(name, kind, _, default)| (*name, config_type(kind), *default))
 }
 
 fn config_type(kind: &Kind) -> ConfigType {
@@ -193,35 +198,35 @@ fn config_type(kind: &Kind) -> ConfigType {
     }
 }
 
-fn kind(name: &str, is_kafka_4: bool) -> Option<&'static Kind> {
-    row(name, is_kafka_4).map(|(_, kind, _, _)| kind)
+fn kind(name: &str, release: Release) -> Option<&'static Kind> {
+    row(name, release).map(|(_, kind, _, _)| kind)
 }
 
-fn row(name: &str, is_kafka_4: bool) -> Option<&'static Row> {
-    rows(is_kafka_4).find(|(known, _, _, _)| *known == name)
+fn row(name: &str, release: Release) -> Option<&'static Row> {
+    rows(release).find(|(known, _, _, _)| *known == name)
 }
 
-/// Returns the definitions for Kafka 3 or Kafka 4.
-fn rows(is_kafka_4: bool) -> impl Iterator<Item = &'static Row> {
-    let applies = move |release: Releases| match release {
-        Both => true,
-        Only3 => !is_kafka_4,
-        Only4 => is_kafka_4,
+/// Returns the definitions that apply to a release.
+fn rows(release: Release) -> impl Iterator<Item = &'static Row> {
+    let applies = move |releases: Releases| match releases {
+        All => true,
+        Before(end) => release < end,
+        Since(first) => release >= first,
     };
     TOPIC_CONFIGS
         .iter()
-        .filter(move |(_, _, release, _)| applies(*release))
+        .filter(move |(_, _, releases, _)| applies(*releases))
 }
 
-fn check_value(name: &str, value: &str, is_kafka_4: bool) -> Result<(), ApiError> {
+fn check_value(name: &str, value: &str, release: Release) -> Result<(), ApiError> {
     let invalid = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
-    let Some(kind) = kind(name, is_kafka_4) else {
+    let Some(kind) = kind(name, release) else {
         return invalid(format!("Unknown topic config name: {name}"));
     };
     if value.chars().count() > VALUE_MAX {
         return invalid(VALUE_TOO_LONG.to_owned());
     }
-    kind.check(name, value, is_kafka_4).or_else(invalid)
+    kind.check(name, value, release).or_else(invalid)
 }
 
 /// Validates constraints between configs, using their effective values.
@@ -264,26 +269,32 @@ pub(super) fn number(draft: &Draft<'_>, configs: &BTreeMap<String, String>, name
 mod tests {
     use super::*;
 
-    const VALUES: [(bool, &str); 2] = [
-        (false, include_str!("../../../fixtures/configs/values-3.9.2.txt")),
-        (true, include_str!("../../../fixtures/configs/values-4.3.1.txt")),
-    ];
-    const NAMES: [(bool, &str); 2] = [
-        (false, include_str!("../../../fixtures/configs/topics-3.9.2.txt")),
-        (true, include_str!("../../../fixtures/configs/topics-4.3.1.txt")),
-    ];
+    /// Loads each `fixtures/configs/KIND-VERSION.txt`.
+    fn fixtures(kind: &str) -> BTreeMap<Release, String> {
+        let directory = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/configs");
+        let mut fixtures = BTreeMap::new();
+        for entry in std::fs::read_dir(directory).unwrap() {
+            let path = entry.unwrap().path();
+            let stem = path.file_stem().unwrap().to_str().unwrap();
+            if let Some(version) = stem.strip_prefix(&format!("{kind}-")) {
+                fixtures.insert(version.parse().unwrap(), std::fs::read_to_string(&path).unwrap());
+            }
+        }
+        assert!(fixtures.contains_key(&Release::V3_9) && fixtures.contains_key(&Release::NEWEST));
+        fixtures
+    }
 
     #[test]
     fn definitions_match_apache_kafka() {
-        for (is_kafka_4, expected) in NAMES {
+        for (release, expected) in fixtures("topics") {
             let expected: Vec<(&str, String, &str)> = expected
                 .lines()
                 .map(|line| line.split('\t').collect::<Vec<_>>())
                 .map(|fields| (fields[0], fields[1].to_owned(), fields[3]))
                 .collect();
-            let actual = topic_configs(is_kafka_4);
+            let actual = topic_configs(release);
             let actual = actual.map(|(name, kind, default)| (name, kind.name().to_uppercase(), default));
-            assert_eq!(actual.collect::<Vec<_>>(), expected);
+            assert_eq!(actual.collect::<Vec<_>>(), expected, "Kafka {release}");
         }
     }
 
@@ -291,7 +302,11 @@ mod tests {
     fn message_format_accepts_full_release_numbers() {
         for release in ["0.11.0", "0.11.0.3", "0.10.2-IV0", "2.8", "2.8.1"] {
             assert!(
-                is_accepted_by_brokers("message.format.version", release, MetadataVersion(21)),
+                is_accepted_by_brokers(
+                    "message.format.version",
+                    release,
+                    Release::V3_9.metadata_version()
+                ),
                 "{release}"
             );
         }
@@ -300,15 +315,15 @@ mod tests {
     #[test]
     fn validation_and_error_messages_match_apache_kafka() {
         let mut count = 0;
-        for (is_kafka_4, values) in VALUES {
+        for (release, values) in fixtures("values") {
             for line in values.lines() {
                 let fields: Vec<&str> = line.split('\t').collect();
-                let rejection = check_value(fields[0], fields[1], is_kafka_4).err();
+                let rejection = check_value(fields[0], fields[1], release).err();
                 let message = rejection.and_then(|rejection| rejection.message);
                 assert_eq!(
                     message.as_deref(),
                     fields.get(3).copied(),
-                    "{line:?}, Kafka 4: {is_kafka_4}"
+                    "{line:?}, Kafka {release}"
                 );
                 count += 1;
             }

@@ -6,6 +6,8 @@ use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
+use kraft_bridge_metadata::release::Release;
+
 /// Kafka's error message for a value that does not fit in a record.
 pub(super) const VALUE_TOO_LONG: &str =
     "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.";
@@ -31,7 +33,7 @@ pub(super) enum Kind {
 
 impl Kind {
     /// Checks a value of the config `name`, and returns Kafka's error message if it is invalid.
-    pub(super) fn check(&self, name: &str, value: &str, is_kafka_4: bool) -> Result<(), String> {
+    pub(super) fn check(&self, name: &str, value: &str, release: Release) -> Result<(), String> {
         let trimmed = value.trim();
         let mut elements = trimmed.split(',').map(str::trim).filter(|_| !trimmed.is_empty());
         match self {
@@ -54,7 +56,9 @@ impl Kind {
             Kind::Ratio => check_ratio(name, value),
             Kind::OneOf(allowed) => check_one_of(name, trimmed, allowed),
             Kind::SomeOf(allowed) => elements.try_for_each(|element| match element {
-                "" if is_kafka_4 => Err(format!("Configuration '{name}' values must not be empty.")),
+                "" if release.is_at_least_4() => {
+                    Err(format!("Configuration '{name}' values must not be empty."))
+                }
                 element => check_one_of(name, element, allowed),
             }),
             Kind::Replicas if trimmed == "*" || elements.clone().all(is_replica) => Ok(()),

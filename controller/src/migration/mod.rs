@@ -43,9 +43,7 @@ use crate::{features, partitions};
 /// Metadata versions that support migration: from the first that can represent all ZooKeeper metadata to the
 /// last that ZooKeeper-mode brokers support.
 const MIGRATION_VERSIONS: RangeInclusive<MetadataVersion> =
-    MetadataVersion::DELEGATION_TOKENS..=MetadataVersion(21);
-/// 3.4-IV0: the first metadata version that can register ZooKeeper-mode brokers.
-const ZOOKEEPER_BROKERS: MetadataVersion = MetadataVersion(8);
+    MetadataVersion::DELEGATION_TOKENS..=MetadataVersion::LAST_WITH_ZOOKEEPER;
 
 /// Conflict between the log and `zookeeper.metadata.migration.enable`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -206,7 +204,9 @@ pub(crate) fn check(
 pub(crate) fn begin(draft: &mut Draft<'_>) {
     if draft.settings.migration_enabled {
         draft.push(state_record(ZkMigrationState::PreMigration));
-    } else if (ZOOKEEPER_BROKERS..=*MIGRATION_VERSIONS.end()).contains(&draft.metadata_version()) {
+    } else if (MetadataVersion::ZOOKEEPER_BROKERS..=*MIGRATION_VERSIONS.end())
+        .contains(&draft.metadata_version())
+    {
         draft.push(state_record(ZkMigrationState::None));
     }
 }
@@ -243,7 +243,7 @@ pub(crate) fn check_broker(draft: &Draft<'_>, request: &BrokerRegistrationReques
         true => {
             draft.settings.migration_enabled
                 && is_in_progress
-                && draft.metadata_version() >= ZOOKEEPER_BROKERS
+                && draft.metadata_version() >= MetadataVersion::ZOOKEEPER_BROKERS
         }
         false => !is_pre_migration(draft.image),
     };

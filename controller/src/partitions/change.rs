@@ -18,14 +18,6 @@ use super::default_directory;
 use super::directories::is_online;
 use crate::draft::Draft;
 
-/// 3.2-IV0: the first metadata version that records the leader recovery state.
-const RECOVERY: MetadataVersion = MetadataVersion(3);
-/// 3.6-IV0: from this version on, an ISR shrink alone does not bump the leader epoch.
-const EPOCH_SURVIVES_SHRINKING: MetadataVersion = MetadataVersion(12);
-
-/// 4.0-IV0: the first metadata version that 3.9 controllers do not support.
-const KAFKA_4: MetadataVersion = MetadataVersion(22);
-
 /// The type of a leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Election {
@@ -175,7 +167,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         };
         let (replicas, isr) = (remaining(&self.replicas), remaining(&self.isr));
         let mut adding = self.adding.iter().filter(|id| !self.removing.contains(id));
-        let needs_all = self.level < KAFKA_4 || adding.clone().count() < self.removing.len();
+        let needs_all = self.level < MetadataVersion::KAFKA_4 || adding.clone().count() < self.removing.len();
         let are_in_sync = match needs_all {
             true => replicas.iter().all(|id| isr.contains(id)),
             false => adding.all(|id| isr.contains(id)),
@@ -222,7 +214,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         let leader = self.last_known_leader().or_else(|| self.unclean_leader())?;
         self.isr = [leader].into();
         self.eligible = NodeIds::default();
-        if self.level >= RECOVERY {
+        if self.level >= MetadataVersion::LEADER_RECOVERY {
             self.recovery = LeaderRecovery::Recovering;
         }
         Some(leader)
@@ -290,7 +282,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// (KAFKA-15109).
     fn shrinking_raises_epoch(&self) -> bool {
         let mut brokers = self.brokers.values();
-        self.level < EPOCH_SURVIVES_SHRINKING
+        self.level < MetadataVersion::ISR_SHRINK_KEEPS_EPOCH
             || self.migration_enabled && brokers.any(|broker| broker.is_migrating_zk_broker)
     }
 

@@ -8,6 +8,7 @@ use kraft_bridge_protocol::Uuid;
 use serde_json::{Map, Value, json};
 
 use super::*;
+use crate::release::{MetadataVersion, Release};
 
 /// One test case, as serialized by Kafka.
 struct Golden {
@@ -161,6 +162,33 @@ fn every_record_version_has_a_fixture_and_vice_versa() {
         .flat_map(|(name, versions)| versions.map(move |version| (name.to_owned(), version)))
         .collect();
     assert_eq!(golden().into_keys().collect::<BTreeSet<_>>(), known);
+}
+
+#[test]
+fn newest_release_writes_the_highest_version_of_each_record() {
+    let (golden, newest) = (golden(), Release::NEWEST.metadata_version());
+    for (name, versions) in MetadataRecord::kinds() {
+        let values = golden[&(name.to_owned(), *versions.end())].iter();
+        let records = values.map(|value| MetadataRecord::decode(&value.bytes).unwrap().0);
+        let highest = records.map(|record| newest.record_version(&record)).max();
+        assert_eq!(highest, Some(*versions.end()), "{name}");
+    }
+}
+
+#[test]
+fn downgrade_across_a_new_record_version_is_lossy() {
+    for value in golden().values().flatten() {
+        let (record, _) = MetadataRecord::decode(&value.bytes).unwrap();
+        for level in 2..=Release::NEWEST.metadata_version().0 {
+            let (old, new) = (MetadataVersion(level - 1), MetadataVersion(level));
+            let is_same = old.record_version(&record) == new.record_version(&record);
+            assert!(
+                is_same || new.is_lossy_downgrade(old),
+                "{} in {new}",
+                record.name()
+            );
+        }
+    }
 }
 
 #[test]

@@ -157,9 +157,8 @@ fn tokens_require_secret_key_and_expired_are_not_migrated() {
 
 #[test]
 fn every_target_release_supports_tokens_and_scram() {
-    const SCRAM: MetadataVersion = MetadataVersion(11);
     for release in Release::ALL {
-        assert!(release.metadata_version() >= MetadataVersion::DELEGATION_TOKENS.max(SCRAM));
+        assert!(release.metadata_version() >= MetadataVersion::DELEGATION_TOKENS.max(MetadataVersion::SCRAM));
     }
 }
 
