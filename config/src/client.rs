@@ -17,7 +17,7 @@ use crate::keystore::{
     DefaultStoreType, KeyMaterial, KeyMaterialKind, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material,
 };
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties};
+use crate::{ConfigError, Properties, SaslMechanism};
 
 const KEY_STORE: StoreKeys = StoreKeys {
     location: "ssl.keystore.location",
@@ -84,45 +84,6 @@ pub struct SaslCredentials {
     pub user: String,
     /// `password`
     pub password: Secret<String>,
-}
-
-/// A password-based SASL mechanism.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SaslMechanism {
-    /// PLAIN (RFC 4616).
-    Plain,
-    /// SCRAM-SHA-256 (RFC 7677).
-    ScramSha256,
-    /// SCRAM-SHA-512.
-    ScramSha512,
-}
-
-impl SaslMechanism {
-    /// All supported mechanisms.
-    pub const ALL: [SaslMechanism; 3] = [
-        SaslMechanism::Plain,
-        SaslMechanism::ScramSha256,
-        SaslMechanism::ScramSha512,
-    ];
-
-    /// Returns the IANA name of the mechanism.
-    pub fn name(self) -> &'static str {
-        match self {
-            SaslMechanism::Plain => "PLAIN",
-            SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
-            SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
-        }
-    }
-
-    /// Returns the class name of Kafka's login module for the mechanism.
-    pub(super) fn login_module(self) -> &'static str {
-        match self {
-            SaslMechanism::Plain => "org.apache.kafka.common.security.plain.PlainLoginModule",
-            SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => {
-                "org.apache.kafka.common.security.scram.ScramLoginModule"
-            }
-        }
-    }
 }
 
 impl ClientConfig {
@@ -267,16 +228,25 @@ fn tls(properties: &Properties) -> Result<ClientTls, ConfigError> {
 
 fn credentials(properties: &Properties) -> Result<SaslCredentials, ConfigError> {
     let name = properties.string(MECHANISM)?.unwrap_or("GSSAPI");
-    let mechanism = SaslMechanism::ALL.into_iter().find(|known| known.name() == name);
-    let mechanism = mechanism.ok_or_else(|| {
-        properties.invalid(
-            MECHANISM,
-            format!(
-                "{name} is not supported; use a controller listener with PLAIN, SCRAM-SHA-256, \
-                 SCRAM-SHA-512 or SSL"
-            ),
-        )
-    })?;
+    match SaslMechanism::from_name(name) {
+        Some(
+            mechanism @ (SaslMechanism::Plain | SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512),
+        ) => password_credentials(properties, mechanism),
+        None => {
+            let supported = SaslMechanism::names();
+            let problem =
+                format!("{name} is not supported; use a controller listener with {supported} or SSL");
+            Err(properties.invalid(MECHANISM, problem))
+        }
+    }
+}
+
+/// Reads the user name and password from `sasl.jaas.config`.
+fn password_credentials(
+    properties: &Properties,
+    mechanism: SaslMechanism,
+) -> Result<SaslCredentials, ConfigError> {
+    let name = mechanism.name();
     let Some(text) = properties.get(JAAS).filter(|text| !text.is_empty()) else {
         let hint = format!(
             "set it to {} required username=\"…\" password=\"…\";",

@@ -27,9 +27,10 @@ mod properties;
 mod protection;
 mod providers;
 mod quorum;
+mod sasl;
 
 pub use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
-pub use client::{ClientConfig, ClientTls, SaslCredentials, SaslMechanism, UNSUPPORTED_CLIENT_KEYS};
+pub use client::{ClientConfig, ClientTls, SaslCredentials, UNSUPPORTED_CLIENT_KEYS};
 pub use controller_listener::{
     ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };
@@ -42,3 +43,4 @@ pub(crate) use listeners::{ControllerEndpoint, Listeners};
 pub use properties::{Properties, listener_prefix};
 pub use protection::{ProtectedListener, Protection, legacy_listeners};
 pub(crate) use quorum::QuorumSettings;
+pub use sasl::SaslMechanism;

@@ -54,7 +54,10 @@ fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding
         .err()
         .map(|error| blocker(Code::LogDirsMissing, error.to_string()));
     let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
-    let uses_scram = credentials.is_some_and(|credentials| credentials.mechanism != SaslMechanism::Plain);
+    let uses_scram = credentials.is_some_and(|credentials| match credentials.mechanism {
+        SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => true,
+        SaslMechanism::Plain => false,
+    });
     let quorum = &config.quorum;
     let has_peers = quorum.voters.len().max(quorum.bootstrap_servers.len()) > 1;
     let locked_out = (uses_scram && has_peers).then(|| {

@@ -22,11 +22,10 @@ pub use security::UNSUPPORTED_LISTENER_KEYS;
 use security::{reject_unsupported_keys, sasl, tls};
 use tokio_rustls::rustls::SupportedCipherSuite;
 
-use crate::client::SaslMechanism;
 use crate::keystore::KeyMaterial;
 use crate::listeners::Listener;
 use crate::principal_mapping::PrincipalMapper;
-use crate::{ConfigError, KafkaConfig, Properties};
+use crate::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 
 /// The settings of one controller listener.
 #[derive(Clone, Debug)]

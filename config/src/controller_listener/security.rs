@@ -7,12 +7,12 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
-use crate::client::{SaslMechanism, key_store, trust_store};
+use crate::client::{key_store, trust_store};
 use crate::jaas::parse_jaas_config;
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties};
+use crate::{ConfigError, Properties, SaslMechanism};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
@@ -193,13 +193,15 @@ fn reject_reauthentication(properties: &Properties, mechanism: SaslMechanism) ->
 }
 
 fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, ConfigError> {
-    let hint = "set listener.name.<name>.sasl.enabled.mechanisms to one or more of PLAIN, SCRAM-SHA-256 and \
-         SCRAM-SHA-512";
+    let hint = format!(
+        "set listener.name.<name>.sasl.enabled.mechanisms to one or more of {}",
+        SaslMechanism::names()
+    );
     let names = properties.list(ENABLED_MECHANISMS)?;
     if names.is_empty() {
         return Err(properties.missing(ENABLED_MECHANISMS, hint));
     }
-    let known = |name: &&str| SaslMechanism::ALL.into_iter().find(|known| known.name() == *name);
+    let known = |name: &&str| SaslMechanism::from_name(name);
     match names.iter().find(|name| known(name).is_none()) {
         Some(name) => Err(properties.invalid(ENABLED_MECHANISMS, format!("{name} is not supported; {hint}"))),
         None => Ok(names.iter().filter_map(known).collect()),

@@ -153,7 +153,7 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
     async fn handle_auth_frame(
         &mut self,
         payload: &[u8],
-        sasl_server: &mut SaslServer,
+        sasl_server: &mut SaslServer<H>,
     ) -> Result<(), CloseReason> {
         if sasl_server.uses_raw_frames && sasl_server.has_mechanism() {
             return self.handle_sasl_message(None, payload, sasl_server).await;
@@ -180,7 +180,7 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
         &mut self,
         header: &RequestHeader,
         request: &SaslHandshakeRequest,
-        sasl_server: &mut SaslServer,
+        sasl_server: &mut SaslServer<H>,
     ) -> Result<(), CloseReason> {
         let Some(sasl) = &self.shared.config.sasl else {
             return Ok(());
@@ -204,7 +204,7 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
         &mut self,
         header: Option<&RequestHeader>,
         message: &[u8],
-        sasl_server: &mut SaslServer,
+        sasl_server: &mut SaslServer<H>,
     ) -> Result<(), CloseReason> {
         let Some(sasl) = &self.shared.config.sasl else {
             return Ok(());

@@ -17,13 +17,14 @@ use std::sync::{Mutex, PoisonError};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use hmac::{Hmac, Mac};
+use kraft_bridge_config::SaslConfig;
 use kraft_bridge_metadata::image::ScramCredential;
 use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_protocol::wire::Blob;
 use pbkdf2::pbkdf2_hmac;
 use sha2::{Digest, Sha256, Sha512};
 
-use super::salt;
+use super::{Exchange, SaslStep, salt};
 use crate::listener::handler::{RequestHandler, TokenCredential};
 use crate::listener::request_context::ClientIdentity;
 
@@ -38,8 +39,36 @@ const TOKENS_MAX: usize = 10_000;
 /// cannot cause repeated key derivations.
 static TOKENS: Mutex<BTreeMap<(ScramMechanism, Vec<u8>), ScramCredential>> = Mutex::new(BTreeMap::new());
 
+/// SCRAM with one hash function.
+pub(super) struct Scram {
+    mechanism: ScramMechanism,
+    /// `None` until the client-first message arrives.
+    started: Option<ScramExchange>,
+}
+
+impl Scram {
+    pub(super) fn new(mechanism: ScramMechanism) -> Scram {
+        Scram {
+            mechanism,
+            started: None,
+        }
+    }
+}
+
+impl<H: RequestHandler> Exchange<H> for Scram {
+    fn step(&mut self, message: &[u8], _: &SaslConfig, handler: &H) -> Result<SaslStep, String> {
+        if let Some(started) = self.started.take() {
+            let (message, identity) = started.finish(message)?;
+            return Ok(SaslStep::Done { message, identity });
+        }
+        let (challenge, started) = ScramExchange::begin(message, self.mechanism, handler)?;
+        self.started = Some(started);
+        Ok(SaslStep::Continue(challenge))
+    }
+}
+
 /// A SCRAM exchange that is waiting for the client-final message.
-pub(super) struct ScramExchange {
+struct ScramExchange {
     mechanism: ScramMechanism,
     /// The GS2 header in Base64, which the client-final message must repeat.
     binding: String,
@@ -94,7 +123,7 @@ impl ScramExchange {
     /// # Errors
     ///
     /// Returns the reason for the log.
-    pub(super) fn begin(
+    fn begin(
         message: &[u8],
         mechanism: ScramMechanism,
         handler: &impl RequestHandler,
@@ -136,7 +165,7 @@ impl ScramExchange {
     /// # Errors
     ///
     /// Returns the reason for the log.
-    pub(super) fn finish(self, message: &[u8]) -> Result<(Vec<u8>, ClientIdentity), String> {
+    fn finish(self, message: &[u8]) -> Result<(Vec<u8>, ClientIdentity), String> {
         let last = ClientFinal::parse(message).ok_or("malformed SCRAM client-final message")?;
         if last.binding != self.binding || last.nonce != self.nonce {
             return Err(

@@ -1,16 +1,39 @@
-//! Client-side SASL authentication with a user name and password (KIP-43, KIP-152).
+//! Client-side SASL authentication (KIP-43, KIP-152). Mechanisms are modules that implement [`Exchange`].
+
+mod password;
 
 use std::time::Duration;
 
-use kraft_bridge_config::SaslCredentials;
+use kraft_bridge_config::{SaslCredentials, SaslMechanism};
 use kraft_bridge_protocol::rpc::{
     ErrorCode, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
 };
 use kraft_bridge_protocol::wire::Blob;
-use rsasl::prelude::{Mechname, SASLClient, SASLConfig, State};
 
 use super::connection::ClientConnection;
 use crate::error::ConnectionError;
+
+/// The client side of one mechanism, for one connection.
+trait Exchange: Send {
+    /// Processes the server's challenge, which is `None` before the first message.
+    fn step(&mut self, challenge: Option<&[u8]>) -> Result<Step, ConnectionError>;
+}
+
+/// The client's next message.
+struct Step {
+    /// Not sent if it is empty and finishes the exchange after a challenge.
+    message: Vec<u8>,
+    /// True if the mechanism expects no further challenge.
+    is_finished: bool,
+}
+
+fn start(credentials: &SaslCredentials) -> Result<Box<dyn Exchange>, ConnectionError> {
+    match credentials.mechanism {
+        SaslMechanism::Plain | SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => {
+            Ok(Box::new(password::start(credentials)?))
+        }
+    }
+}
 
 /// Authenticates a new connection. Returns the session lifetime, or `None` if it is unlimited (KIP-368).
 ///
@@ -23,19 +46,19 @@ pub(super) async fn authenticate(
     credentials: &SaslCredentials,
 ) -> Result<Option<Duration>, ConnectionError> {
     handshake(connection, credentials).await?;
-    let mut session = session(credentials)?;
+    let mut exchange = start(credentials)?;
     let mut previous: Option<SaslAuthenticateResponse> = None;
     loop {
-        let mut message = Vec::new();
         let challenge = previous.as_ref().map(|previous| previous.auth_bytes.0.as_slice());
-        let state = session
-            .step(challenge, &mut message)
-            .map_err(|error| ConnectionError::Sasl(error.to_string()))?;
-        if let (State::Finished(_), Some(previous), true) = (&state, &previous, message.is_empty()) {
+        let Step { message, is_finished } = exchange.step(challenge)?;
+        if let Some(previous) = &previous
+            && is_finished
+            && message.is_empty()
+        {
             return Ok(session_lifetime(previous));
         }
-        let response = exchange(connection, credentials, message).await?;
-        if matches!(state, State::Finished(_)) {
+        let response = send(connection, credentials, message).await?;
+        if is_finished {
             return Ok(session_lifetime(&response));
         }
         previous = Some(response);
@@ -70,19 +93,8 @@ async fn handshake(
     }
 }
 
-fn session(credentials: &SaslCredentials) -> Result<rsasl::prelude::Session, ConnectionError> {
-    let to_error = |error: &dyn std::error::Error| ConnectionError::Sasl(error.to_string());
-    let config = SASLConfig::with_credentials(None, credentials.user.clone(), credentials.password.0.clone())
-        .map_err(|error| to_error(&error))?;
-    let mechanism =
-        Mechname::parse(credentials.mechanism.name().as_bytes()).map_err(|error| to_error(&error))?;
-    SASLClient::new(config)
-        .start_suggested(&[mechanism])
-        .map_err(|error| to_error(&error))
-}
-
 /// Sends one SASL message and returns the server's response.
-async fn exchange(
+async fn send(
     connection: &mut ClientConnection,
     credentials: &SaslCredentials,
     message: Vec<u8>,

@@ -1,0 +1,45 @@
+//! The table of supported SASL mechanisms. The `network` crate implements them.
+
+macro_rules! mechanisms {
+    ($( $(#[$doc:meta])* $mechanism:ident = $name:literal, $login_module:literal; )*) => {
+        /// A supported SASL mechanism.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum SaslMechanism { $( $(#[$doc])* $mechanism, )* }
+
+        impl SaslMechanism {
+            /// All supported mechanisms.
+            pub const ALL: [SaslMechanism; [$($name),*].len()] = [$(SaslMechanism::$mechanism),*];
+
+            /// Returns the IANA name of the mechanism.
+            pub fn name(self) -> &'static str {
+                match self { $( SaslMechanism::$mechanism => $name, )* }
+            }
+
+            /// Returns the class name of Kafka's login module for the mechanism.
+            pub(crate) fn login_module(self) -> &'static str {
+                match self { $( SaslMechanism::$mechanism => $login_module, )* }
+            }
+        }
+    };
+}
+
+mechanisms! {
+    /// PLAIN (RFC 4616).
+    Plain = "PLAIN", "org.apache.kafka.common.security.plain.PlainLoginModule";
+    /// SCRAM-SHA-256 (RFC 7677).
+    ScramSha256 = "SCRAM-SHA-256", "org.apache.kafka.common.security.scram.ScramLoginModule";
+    /// SCRAM-SHA-512.
+    ScramSha512 = "SCRAM-SHA-512", "org.apache.kafka.common.security.scram.ScramLoginModule";
+}
+
+impl SaslMechanism {
+    /// Looks up a mechanism by its case-sensitive name.
+    pub(crate) fn from_name(name: &str) -> Option<SaslMechanism> {
+        SaslMechanism::ALL.into_iter().find(|known| known.name() == name)
+    }
+
+    /// Returns the comma-separated names of all mechanisms, for error messages.
+    pub(crate) fn names() -> String {
+        SaslMechanism::ALL.map(SaslMechanism::name).join(", ")
+    }
+}
