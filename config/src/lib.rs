@@ -1,15 +1,38 @@
 //! Parses Apache Kafka's configuration files, with Kafka's own keys.
 //!
 //! ```text
-//! server.properties ─Properties─▶ keys and values ─┬─KafkaConfig──▶ KRaft: node, roles, directories, quorum, listeners
-//!                                                  │                and their TLS, SASL and limits
-//!                                                  └─LegacyBroker─▶ ZooKeeper mode: the ensemble, static settings
-//! client.properties ─Properties─▶ keys and values ───ClientConfig─▶ how to connect to a live quorum
+//! controller.properties ─▶ Properties ─▶ KafkaConfig    node, roles, directories, quorum, and listeners
+//!                                                       with their TLS, SASL and limits
+//! client.properties ─────▶ Properties ─▶ ClientConfig   how to connect to a broker or controller
 //! ```
 //!
-//! Only the keys that a migration depends on are validated; all others are kept unchanged. The rules follow
+//! [`Properties`] resolves config providers, and [`keystore`] loads key stores and trust stores. The
+//! `zookeeper.*` keys are parsed in the `migration` crate.
+//!
+//! Only the keys that kraft-bridge depends on are validated; all others are kept unchanged. The rules follow
 //! Kafka's `KafkaConfig` (3.9 and 4.3), so a file that Kafka would reject at startup is rejected before
 //! anything is written.
+//!
+//! # Example
+//!
+//! ```
+//! use std::path::Path;
+//!
+//! use kraft_bridge_config::{KafkaConfig, Properties};
+//! use kraft_bridge_protocol::NodeId;
+//!
+//! let file = "
+//!     process.roles=controller
+//!     node.id=3000
+//!     controller.listener.names=CONTROLLER
+//!     listeners=CONTROLLER://c1:9093
+//!     controller.quorum.voters=3000@c1:9093
+//! ";
+//! let properties = Properties::decode(Path::new("controller.properties"), file.as_bytes())?;
+//! let config = KafkaConfig::decode(properties)?;
+//! assert_eq!(config.quorum.voters[&NodeId(3000)].to_string(), "c1:9093");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod authorizer;
 mod client;

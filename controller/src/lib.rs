@@ -16,6 +16,35 @@
 //! `configs`.
 //!
 //! Source: KIP-631 (the quorum controller), and the behaviour of Apache Kafka 3.9 and 4.3.
+//!
+//! # Example
+//!
+//! Activate a controller on an empty log. It returns the bootstrap records for the caller to append:
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use kraft_bridge_controller::{Controller, ControllerSettings};
+//! use kraft_bridge_metadata::image::{METADATA_VERSION, Replay};
+//! use kraft_bridge_metadata::records::FeatureLevelRecord;
+//! use kraft_bridge_metadata::release::Release;
+//! use kraft_bridge_protocol::{NodeId, Offset};
+//!
+//! let version = Release::V3_9.metadata_version();
+//! let bootstrap = [FeatureLevelRecord {
+//!     name: METADATA_VERSION.into(),
+//!     feature_level: version.0,
+//!     ..Default::default()
+//! }
+//! .into()];
+//! let settings = ControllerSettings::new(NodeId(3000), "my-cluster");
+//! let (log, log_end, now, seed) = (Replay::default(), Offset(1), Duration::ZERO, 7);
+//!
+//! let activation = Controller::activate(settings, &log, log_end, &bootstrap, now, seed)?;
+//! assert!(!activation.batches.is_empty());
+//! assert_eq!(activation.controller.image().metadata_version(), version);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 #[macro_use(mutant)]
 extern crate kraft_bridge_protocol;

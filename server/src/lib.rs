@@ -1,15 +1,31 @@
-//! The controller process: the threads, tasks and I/O around the `raft` and `controller` state machines.
+//! The controller process: the threads, tasks and I/O around the state machines of the `raft`, `controller`
+//! and `migration` crates.
 //!
 //! ```text
-//!               listeners ─┐            ┌─ RaftDriver (thread): the Raft node and its log
-//!  other nodes             ├─▶ events ─▶│
-//!               peer pool ─┘            └─▶ status ─▶ MetadataLoader: the image, snapshots
-//!                                                 ├─▶ ControllerEventLoop: handles requests on the active controller
-//!                                                 ├─▶ MigrationTask: keeps ZooKeeper in sync during a migration
-//!                                                 └─▶ Registration: registers this node with the active controller
+//!  listeners ─▶ apis ─┬─▶ raft: drives the Raft node and its log ◀─▶ other controllers
+//!                     │     └─▶ loader: replays committed records into the image, writes snapshots
+//!                     ├─▶ controller: the active controller's event loop; registers this node
+//!                     └─▶ migration: keeps ZooKeeper and its brokers in sync, and monitors parity
 //! ```
 //!
-//! All quorum logic is in `raft`.
+//! `startup` validates the configuration and the log directory. `http` serves the status page and `metrics`.
+//! [`serve`] runs a controller until it receives a signal; [`ControllerServer`] runs one inside another
+//! program.
+//!
+//! # Example
+//!
+//! Run a controller on a formatted log directory, with metrics on port 9404:
+//!
+//! ```no_run
+//! use std::path::Path;
+//!
+//! use kraft_bridge_config::KafkaConfig;
+//!
+//! let config = KafkaConfig::load(Path::new("controller.properties"))?;
+//! let (keeps_leadership, migration) = (true, None);
+//! kraft_bridge_server::serve(&config, keeps_leadership, migration, Some("127.0.0.1:9404".parse()?))?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod apis;
 mod context;

@@ -1,9 +1,10 @@
 //! A controller's listener: everything between the socket and the request handler.
 //!
 //! ```text
-//!  socket ─▶ connection quotas ─▶ [TLS] ─▶ frames ─▶ [SASL] ─▶ authorization ─▶ Handler ─▶ response
-//!                                          bounded             ACLs             cancelled if the client disconnects
+//!  socket ─▶ connection quotas ─▶ [TLS] ─▶ frames ─▶ [SASL] ─▶ authorization ─▶ RequestHandler ─▶ response
 //! ```
+//!
+//! [`SocketServer`] accepts connections. The [`RequestHandler`] is cancelled if the client disconnects.
 //!
 //! Each connection has one task and one request in flight: the next request is read after the response is
 //! written. Memory grows with the bytes that a client sends, not with the size that it declares. An error
