@@ -48,7 +48,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/kraft-bridge
-          key: kafka-${{ hashFiles('test', 'tests/harness/install') }}
+          key: kafka-${{ hashFiles('test', 'tests/harness/install', 'tests/harness/src/versions.rs') }}
       - uses: taiki-e/install-action@just
       - run: just setup
       - run: just test-kafka

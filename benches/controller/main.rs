@@ -21,10 +21,11 @@ mod single;
 
 use anyhow::{Context, bail};
 use kraft_bridge_harness::controllers::Program;
+use kraft_bridge_harness::versions::KAFKA_4_3;
 use results::{Results, table};
 
 /// Kafka release to compare against.
-const KAFKA: &str = "4.3.1";
+const KAFKA: &str = KAFKA_4_3;
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
 /// Command-line options.

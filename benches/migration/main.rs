@@ -41,9 +41,10 @@ use dual_write::DualWrite;
 use ensemble::Ensemble;
 use kraft_bridge_harness::controllers::Program;
 use kraft_bridge_harness::timed;
+use kraft_bridge_harness::versions::KAFKA_3_9;
 
 /// Last Kafka release that supports migration.
-const KAFKA: &str = "3.9.2";
+const KAFKA: &str = KAFKA_3_9;
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
 /// Command-line options.

@@ -11,6 +11,7 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode};
@@ -163,9 +164,9 @@ fn decisions_match_kafka_in_both_modes() {
             .flat_map(|case| case.requests.iter().map(move |request| (case, request)))
     };
     for (version, mode) in [
-        ("3.9.2", AuthorizerMode::Zookeeper),
-        ("3.9.2", AuthorizerMode::Kraft),
-        ("4.3.1", AuthorizerMode::Kraft),
+        (KAFKA_3_9, AuthorizerMode::Zookeeper),
+        (KAFKA_3_9, AuthorizerMode::Kraft),
+        (KAFKA_4_3, AuthorizerMode::Kraft),
     ] {
         let (actual, expected) = (
             bridge_decisions(mode, &cases),

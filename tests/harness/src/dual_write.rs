@@ -25,9 +25,10 @@ use crate::kraft::{KraftCluster, PROTOCOLS, Voters};
 use crate::legacy::{ENCODER_SECRET, LegacyCluster, Shutdown};
 use crate::properties::Properties;
 use crate::tools::{Tool, Tools};
+use crate::versions::KAFKA_3_9;
 
 /// Last Kafka release that supports both modes. Its tools work with every release that does.
-pub const RELEASE: &str = "3.9.2";
+pub const RELEASE: &str = KAFKA_3_9;
 
 /// Timeout for the initial copy, and for ZooKeeper to catch up with the log.
 const MIGRATION_TIMEOUT: Duration = Duration::from_secs(120);

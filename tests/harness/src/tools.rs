@@ -13,9 +13,10 @@ use anyhow::{Context, bail, ensure};
 
 use crate::install::{Product, libs};
 use crate::jvm;
+use crate::versions::KAFKA_3_9;
 
 /// Release of the client library that the Java helpers use.
-pub const WITNESS: &str = "3.9.2";
+pub const WITNESS: &str = KAFKA_3_9;
 
 const NO_JAVA: &str = "cannot start java; run `apt-get install openjdk-17-jdk-headless`";
 

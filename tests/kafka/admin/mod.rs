@@ -10,6 +10,7 @@ mod records;
 mod status;
 
 use controllers::{Controllers, Voters};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use leaders::Follower;
 use node::Node;
 
@@ -31,12 +32,12 @@ fn check_single_node(version: &str, release: &str) {
 
 #[test]
 fn fetched_log_matches_directory_on_kafka_3_9() {
-    check_single_node("3.9.2", "3.9");
+    check_single_node(KAFKA_3_9, "3.9");
 }
 
 #[test]
 fn fetched_log_matches_directory_on_kafka_4_3() {
-    check_single_node("4.3.1", "4.3");
+    check_single_node(KAFKA_4_3, "4.3");
 }
 
 /// Describes and reads a quorum of three while its leaders are killed one after the other.
@@ -57,10 +58,10 @@ fn check_leader_failures(version: &str, release: &str, voters: Voters) {
 
 #[test]
 fn static_quorum_of_3_9_is_read_across_failovers() {
-    check_leader_failures("3.9.2", "3.9", Voters::Static);
+    check_leader_failures(KAFKA_3_9, "3.9", Voters::Static);
 }
 
 #[test]
 fn dynamic_quorum_of_4_3_is_read_across_failovers() {
-    check_leader_failures("4.3.1", "4.3", Voters::Dynamic);
+    check_leader_failures(KAFKA_4_3, "4.3", Voters::Dynamic);
 }

@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::process::tail;
-use kraft_bridge_harness::versions::controller_api_versions;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3, controller_api_versions};
 use kraft_bridge_harness::{Process, Properties, free_port, kafka, pause};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
@@ -38,12 +38,12 @@ pub(crate) struct Release {
 }
 
 pub(crate) const V3_9: Release = Release {
-    version: "3.9.2",
+    version: KAFKA_3_9,
     name: "3.9",
     is_4: false,
 };
 pub(crate) const V4_3: Release = Release {
-    version: "4.3.1",
+    version: KAFKA_4_3,
     name: "4.3",
     is_4: true,
 };

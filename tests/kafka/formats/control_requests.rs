@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use itertools::Itertools;
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_migration::testing::control_requests::{Cluster, History, any_steps};
 use kraft_bridge_protocol::NodeId;
@@ -12,7 +13,7 @@ use proptest::test_runner::TestRunner;
 
 const HISTORIES: usize = 200;
 /// The last release with ZooKeeper mode.
-const KAFKA: &str = "3.9.2";
+const KAFKA: &str = KAFKA_3_9;
 const UPDATE_METADATA_VERSION: i16 = 8;
 
 /// Formats the cluster like `CachedMetadata.java`.

@@ -12,6 +12,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use assert_cmd::Command as Program;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use kraft_bridge_harness::{Process, Product, free_port, libs, output_with_timeout, process};
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
@@ -19,7 +20,7 @@ use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use serde_json::{Value, json};
 
 /// Pairs of the Kafka version that reads the log and the release that it is written for.
-const PAIRS: [(&str, &str); 2] = [("3.9.2", "3.9"), ("4.3.1", "4.3")];
+const PAIRS: [(&str, &str); 2] = [(KAFKA_3_9, "3.9"), (KAFKA_4_3, "4.3")];
 
 /// Timeout for a Kafka tool.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -253,7 +254,7 @@ fn kafka_tools_read_migrated_log_without_errors() {
         assert_eq!(topics(&written), BTreeSet::from(["a.b_c-d", "orders"]));
 
         let class = match version {
-            "3.9.2" => "kafka.tools.DumpLogSegments",
+            KAFKA_3_9 => "kafka.tools.DumpLogSegments",
             _ => "org.apache.kafka.tools.DumpLogSegments",
         };
         let files = format!("{},{}", snapshot.display(), segment.display());
@@ -335,25 +336,25 @@ fn is_runtime_record(version: &str, record: &Value) -> bool {
 
 #[test]
 fn kafka_3_9_boots_with_static_voters() {
-    assert_boots("3.9.2", "3.9", Voters::Static);
+    assert_boots(KAFKA_3_9, "3.9", Voters::Static);
 }
 
 #[test]
 fn kafka_3_9_boots_with_dynamic_voters() {
-    assert_boots("3.9.2", "3.9", Voters::Dynamic);
+    assert_boots(KAFKA_3_9, "3.9", Voters::Dynamic);
 }
 
 #[test]
 fn kafka_4_3_boots_with_static_voters() {
-    assert_boots("4.3.1", "4.3", Voters::Static);
+    assert_boots(KAFKA_4_3, "4.3", Voters::Static);
 }
 
 #[test]
 fn kafka_4_3_boots_with_dynamic_voters() {
-    assert_boots("4.3.1", "4.3", Voters::Dynamic);
+    assert_boots(KAFKA_4_3, "4.3", Voters::Dynamic);
 }
 
 #[test]
 fn kafka_4_3_boots_from_3_9_log() {
-    assert_boots("4.3.1", "3.9", Voters::Static);
+    assert_boots(KAFKA_4_3, "3.9", Voters::Static);
 }

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use kraft_bridge_harness::{Kafka, Product, free_port, libs};
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::control::{ControlRecord, LeaderChange, LeaderChangeVoter};
@@ -104,7 +105,7 @@ impl Node {
     /// Returns the output of Kafka's dump tool for `files`.
     fn dump(&self, files: &[PathBuf]) -> String {
         let class = match self.version {
-            "3.9.2" => "kafka.tools.DumpLogSegments",
+            KAFKA_3_9 => "kafka.tools.DumpLogSegments",
             _ => "org.apache.kafka.tools.DumpLogSegments",
         };
         let classpath = format!("{}/*", libs(Product::Kafka, self.version).unwrap().display());
@@ -225,10 +226,10 @@ fn alternate_with_kafka(version: &'static str) {
 
 #[test]
 fn log_directory_is_interchangeable_with_kafka_3_9() {
-    alternate_with_kafka("3.9.2");
+    alternate_with_kafka(KAFKA_3_9);
 }
 
 #[test]
 fn log_directory_is_interchangeable_with_kafka_4_3() {
-    alternate_with_kafka("4.3.1");
+    alternate_with_kafka(KAFKA_4_3);
 }

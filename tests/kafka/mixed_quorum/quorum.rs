@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use kraft_bridge_harness::{Properties, Tool, Tools, free_port};
 use tempfile::TempDir;
 
@@ -30,12 +31,12 @@ pub(crate) struct Release {
 
 /// The last release that supports ZooKeeper.
 pub(crate) const V3_9: Release = Release {
-    version: "3.9.2",
+    version: KAFKA_3_9,
     name: "3.9",
 };
 /// The newest release.
 pub(crate) const V4_3: Release = Release {
-    version: "4.3.1",
+    version: KAFKA_4_3,
     name: "4.3",
 };
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_network::listener::SocketServer;
 use tokio::task::block_in_place;
@@ -46,7 +47,7 @@ impl Case {
 
 /// Requests the cluster ID, which the handler sets to the client's principal.
 fn cluster_ids(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>> {
-    let option = if version == "3.9.2" {
+    let option = if version == KAFKA_3_9 {
         "--config"
     } else {
         "--command-config"
@@ -106,7 +107,7 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         TOKEN_OWNER,
         TOKEN_OWNER,
     ];
-    for version in ["3.9.2", "4.3.1"] {
+    for version in [KAFKA_3_9, KAFKA_4_3] {
         let expected = principals.map(|principal| format!("Cluster ID: {principal}\n"));
         assert_eq!(cluster_ids(version, &targets).unwrap(), expected, "{version}");
     }
@@ -125,7 +126,7 @@ async fn kafka_tools_show_the_authentication_error() {
     ] {
         let dir = tempfile::tempdir().unwrap();
         let (_server, target) = case.open(&dir.path().join("client.properties")).await;
-        let error = format!("{:?}", cluster_ids("4.3.1", &[target]).unwrap_err());
+        let error = format!("{:?}", cluster_ids(KAFKA_4_3, &[target]).unwrap_err());
         let expected = format!(
             "SaslAuthenticationException: Authentication failed with SASL mechanism {mechanism}: invalid \
              username or password"

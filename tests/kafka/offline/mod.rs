@@ -13,13 +13,14 @@ mod scenarios;
 mod soak;
 
 use kraft_bridge_harness::Shutdown;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use migration::Case;
 
 #[test]
 fn from_3_9_to_4_3_with_three_controllers_and_late_broker() {
     scenarios::migrate_with_late_broker(&Case {
         controllers: 3,
-        ..Case::new("3.9.2", "4.3.1")
+        ..Case::new(KAFKA_3_9, KAFKA_4_3)
     });
 }
 
@@ -27,7 +28,7 @@ fn from_3_9_to_4_3_with_three_controllers_and_late_broker() {
 fn from_0_11_to_3_9() {
     scenarios::migrate_and_check(&Case {
         shutdown: Shutdown::Controlled,
-        ..Case::new("0.11.0.3", "3.9.2")
+        ..Case::new("0.11.0.3", KAFKA_3_9)
     });
 }
 
@@ -35,11 +36,11 @@ fn from_0_11_to_3_9() {
 fn from_3_9_to_4_3_with_bridge_controller() {
     scenarios::migrate_and_check(&Case {
         use_bridge: true,
-        ..Case::new("3.9.2", "4.3.1")
+        ..Case::new(KAFKA_3_9, KAFKA_4_3)
     });
 }
 
 #[test]
 fn all_sources_give_the_same_records() {
-    scenarios::compare_sources("3.9.2");
+    scenarios::compare_sources(KAFKA_3_9);
 }

@@ -11,6 +11,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use bridge::{assert_shadow_is_equal, confirmation_token, finalize, rehearse, run_json, run_with_zk};
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, wait_for};
 use monitoring::{MONITORED, assert_dual_write_status, assert_events_logged, serve_with_http};
 use serde_json::{Value, json};
@@ -22,7 +23,7 @@ use crate::verify::watching::VerifyWatch;
 
 #[test]
 fn live_cluster_is_migrated_broker_by_broker() {
-    let legacy = LegacyCluster::start("3.9.2", &fresh_dir("online"), Shutdown::Controlled).unwrap();
+    let legacy = LegacyCluster::start(KAFKA_3_9, &fresh_dir("online"), Shutdown::Controlled).unwrap();
     fill(&legacy).unwrap();
     // A replica of a deleted topic, whose topic id was not on disk yet when the broker crashed.
     let replica = legacy.brokers.members[0].log_dirs[0].join("never-written-0");
@@ -105,7 +106,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     assert_events_logged(&cluster, &["finalized"]);
     let topics = "--create --topic afterwards --partitions 3 --replication-factor 3";
     let connection = cluster.legacy.brokers.connection();
-    let tools = Tools::new("3.9.2").unwrap();
+    let tools = Tools::new(KAFKA_3_9).unwrap();
     tools
         .call(Tool::Topics, &format!("{connection} {topics}"))
         .unwrap();

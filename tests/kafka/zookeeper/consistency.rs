@@ -1,5 +1,6 @@
 //! A live capture must equal the server's data files and an independent client's view.
 
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, DataDir};
 
@@ -48,7 +49,7 @@ fn kafka_2_8_zookeeper_capture_matches_files() {
 
 #[test]
 fn kafka_3_9_zookeeper_capture_matches_files() {
-    assert_same_as_files(Product::Kafka, "3.9.2", "/");
+    assert_same_as_files(Product::Kafka, KAFKA_3_9, "/");
 }
 
 #[test]

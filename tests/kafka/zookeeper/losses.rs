@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
 
@@ -23,7 +24,7 @@ fn capture_survives_loss_of_a_server() {
     let dir = tempfile::tempdir().unwrap();
     let mut servers = Zookeeper::start_ensemble(
         Product::Kafka,
-        "3.9.2",
+        KAFKA_3_9,
         dir.path(),
         vec![ZookeeperOptions::default(); 3],
     )

@@ -1,5 +1,6 @@
 //! Bulk writes with the watch suspended must not hide other clients' writes.
 
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
 use kraft_bridge_migration::capture::IncrementalCapture;
 use kraft_bridge_migration::zk::ZkFollower;
@@ -87,7 +88,7 @@ fn packets_sent(server: &Server) -> usize {
 /// ZooKeeper 3.9 removes watches differently from 3.8, which Kafka bundles.
 #[test]
 fn bulk_writes_are_not_read_back_but_other_writes_are() {
-    for (product, version) in [(Product::Kafka, "3.9.2"), (Product::Zookeeper, "3.9.4")] {
+    for (product, version) in [(Product::Kafka, KAFKA_3_9), (Product::Zookeeper, "3.9.4")] {
         let (server, other) = cluster(product, version);
         let mut controller = FollowingController::open(&server, &server.zookeeper.address);
         other.set("/theirs", b"before");

@@ -6,6 +6,7 @@
 
 use kraft_bridge_harness::Shutdown;
 use kraft_bridge_harness::kraft::Voters;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 
 use crate::offline::migration::Case;
 use crate::offline::scenarios;
@@ -21,7 +22,7 @@ fn controlled_shutdown(from: &'static str, to: &'static str) -> Case {
 #[test]
 #[ignore = "soak test"]
 fn from_3_9_to_3_9_with_one_controller() {
-    scenarios::migrate_and_check(&Case::new("3.9.2", "3.9.2"));
+    scenarios::migrate_and_check(&Case::new(KAFKA_3_9, KAFKA_3_9));
 }
 
 #[test]
@@ -29,7 +30,7 @@ fn from_3_9_to_3_9_with_one_controller() {
 fn from_3_9_to_3_9_with_three_controllers() {
     scenarios::migrate_and_check(&Case {
         controllers: 3,
-        ..Case::new("3.9.2", "3.9.2")
+        ..Case::new(KAFKA_3_9, KAFKA_3_9)
     });
 }
 
@@ -39,14 +40,14 @@ fn from_3_9_to_3_9_with_three_bridge_controllers() {
     scenarios::migrate_and_check(&Case {
         controllers: 3,
         use_bridge: true,
-        ..Case::new("3.9.2", "3.9.2")
+        ..Case::new(KAFKA_3_9, KAFKA_3_9)
     });
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_3_9_to_4_3_with_one_controller() {
-    scenarios::migrate_and_check(&Case::new("3.9.2", "4.3.1"));
+    scenarios::migrate_and_check(&Case::new(KAFKA_3_9, KAFKA_4_3));
 }
 
 #[test]
@@ -55,44 +56,44 @@ fn from_3_9_to_4_3_with_three_dynamic_voters() {
     scenarios::migrate_and_check(&Case {
         controllers: 3,
         voters: Voters::Dynamic,
-        ..Case::new("3.9.2", "4.3.1")
+        ..Case::new(KAFKA_3_9, KAFKA_4_3)
     });
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_3_9_to_4_3_after_controlled_shutdown() {
-    scenarios::migrate_and_check(&controlled_shutdown("3.9.2", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown(KAFKA_3_9, KAFKA_4_3));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_2_8_to_4_3() {
-    scenarios::migrate_and_check(&controlled_shutdown("2.8.2", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown("2.8.2", KAFKA_4_3));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_1_1_to_4_3() {
-    scenarios::migrate_and_check(&controlled_shutdown("1.1.1", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown("1.1.1", KAFKA_4_3));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_0_11_to_4_3() {
-    scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", "4.3.1"));
+    scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", KAFKA_4_3));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_3_9_to_3_9_with_a_late_broker() {
-    scenarios::migrate_with_late_broker(&Case::new("3.9.2", "3.9.2"));
+    scenarios::migrate_with_late_broker(&Case::new(KAFKA_3_9, KAFKA_3_9));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn from_2_8_to_4_3_with_a_late_broker() {
-    scenarios::migrate_with_late_broker(&Case::new("2.8.2", "4.3.1"));
+    scenarios::migrate_with_late_broker(&Case::new("2.8.2", KAFKA_4_3));
 }
 
 #[test]

@@ -12,6 +12,8 @@ mod load;
 
 use std::time::Duration;
 
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+
 use crate::offline::migration::Case;
 
 fn duration() -> Duration {
@@ -29,7 +31,7 @@ fn no_acknowledged_data_is_lost_with_kafka_3_9() {
         &Case {
             controllers: 3,
             use_bridge: true,
-            ..Case::new("3.9.2", "3.9.2")
+            ..Case::new(KAFKA_3_9, KAFKA_3_9)
         },
         duration(),
     );
@@ -42,7 +44,7 @@ fn no_acknowledged_data_is_lost_with_kafka_4_3() {
         &Case {
             controllers: 3,
             use_bridge: true,
-            ..Case::new("3.9.2", "4.3.1")
+            ..Case::new(KAFKA_3_9, KAFKA_4_3)
         },
         duration(),
     );

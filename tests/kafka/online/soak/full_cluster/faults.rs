@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use jiff::Timestamp;
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{
     DualWrite, LegacyCluster, Proxy, Shutdown, Zookeeper, fill, now, pause, wait_for,
 };
@@ -70,7 +71,7 @@ impl Fault {
 /// Runs the fault schedule against a cluster with brokers in both modes.
 pub(crate) fn run_faults(seed: u64) {
     let legacy =
-        LegacyCluster::start_with_ensemble("3.9.2", &fresh_dir("faults"), Shutdown::Controlled).unwrap();
+        LegacyCluster::start_with_ensemble(KAFKA_3_9, &fresh_dir("faults"), Shutdown::Controlled).unwrap();
     fill(&legacy).unwrap();
     let mut cluster = DualWrite::provision(legacy, BRIDGE).unwrap();
     let proxies = route_through_proxies(&mut cluster);

@@ -12,6 +12,7 @@ mod traffic;
 mod under_load;
 
 use kraft_bridge_harness::cluster_lock;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
 use under_load::Case;
 
 #[test]
@@ -20,7 +21,7 @@ fn no_loss_from_3_9_to_4_3_with_tls_and_sasl_zookeeper() {
     let _guard = cluster_lock();
     under_load::migrate_under_load(&Case {
         is_secured: true,
-        ..Case::new("3.9.2").up_to("4.3.1")
+        ..Case::new(KAFKA_3_9).up_to(KAFKA_4_3)
     });
 }
 
@@ -42,7 +43,7 @@ fn no_loss_with_kafka_3_7() {
 #[ignore = "soak test"]
 fn no_loss_from_3_6_to_4_3() {
     let _guard = cluster_lock();
-    under_load::migrate_under_load(&Case::new("3.6.2").up_to("4.3.1"));
+    under_load::migrate_under_load(&Case::new("3.6.2").up_to(KAFKA_4_3));
 }
 
 /// Kafka 3.4 must be upgraded before an online migration.
@@ -50,7 +51,7 @@ fn no_loss_from_3_6_to_4_3() {
 #[ignore = "soak test"]
 fn no_loss_from_3_4_to_4_3_via_3_9() {
     let _guard = cluster_lock();
-    under_load::migrate_under_load(&Case::upgraded("3.4.1").up_to("4.3.1"));
+    under_load::migrate_under_load(&Case::upgraded("3.4.1").up_to(KAFKA_4_3));
 }
 
 /// Kafka 2.8 must be upgraded first too, and its ZooKeeper cannot be watched for changes.

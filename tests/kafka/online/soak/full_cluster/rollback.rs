@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::churn::with_cli_tools;
 use kraft_bridge_harness::fill::REASSIGNED_TOPIC;
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, pause, wait_for};
 use serde_json::{Value, json};
 
@@ -29,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Rolls one cluster back from every phase, migrating it again in between.
 pub(crate) fn roll_back_from_every_phase() {
-    let legacy = LegacyCluster::start("3.9.2", &fresh_dir("rollback"), Shutdown::Controlled).unwrap();
+    let legacy = LegacyCluster::start(KAFKA_3_9, &fresh_dir("rollback"), Shutdown::Controlled).unwrap();
     fill(&legacy).unwrap();
     let mut cluster = DualWrite::prepare(legacy, BRIDGE).unwrap();
     roll_back_before_dual_write(&mut cluster);
@@ -265,6 +266,6 @@ fn create(cluster: &DualWrite, name: &str) {
 
 fn tool(cluster: &DualWrite, tool: Tool, arguments: &str) -> String {
     let connection = cluster.legacy.brokers.connection();
-    let tools = Tools::new("3.9.2").unwrap();
+    let tools = Tools::new(KAFKA_3_9).unwrap();
     tools.call(tool, &format!("{connection} {arguments}")).unwrap()
 }

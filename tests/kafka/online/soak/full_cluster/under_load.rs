@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{
     Brokers, DualWrite, KraftCluster, LegacyCluster, Migrator, Shutdown, Tool, Tools, fill, release, witness,
 };
@@ -41,7 +42,7 @@ impl Case {
     /// Creates a case whose brokers are upgraded before the migration.
     pub(crate) fn upgraded(from: &'static str) -> Case {
         Case {
-            via: Some("3.9.2"),
+            via: Some(KAFKA_3_9),
             ..Case::new(from)
         }
     }

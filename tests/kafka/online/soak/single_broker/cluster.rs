@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{
     Kafka, Process, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port,
     wait_for,
@@ -11,7 +12,7 @@ use kraft_bridge_harness::{
 use serde_json::Value;
 
 /// Release of the broker during the migration, and of all tools.
-pub(crate) const BRIDGE_RELEASE: &str = "3.9.2";
+pub(crate) const BRIDGE_RELEASE: &str = KAFKA_3_9;
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 const TIMEOUT: Duration = Duration::from_mins(2);
 
