@@ -109,9 +109,7 @@ pub(crate) fn aside_name(file: &str, taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{ASIDE_PREFIX}{}", file.replace('/', "."));
     // Leave room for a numeric suffix.
     if name.len() > NAME_BYTES_MAX - 10 {
-        let digest = Sha256::digest(file);
-        name = ASIDE_PREFIX.to_owned();
-        name.extend(digest.iter().map(|byte| format!("{byte:02x}")));
+        name = format!("{ASIDE_PREFIX}{}", hex::encode(Sha256::digest(file)));
     }
     if !taken(&name) {
         return name;

@@ -53,7 +53,6 @@ impl RecordTally {
 
     /// Returns the hex SHA-256 over each record's length (8 bytes, big-endian) and bytes.
     pub(crate) fn digest(&self) -> String {
-        let digest = self.digest.0.clone().finalize();
-        digest.iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(self.digest.0.clone().finalize())
     }
 }

@@ -316,7 +316,6 @@ impl CanonicalHasher {
 
     fn finish(mut self) -> String {
         self.digest.update(&self.buffer);
-        let digest = self.digest.finalize();
-        digest.iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(self.digest.finalize())
     }
 }

@@ -8,7 +8,6 @@
 //! Source: RFC 2253; `X500Principal.getName()` of Java 17.
 
 use std::borrow::Cow;
-use std::fmt::Write;
 
 use x509_cert::Certificate;
 use x509_cert::attr::AttributeTypeAndValue;
@@ -56,7 +55,7 @@ fn attribute(attribute: &AttributeTypeAndValue) -> Result<String, String> {
             Ok(format!(
                 "{}=#{}",
                 name.unwrap_or(&id.as_str()),
-                hexadecimal(&bytes)
+                hex::encode(bytes)
             ))
         }
     }
@@ -84,13 +83,6 @@ fn escaped(text: &str) -> String {
         }
     }
     out
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        write!(out, "{byte:02x}").expect("writing to a String cannot fail");
-        out
-    })
 }
 
 #[cfg(test)]

@@ -26,15 +26,7 @@ impl Payload {
         let below_chroot = path.rfind("/config/").map_or(path, |start| &path[start..]);
         let redacted = redact::replace_secrets(below_chroot, data, REDACTED).into_owned();
         String::from_utf8(redacted).map_or_else(
-            |binary| {
-                Payload::Hex(
-                    binary
-                        .as_bytes()
-                        .iter()
-                        .map(|byte| format!("{byte:02x}"))
-                        .collect(),
-                )
-            },
+            |binary| Payload::Hex(hex::encode(binary.as_bytes())),
             Payload::Text,
         )
     }

@@ -137,8 +137,7 @@ impl PublicKey {
     /// Returns the hex SHA-256 of the SubjectPublicKeyInfo, like `openssl pkey -pubout -outform DER |
     /// sha256sum`.
     pub(crate) fn fingerprint(&self) -> String {
-        let digest = Sha256::digest(self.der());
-        digest.iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(Sha256::digest(self.der()))
     }
 
     fn der(&self) -> Vec<u8> {
