@@ -50,3 +50,32 @@ impl Target {
         !(self.release.is_at_least_4() && REMOVED_TOPIC_CONFIGS.contains(&name))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_controller::is_topic_config;
+
+    use super::*;
+
+    #[test]
+    fn removed_topic_configs_match_the_controllers_definitions() {
+        let definitions = include_str!("../../../fixtures/configs/topics-3.9.2.txt").lines();
+        for name in definitions.filter_map(|line| line.split('\t').next()) {
+            for release in Release::ALL
+                .into_iter()
+                .filter(|release| *release >= Release::V3_9)
+            {
+                let target = Target {
+                    release,
+                    min_insync_replicas: None,
+                };
+                let is_defined = is_topic_config(name, release);
+                assert_eq!(
+                    target.supports_topic_config(name),
+                    is_defined,
+                    "{name} in {release}"
+                );
+            }
+        }
+    }
+}

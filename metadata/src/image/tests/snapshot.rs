@@ -10,6 +10,7 @@ use proptest::prelude::*;
 use super::any_image::{any_image, level};
 use crate::image::*;
 use crate::records::*;
+use crate::release::Release;
 
 /// Returns the values of a snapshot's data records.
 fn values(path: &Path) -> Vec<Vec<u8>> {
@@ -86,8 +87,10 @@ fn kafka_3_9_snapshots_round_trip_byte_for_byte() {
 }
 
 #[test]
-fn kafka_4_3_snapshots_round_trip_byte_for_byte() {
-    assert_matches_kafka_snapshots("4.3.1", 66);
+fn newest_kafka_snapshots_round_trip_byte_for_byte() {
+    let newest = "4.3.1";
+    assert_eq!(newest.parse(), Ok(Release::NEWEST));
+    assert_matches_kafka_snapshots(newest, 66);
 }
 
 #[test]

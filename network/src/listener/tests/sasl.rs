@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use hmac::{Hmac, Mac};
-use kraft_bridge_config::{ListenerConfig, ListenerLimits};
+use kraft_bridge_config::{ListenerConfig, ListenerLimits, SaslMechanism};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{ApiVersionsRequest, DescribeClusterRequest, ErrorCode};
 use rsasl::mechanisms::scram::tools::{derive_keys, hash_password};
@@ -36,11 +36,12 @@ fn sasl_listener() -> ListenerConfig {
 #[tokio::test]
 async fn each_mechanism_accepts_only_valid_credentials() {
     let server = open(sasl_listener()).await;
-    for (mechanism, user, password) in [
-        ("PLAIN", "alice", "alice-password"),
-        ("SCRAM-SHA-256", USER, "scram-password"),
-        ("SCRAM-SHA-512", USER, "scram-password"),
-    ] {
+    for mechanism in SaslMechanism::ALL {
+        let (user, password) = match mechanism {
+            SaslMechanism::Plain => ("alice", "alice-password"),
+            SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => (USER, "scram-password"),
+        };
+        let mechanism = mechanism.name();
         let mut client = TestClient::connect(server.address()).await;
         assert_eq!(
             client.authenticate(mechanism, user, password).await,
