@@ -1,6 +1,6 @@
 //! Starts, supervises and stops all components of a controller.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
@@ -132,7 +132,7 @@ impl ControllerServer {
             let status = *status.borrow();
             // Clone the image so that the lock is not held while counting.
             let (end, image) = {
-                let loaded = image.read().unwrap_or_else(PoisonError::into_inner);
+                let loaded = image.read();
                 (loaded.end, loaded.replay.image().clone())
             };
             let quorum = QuorumMetrics {

@@ -84,7 +84,7 @@ pub(super) fn replay(image: &SharedImage) {
         }],
         ..Default::default()
     };
-    let mut loaded = image.write().unwrap();
+    let mut loaded = image.write();
     loaded.replay.push(Offset(0), level.into()).unwrap();
     loaded.replay.push(Offset(1), controller.into()).unwrap();
     loaded.end = Some(OffsetAndEpoch {

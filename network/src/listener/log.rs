@@ -1,9 +1,9 @@
 //! Rate-limited logging of a listener's closed connections and authorization denials.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::{Mutex, PoisonError};
 
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
+use parking_lot::Mutex;
 
 use super::RequestContext;
 use super::error::CloseReason;
@@ -36,7 +36,7 @@ impl ListenerLog {
 
     /// Logs a warning, rate-limited by the client's IP address.
     pub(super) fn warn(&self, peer: SocketAddr, reason: &str) {
-        let mut limiter = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut limiter = self.warnings.lock();
         if let Some(suppressed) = limiter.check(peer.ip()) {
             tracing::warn!(listener = self.listener, %peer, reason, suppressed, "Connection closed abnormally");
         }
@@ -56,7 +56,7 @@ impl ListenerLog {
         name: &str,
     ) {
         let key = (context.principal.clone(), operation, resource_type);
-        let mut limiter = self.denials.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut limiter = self.denials.lock();
         if let Some(suppressed) = limiter.check(key) {
             tracing::info!(
                 listener = self.listener,

@@ -6,7 +6,9 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::io::DiskFile;
 use crate::storage::atomic_file::FileError;
@@ -52,7 +54,7 @@ impl DiskFile for StickySyncFile {
     }
 
     fn sync(&self) -> Result<(), FileError> {
-        let mut has_failed = self.has_failed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut has_failed = self.has_failed.lock();
         if *has_failed {
             let earlier = io::Error::other("an earlier sync failed, so unsynced data may be lost");
             return Err(FileError::at(&self.path, "sync")(earlier));

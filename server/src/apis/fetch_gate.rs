@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use kraft_bridge_controller::is_zk_authoritative;
@@ -19,6 +18,7 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{NodeId, Offset};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::sleep;
 
 use super::ControllerApis;
@@ -62,7 +62,7 @@ impl FetchGate {
     }
 
     fn log_rejection(&self, broker: NodeId, error: ErrorCode) {
-        let mut rejection_log = self.rejection_log.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rejection_log = self.rejection_log.lock();
         if let Some(suppressed) = rejection_log.check(broker) {
             tracing::warn!(%broker, %error, suppressed, "Rejected broker registration: {}", rejection_hint(error));
         }
@@ -77,7 +77,7 @@ impl FetchGate {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, BTreeMap<SocketAddr, bool>>> {
-        self.connections.lock().unwrap_or_else(PoisonError::into_inner)
+        self.connections.lock()
     }
 }
 

@@ -8,7 +8,7 @@ mod update_features;
 mod wait;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLockReadGuard};
+use std::sync::Arc;
 
 use envelope::ForwardedRequest;
 pub(crate) use fetch_gate::FetchGate;
@@ -28,6 +28,7 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
 pub(crate) use listeners::start;
+use parking_lot::RwLockReadGuard;
 use tokio::sync::{Mutex, oneshot, watch};
 
 use crate::controller::event_loop::{ControllerHandle, ControllerReply};
@@ -59,7 +60,7 @@ pub(super) struct ControllerApis {
 
 impl ControllerApis {
     pub(super) fn loaded(&self) -> RwLockReadGuard<'_, LoadedImage> {
-        self.image.read().unwrap_or_else(PoisonError::into_inner)
+        self.image.read()
     }
 
     /// Returns a copy of the committed image, so that a slow response does not block the loader.
@@ -411,7 +412,7 @@ mod tests {
                 value: Some("1".to_owned()),
                 ..Default::default()
             };
-            let mut loaded = apis.image.write().unwrap();
+            let mut loaded = apis.image.write();
             loaded.replay.push(Offset(2), change.into()).unwrap();
             loaded.end.as_mut().unwrap().offset = Offset(3);
             replayed.send_replace(loaded.end);

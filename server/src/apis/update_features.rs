@@ -234,7 +234,7 @@ mod tests {
             feature_level,
             ..Default::default()
         };
-        let mut loaded = image.write().unwrap();
+        let mut loaded = image.write();
         let start = loaded.end.map_or(Offset(1), |end| end.offset);
         loaded.replay.push(start, level.into()).unwrap();
         let offset = Offset(start.0 + 1);

@@ -3,13 +3,14 @@
 //! The event loop appends batches. A separate task awaits their outcomes and sends the responses, so that a
 //! slow decision does not delay them.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use kraft_bridge_controller::{DeferredQueue, Effect};
 use kraft_bridge_migration::online::driver::MigrationStepError;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{Epoch, Offset};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, mpsc, oneshot};
 
@@ -105,7 +106,7 @@ impl DeferredResponses {
 
 impl Shared {
     fn queue(&self) -> MutexGuard<'_, DeferredQueue<Responder>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 
     /// Reports the outcome of each append to the queue, in append order.

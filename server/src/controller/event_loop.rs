@@ -9,7 +9,6 @@
 //! A controller starts from the image of everything committed before its epoch and is dropped when the epoch
 //! ends. Decisions that did not reach the log are discarded with it.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_bridge_controller::{
@@ -279,7 +278,7 @@ impl ControllerEventLoop {
         &self,
         epoch: Epoch,
     ) -> Result<Option<(Activation<ActiveController>, Offset)>, ActivateError> {
-        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        let loaded = self.image.read();
         let (Some(start), Some(end)) = (self.status.borrow().leader.epoch_start, loaded.end) else {
             return Ok(None);
         };

@@ -3,7 +3,7 @@
 //!
 //! Source: KIP-919.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::{ConfigError, KafkaConfig};
@@ -77,7 +77,7 @@ impl RegistrationTask {
 
     /// Returns whether the metadata version supports registration and this incarnation is not registered.
     fn is_due(&self) -> bool {
-        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        let loaded = self.image.read();
         let image = loaded.replay.image();
         let registered = image.controllers.get(&self.request.controller_id);
         image.features.metadata_version() >= Some(MetadataVersion::CONTROLLER_REGISTRATIONS)

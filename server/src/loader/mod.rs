@@ -14,7 +14,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) use image_at::image_at;
@@ -31,6 +31,7 @@ use kraft_bridge_raft::log::{DiskFile, LogError};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::file_names;
+use parking_lot::RwLock;
 use snapshot_generator::SnapshotGenerator;
 pub(super) use snapshot_generator::SnapshotSettings;
 use tokio::runtime::Builder;
@@ -289,12 +290,12 @@ impl MetadataLoader {
     }
 
     fn end(&self) -> Option<OffsetAndEpoch> {
-        self.image.read().unwrap_or_else(PoisonError::into_inner).end
+        self.image.read().end
     }
 
     /// Marks the image as caught up. In an idle quorum, a snapshot may be all there is to load.
     fn mark_caught_up(&self) {
-        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = self.image.write();
         if !loaded.has_caught_up {
             loaded.has_caught_up = true;
             loaded.refresh_authorizer(self.authorizer.as_ref());
@@ -307,7 +308,7 @@ impl MetadataLoader {
     fn load_snapshot(&mut self, id: OffsetAndEpoch, file: &dyn DiskFile) -> Result<(), LoaderError> {
         let replay = snapshot_loader::load(file, Path::new(&file_names::snapshot(id)))?;
         self.snapshots.on_loaded();
-        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = self.image.write();
         loaded.replay = replay;
         loaded.end = Some(id);
         if let Some(touched) = &mut loaded.touched {
@@ -320,7 +321,7 @@ impl MetadataLoader {
     /// Replays batches. `is_confirmed` is true once the quorum has reported its high watermark; the local log
     /// may be behind it.
     fn replay(&mut self, bytes: &[u8], committed: Offset, is_confirmed: bool) -> Result<(), LoaderError> {
-        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = self.image.write();
         let summary = loaded.replay_batches(bytes, committed)?;
         self.last_timestamp = summary.last_timestamp.unwrap_or(self.last_timestamp);
         self.snapshots.on_replayed(summary.bytes as u64);
@@ -333,7 +334,7 @@ impl MetadataLoader {
 
     async fn snapshot_if_due(&mut self, status: &RaftStatus) -> Result<(), LoaderError> {
         let due = {
-            let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+            let loaded = self.image.read();
             // A snapshot never ends inside a transaction.
             let is_allowed = loaded.replay.open_transaction().is_none();
             let is_due = |end: &OffsetAndEpoch| {

@@ -73,7 +73,7 @@ fn image_catches_up_at_the_high_watermark() {
     let mut loader = loader(None);
     let caught_up = [0, 1].map(|offset| {
         replay(&mut loader, offset, &NO_OP);
-        loader.image.read().unwrap().has_caught_up
+        loader.image.read().has_caught_up
     });
     assert_eq!(caught_up, [false, true]);
 }
@@ -83,7 +83,7 @@ fn image_catches_up_at_the_high_watermark() {
 fn unconfirmed_high_watermark_does_not_count_as_caught_up() {
     let mut loader = loader(None);
     loader.replay(&batch(0, &NO_OP), Offset(1), false).unwrap();
-    assert!(!loader.image.read().unwrap().has_caught_up);
+    assert!(!loader.image.read().has_caught_up);
 }
 
 #[tokio::test]
@@ -98,14 +98,14 @@ async fn snapshot_alone_catches_up_once_watermark_is_confirmed() {
             },
         );
         let image = Arc::clone(&loader.image);
-        image.write().unwrap().end = Some(OffsetAndEpoch {
+        image.write().end = Some(OffsetAndEpoch {
             epoch: Epoch(3),
             offset: Offset(7),
         });
 
         loader.run().await.unwrap();
 
-        assert_eq!(image.read().unwrap().has_caught_up, is_confirmed);
+        assert_eq!(image.read().has_caught_up, is_confirmed);
     }
 }
 
@@ -149,7 +149,7 @@ async fn corrupt_snapshot_is_discarded_if_log_covers_it() {
         let (replayed, ()) = tokio::join!(loader.run(), node);
 
         assert_eq!(replayed.is_ok(), can_discard, "{replayed:?}");
-        assert_eq!(image.read().unwrap().end.is_some(), can_discard);
+        assert_eq!(image.read().end.is_some(), can_discard);
     }
 }
 
@@ -188,7 +188,7 @@ fn acls_apply_only_after_catching_up() {
         }));
         let allowed = [(0, wildcard_acl(AclPermission::Allow, 1)), (1, last)].map(|(offset, record)| {
             replay(&mut loader, offset, &record);
-            let loaded = loader.image.read().unwrap();
+            let loaded = loader.image.read();
             loaded.authorizer.as_ref().unwrap().authorize(&request).allowed
         });
         assert_eq!(allowed, expected);

@@ -1,8 +1,10 @@
 //! Queue time and processing time of controller requests.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 /// Number of samples kept, as in Kafka's histograms.
 const SAMPLES_MAX: usize = 1028;
@@ -33,14 +35,14 @@ pub(super) struct Histogram {
 impl QueueTimes {
     /// Records a processed request.
     pub(crate) fn record(&self, waiting: Duration, processing: Duration, is_late_heartbeat: bool) {
-        let mut stats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stats = self.0.lock();
         stats.waiting.add(waiting);
         stats.processing.add(processing);
         stats.late_heartbeats += i64::from(is_late_heartbeat);
     }
 
     pub(super) fn stats(&self) -> QueueStats {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 }
 

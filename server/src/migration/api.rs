@@ -1,6 +1,5 @@
 //! The online migration API: status, `kraft-bridge finalize` and `kraft-bridge rollback`.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_bridge_metadata::image::{BrokerRegistration, Features};
@@ -123,7 +122,7 @@ impl MigrationApi {
         &self,
         progress: &watch::Receiver<MigrationTaskProgress>,
     ) -> Result<(), Blocker> {
-        let end = self.image.read().unwrap_or_else(PoisonError::into_inner).end;
+        let end = self.image.read().end;
         wait_for_sync(progress, end).await
     }
 
@@ -136,7 +135,7 @@ impl MigrationApi {
 
     /// Returns the current migration phase.
     pub(super) fn phase(&self) -> MigrationPhase {
-        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        let loaded = self.image.read();
         phase(&loaded.replay.image().features)
     }
 
@@ -151,7 +150,7 @@ impl MigrationApi {
         let migration_enabled = self.progress.is_some();
         let progress = self.progress.as_ref().map(|progress| progress.borrow().clone());
         let progress = progress.unwrap_or_default();
-        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        let loaded = self.image.read();
         let image = loaded.replay.image();
         let phase = phase(&image.features);
         let brokers = |predicate: fn(&BrokerRegistration) -> bool| {
@@ -277,7 +276,7 @@ mod tests {
             zk_migration_state: state,
             ..Default::default()
         };
-        let mut loaded = api.image.write().unwrap();
+        let mut loaded = api.image.write();
         loaded.replay.push(Offset(0), record.into()).unwrap();
     }
 

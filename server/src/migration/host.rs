@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_bridge_metadata::image::MetadataImage;
@@ -52,7 +51,7 @@ impl MigrationHost for MigrationTask {
     }
 
     fn with_image<T>(&self, read: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T> {
-        let loaded = self.image.read().unwrap_or_else(PoisonError::into_inner);
+        let loaded = self.image.read();
         Some(read(loaded.replay.image(), loaded.end?))
     }
 
@@ -69,7 +68,7 @@ impl MigrationHost for MigrationTask {
     }
 
     fn committed(&self, touched: &mut BTreeSet<Scope>) -> Option<(MetadataImage, OffsetAndEpoch)> {
-        let mut loaded = self.image.write().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = self.image.write();
         touched.append(loaded.touched.get_or_insert_default());
         Some((loaded.replay.image().clone(), loaded.end?))
     }
@@ -84,7 +83,7 @@ impl MigrationHost for MigrationTask {
     }
 
     fn stop_tracking(&self) {
-        self.image.write().unwrap_or_else(PoisonError::into_inner).touched = None;
+        self.image.write().touched = None;
     }
 
     async fn execute(&self, epoch: Epoch, command: ControllerCommand) -> Result<(), MigrationStepError> {

@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use kraft_bridge_metadata::image::Replay;
@@ -171,7 +170,7 @@ struct LocalLog<'a> {
 
 impl<'a> LocalLog<'a> {
     fn new(image: &'a SharedImage, cluster_id: &'a str) -> Self {
-        let loaded = image.read().unwrap_or_else(PoisonError::into_inner);
+        let loaded = image.read();
         let start = OffsetAndEpoch {
             epoch: Epoch(0),
             offset: Offset(0),

@@ -94,12 +94,7 @@ mod tests {
             zk_migration_state: ZkMigrationState::Migration,
             ..Default::default()
         };
-        api.image
-            .write()
-            .unwrap()
-            .replay
-            .push(Offset(0), copied.into())
-            .unwrap();
+        api.image.write().replay.push(Offset(0), copied.into()).unwrap();
         let driver_progress = driver::MigrationProgress {
             is_in_sync: true,
             ..Default::default()

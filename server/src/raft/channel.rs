@@ -1,7 +1,7 @@
 //! Sends the Raft node's requests to its peers.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
@@ -9,6 +9,7 @@ use kraft_bridge_network::log_limiter::LogRateLimiter;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::AnyRequest;
 use kraft_bridge_raft::quorum::{RequestFailure, RequestId};
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
@@ -51,7 +52,7 @@ impl RequestSender for RaftChannel {
         let failure_log = Arc::clone(&self.failure_log);
         let task = self.runtime.spawn(async move {
             let outcome = peers.send(&to, request).await.map_err(|error| {
-                let mut failure_log = failure_log.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut failure_log = failure_log.lock();
                 if let Some(suppressed) = failure_log.check(to.to_string()) {
                     tracing::warn!(peer = %to, %error, suppressed, "Request to controller failed");
                 }

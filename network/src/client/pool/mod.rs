@@ -12,12 +12,13 @@
 //! Nothing is retried here. The caller decides whether and when to retry.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
@@ -127,7 +128,7 @@ impl PeerPool {
     }
 
     fn worker(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {
-        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut workers = self.workers.lock();
         workers
             .entry((peer.clone(), lane))
             .or_insert_with(|| {

@@ -12,7 +12,6 @@
 //! because existing libraries do not include extensions in the signature.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -21,6 +20,7 @@ use kraft_bridge_config::SaslConfig;
 use kraft_bridge_metadata::image::ScramCredential;
 use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_protocol::wire::Blob;
+use parking_lot::Mutex;
 use pbkdf2::pbkdf2_hmac;
 use sha2::{Digest, Sha256, Sha512};
 
@@ -260,7 +260,7 @@ fn token_credential(
     token: TokenCredential,
     salt: &[u8],
 ) -> (ScramCredential, ClientIdentity) {
-    let cache = || TOKENS.lock().unwrap_or_else(PoisonError::into_inner);
+    let cache = || TOKENS.lock();
     let key = (mechanism, token.secret.0);
     let found = cache().get(&key).cloned();
     let credential = found.unwrap_or_else(|| {

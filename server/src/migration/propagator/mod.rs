@@ -9,7 +9,7 @@
 //! The `migration` crate decides what to send, and when to resend the full state.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::KafkaConfig;
@@ -25,6 +25,7 @@ use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{AnyRequest, ControlRequestType, ErrorCode};
 use kraft_bridge_protocol::{NodeId, Offset};
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
@@ -99,7 +100,7 @@ impl Propagator {
     ///
     /// [`ProbeError`] for one of the brokers that would reject this node.
     pub(crate) async fn run_probes(&self, probes: Vec<BrokerProbe>) -> Result<(), ProbeError> {
-        let auth_failure = || self.auth_failure.lock().unwrap_or_else(PoisonError::into_inner);
+        let auth_failure = || self.auth_failure.lock();
         if let Some((since, error)) = &*auth_failure()
             && since.elapsed() < AUTH_FAILURE_BACKOFF
         {

@@ -31,7 +31,7 @@ struct FakeBroker {
 
 impl FakeBroker {
     fn take_received(&self) -> Vec<&'static str> {
-        std::mem::take(&mut *self.received.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.received.lock())
     }
 }
 
@@ -66,8 +66,8 @@ impl RequestHandler for FakeBroker {
     }
 
     async fn handle(&self, _: &RequestContext, _: i16, request: AnyRequest) -> AnyResponse {
-        self.received.lock().unwrap().push(request.api().name);
-        let error = self.next_error.lock().unwrap().take();
+        self.received.lock().push(request.api().name);
+        let error = self.next_error.lock().take();
         error_response(&request, error.unwrap_or(ErrorCode::None))
     }
 }
@@ -208,7 +208,7 @@ async fn new_claim_resends_full_state() {
 #[tokio::test]
 async fn error_response_triggers_full_resend() {
     let mut fixture = Fixture::new().await;
-    *fixture.broker.next_error.lock().unwrap() = Some(ErrorCode::StaleBrokerEpoch);
+    *fixture.broker.next_error.lock() = Some(ErrorCode::StaleBrokerEpoch);
     assert_eq!(fixture.publish().await, [FULL_STATE, FULL_STATE].concat());
 }
 
@@ -216,7 +216,7 @@ async fn error_response_triggers_full_resend() {
 async fn probe_detects_authorization_failure() {
     let fixture = Fixture::new().await;
     let probe = |error: ErrorCode| {
-        *fixture.broker.next_error.lock().unwrap() = Some(error);
+        *fixture.broker.next_error.lock() = Some(error);
         let probes = fixture.propagator.probes(&fixture.image, NodeId(3000)).unwrap();
         fixture.propagator.run_probes(probes)
     };
