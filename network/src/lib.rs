@@ -30,7 +30,9 @@ pub mod clock;
 mod error;
 pub mod listener;
 pub mod log_limiter;
+mod random;
 pub mod stream;
 pub mod tls;
 
 pub use error::ConnectionError;
+pub use random::random_bytes;

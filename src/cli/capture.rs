@@ -7,6 +7,7 @@ use anyhow::Context;
 use clap::Args;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
@@ -50,8 +51,7 @@ impl Capture {
         let encrypt_with = self.encrypt_with.as_deref().map(passphrase).transpose()?;
         let (secrets, secrets_label) = match &encrypt_with {
             Some(passphrase) => {
-                let mut salt = [0; 16];
-                getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
+                let salt = random_bytes()?;
                 (SecretsMode::Encrypted { passphrase, salt }, "encrypted")
             }
             None if self.without_secrets => (SecretsMode::Redacted, "redacted"),

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use anyhow::Context;
 use clap::Args;
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::Uuid;
 use serde::Serialize;
 
@@ -39,10 +39,8 @@ impl RandomUuid {
 /// Fails if the operating system provides no random bytes.
 pub(crate) fn random_uuid() -> anyhow::Result<Uuid> {
     loop {
-        let mut bytes = [0; 16];
-        getrandom::fill(&mut bytes).context("cannot get random bytes from the operating system")?;
         // A leading dash would look like an option to Kafka's tools.
-        if let Some(uuid) = Uuid::version_4(bytes).without_leading_dash() {
+        if let Some(uuid) = Uuid::version_4(random_bytes()?).without_leading_dash() {
             return Ok(uuid);
         }
     }

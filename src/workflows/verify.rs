@@ -8,6 +8,7 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
+use kraft_bridge_network::random_bytes;
 
 use super::source::{Source, SourceLocation};
 use crate::admin::QuorumUri;
@@ -168,7 +169,5 @@ impl VerifyOptions {
 ///
 /// Fails if the time or random bytes are unavailable.
 pub(crate) fn default_compare_options() -> anyhow::Result<CompareOptions> {
-    let mut salt = [0; 32];
-    getrandom::fill(&mut salt).context("cannot get random bytes from the operating system")?;
-    Ok(CompareOptions::new(clock::report_time()?, salt))
+    Ok(CompareOptions::new(clock::report_time()?, random_bytes()?))
 }

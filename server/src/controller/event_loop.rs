@@ -17,6 +17,7 @@ use kraft_bridge_controller::{
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_migration::online::driver::{ControllerCommand, MigrationStepError};
 use kraft_bridge_network::clock::Clock;
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
 use kraft_bridge_protocol::{Epoch, Now, Offset, OffsetAndEpoch};
@@ -205,8 +206,8 @@ struct Active {
 enum ActivateError {
     #[error(transparent)]
     Log(#[from] ActivationError),
-    #[error("failed to get random bytes: {0}")]
-    Random(getrandom::Error),
+    #[error(transparent)]
+    Random(std::io::Error),
 }
 
 impl ControllerEventLoop {
@@ -285,7 +286,7 @@ impl ControllerEventLoop {
         let (leadership, end) = (Leadership { epoch, start }, end.offset);
         let (now, seed) = (
             self.clock.elapsed(),
-            getrandom::u64().map_err(ActivateError::Random)?,
+            u64::from_le_bytes(random_bytes().map_err(ActivateError::Random)?),
         );
         let activation =
             ActiveController::activate(&self.config, leadership, (&loaded.replay, end), now, seed);

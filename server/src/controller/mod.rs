@@ -10,6 +10,7 @@ use std::sync::Arc;
 use event_loop::{ControllerEventLoop, ControllerHandle};
 use kraft_bridge_controller::ControllerConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::Uuid;
 use registration::RegistrationTask;
 use tokio::runtime::{Builder, Handle};
@@ -69,7 +70,5 @@ pub(crate) fn start(
 
 /// Generates a random ID for this incarnation of the node.
 fn incarnation_id() -> io::Result<Uuid> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
-    Ok(Uuid::version_4(bytes))
+    Ok(Uuid::version_4(random_bytes()?))
 }

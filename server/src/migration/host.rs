@@ -14,6 +14,7 @@ use kraft_bridge_migration::online::driver::{
     ControllerCommand, DriverConfig, MigrationHost, MigrationStepError,
 };
 use kraft_bridge_migration::zk::{EnsembleClient, ZkFollower};
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
 use super::{BACKGROUND_ZNODES_PER_SECOND, MigrationTask};
@@ -110,9 +111,7 @@ impl MigrationHost for MigrationTask {
     }
 
     fn entropy(&self) -> io::Result<[u8; 32]> {
-        let mut entropy = [0; 32];
-        getrandom::fill(&mut entropy)?;
-        Ok(entropy)
+        random_bytes()
     }
 
     async fn probe_brokers(&self) -> Result<(), ProbeError> {

@@ -18,8 +18,8 @@ use kraft_bridge_migration::parity::{
     one_line_summary,
 };
 use kraft_bridge_migration::zk::ConnectOptions;
-use kraft_bridge_network::clock;
 use kraft_bridge_network::clock::Clock;
+use kraft_bridge_network::{clock, random_bytes};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
@@ -141,8 +141,7 @@ impl ParityMonitor {
     }
 
     fn compare(&self) -> Result<ParityReport, CompareError> {
-        let mut salt = [0; 32];
-        getrandom::fill(&mut salt).map_err(io::Error::from)?;
+        let salt = random_bytes()?;
         let decoder = Decoder::new().with_password_encoder(self.password_encoder.clone());
         let ensemble = ConnectOptions {
             znodes_per_second: Some(BACKGROUND_ZNODES_PER_SECOND),

@@ -5,7 +5,6 @@ pub(crate) mod driver;
 mod log_reader;
 mod status;
 
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ pub(crate) use driver::{RaftEvent, RaftHandle, RaftWatch};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_network::clock::{Clock, wall};
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::Now;
 use kraft_bridge_raft::log::Directory;
 use kraft_bridge_raft::node::{self, Node, NodeError};
@@ -71,9 +71,12 @@ fn start_node(
     identity: &DirectoryIdentity,
     keeps_leadership: bool,
 ) -> Result<(Node, Vec<node::Outgoing>), ServeError> {
-    let mut seed = [0; 8];
-    getrandom::fill(&mut seed).map_err(io::Error::other)?;
-    let raft = settings::raft(config, identity, keeps_leadership, u64::from_le_bytes(seed))?;
+    let raft = settings::raft(
+        config,
+        identity,
+        keeps_leadership,
+        u64::from_le_bytes(random_bytes()?),
+    )?;
     let log_config = settings::log(&config.properties)?;
     let disk = Directory::open(&config.metadata_log_dir.join(file_names::METADATA_PARTITION))?;
     let now = Now {

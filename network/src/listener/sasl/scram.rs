@@ -324,9 +324,7 @@ fn digest(mechanism: ScramMechanism, bytes: &[u8]) -> Vec<u8> {
 
 /// Returns cryptographically secure random bytes.
 pub(super) fn random_bytes() -> Result<[u8; RANDOM_BYTES], String> {
-    let mut bytes = [0; RANDOM_BYTES];
-    getrandom::fill(&mut bytes).map_err(|error| format!("failed to get random bytes: {error}"))?;
-    Ok(bytes)
+    crate::random_bytes().map_err(|error| error.to_string())
 }
 
 /// Decodes `=2C` and `=3D` in a user name to `,` and `=`. Returns `None` for any other `=`.
