@@ -30,7 +30,7 @@ use anyhow::{Context, ensure};
 pub(crate) use baseline::{Baseline, PartitionBaseline};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Relation;
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::{CompareOptions, Notice, ParityReport};
 use kraft_bridge_network::clock::pause;

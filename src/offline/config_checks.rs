@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_config::{KafkaConfig, SaslMechanism};
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use kraft_bridge_migration::diff::{Difference, Kind};
-use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_migration::parity::summary::{LINE_MAX, line, verdict};
+use kraft_bridge_migration::parity::summary::line;
 use kraft_bridge_migration::parity::{
     KraftSide, Notice, ParityReport, Totals, Verdict, ZookeeperSide, summary,
 };
-use kraft_bridge_protocol::text::{Escaped, counted, grouped};
+use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::next::next;
 use crate::output::{Column, Diagnostic, FindingsText, Level, Terminal};

@@ -70,6 +70,7 @@ fn stdout(command: &mut Command, code: i32) -> String {
 /// Runs a command at 80 columns and compares its output with the snapshot `name`.
 fn assert_output(name: &str, dir: &TempDir, arguments: &str, code: i32) {
     let text = stdout(command(dir, arguments).env("COLUMNS", "80"), code);
+    let text = text.replace(dir.path().canonicalize().unwrap().to_str().unwrap(), "/DIR");
     for line in text.lines().filter(|line| line.chars().count() > 80) {
         let is_unbreakable = line.contains('`') || line.split_whitespace().count() <= 2;
         assert!(is_unbreakable, "line is too long: {line}");

@@ -6,7 +6,7 @@
 use kraft_bridge_protocol::Timestamp;
 
 use super::CaptureSummary;
-use crate::finding::{Code, Finding, Severity};
+use crate::finding::{Code, Finding};
 use crate::znode::rfc3339;
 
 const HOUR_MILLIS: i64 = 3_600_000;

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use super::finding_sink::FindingSink;
 use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
-use crate::finding::{Code, Finding, Severity};
+use crate::finding::{Code, Finding};
 
 /// The decoded znodes, by path. Keeps the quotas, credentials and aliases of a [`LegacyCluster`] up to date.
 #[derive(Debug, Default)]

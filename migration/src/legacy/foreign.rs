@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_protocol::text::counted;
 
-use crate::finding::{Code, Finding, Severity};
+use crate::finding::{Code, Finding};
 
 /// The set of known non-Kafka znodes.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@ use kraft_bridge_protocol::text::short_list;
 
 use super::findings::Findings;
 use super::remaining_topics;
-use crate::finding::{Code, Severity};
+use crate::finding::Code;
 use crate::legacy::paths::topic_path;
 use crate::legacy::{LegacyCluster, Partition};
 

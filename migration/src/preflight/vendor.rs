@@ -4,7 +4,6 @@
 //! Findings never contain the value of such a key, which may be a secret.
 
 use kraft_bridge_controller::{is_broker_config, is_topic_config};
-use kraft_bridge_metadata::release::Release;
 
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};

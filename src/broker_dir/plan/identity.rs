@@ -12,7 +12,7 @@ use super::Findings;
 use crate::broker_dir::BrokerNode;
 use crate::broker_dir::scan::LogDir;
 use crate::broker_dir::step::FileStep;
-use crate::offline::{VoterMismatchError, voter_directory_id};
+use crate::offline::voter_directory_id;
 
 /// A blocker that prevents rewriting `meta.properties`.
 struct IdentityError {

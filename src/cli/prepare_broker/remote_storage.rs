@@ -1,7 +1,7 @@
 //! Detects tiered storage (KIP-405) that the new broker configuration does not enable.
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";

@@ -3,7 +3,7 @@
 //! ZooKeeper does not store a broker's static defaults, so they are lost unless the new file repeats them.
 
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use crate::broker_dir::old_formats::LOG_CLEANUP_POLICY;

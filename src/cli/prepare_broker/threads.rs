@@ -7,7 +7,7 @@
 use std::path::Path;
 
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// The thread count that can be set per listener, with its default.

@@ -12,7 +12,7 @@ mod tests;
 pub(super) use authorizer::access_control_evidence;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// Returns a finding for each protection of the old cluster that this configuration drops.

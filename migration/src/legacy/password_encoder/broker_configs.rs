@@ -6,7 +6,7 @@ use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{PasswordEncoder, PasswordError, is_encoded};
-use crate::finding::{Code, Finding, Severity};
+use crate::finding::{Code, Finding};
 use crate::legacy::ConfigMap;
 use crate::znode::redacted::REDACTED_SECRET;
 
