@@ -11,8 +11,7 @@
 use std::fmt;
 
 use kraft_bridge_migration::parity::{ParityReport, SCHEMA_VERSION};
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::canonical::canonical;
@@ -20,7 +19,7 @@ use super::signature::{PrivateKey, PublicKey, Signature, SignatureError};
 use super::text::ReportText;
 
 /// A report, optionally signed, to be written as JSON or text.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
 pub(crate) enum ReportDocument<'a> {
     /// An unsigned report.
@@ -32,14 +31,11 @@ pub(crate) enum ReportDocument<'a> {
     },
     /// A document of an earlier schema version. It is written as it was read, so that its signature stays
     /// valid.
-    Earlier {
-        #[serde(skip)]
-        report: &'a ParityReport,
-        #[serde(skip)]
-        signature: Option<&'a Signature>,
-        #[serde(flatten)]
-        json: &'a Value,
-    },
+    Earlier(#[serde(serialize_with = "serialize_original")] &'a ParsedReport),
+}
+
+fn serialize_original<S: Serializer>(parsed: &ParsedReport, serializer: S) -> Result<S::Ok, S::Error> {
+    parsed.earlier.serialize(serializer)
 }
 
 impl<'a> ReportDocument<'a> {
@@ -64,9 +60,8 @@ impl<'a> ReportDocument<'a> {
     /// Returns the report.
     pub(super) fn report(&self) -> &'a ParityReport {
         match self {
-            ReportDocument::Plain(report)
-            | ReportDocument::Signed { report, .. }
-            | ReportDocument::Earlier { report, .. } => report,
+            ReportDocument::Plain(report) | ReportDocument::Signed { report, .. } => report,
+            ReportDocument::Earlier(parsed) => &parsed.report,
         }
     }
 
@@ -75,7 +70,7 @@ impl<'a> ReportDocument<'a> {
         match self {
             ReportDocument::Plain(_) => None,
             ReportDocument::Signed { signature, .. } => Some(signature),
-            ReportDocument::Earlier { signature, .. } => *signature,
+            ReportDocument::Earlier(parsed) => parsed.signature.as_ref(),
         }
     }
 }
@@ -108,7 +103,7 @@ pub(crate) struct ParsedReport {
     /// The signature; `None` if the report is unsigned.
     pub(crate) signature: Option<Signature>,
     /// The original document if it has an earlier schema version; otherwise `None`.
-    pub(crate) earlier: Option<Value>,
+    pub(crate) earlier: Option<Box<RawValue>>,
     canonical: String,
 }
 
@@ -183,11 +178,7 @@ impl ParsedReport {
     /// Returns the report as a document that can be written again.
     pub(crate) fn document(&self) -> ReportDocument<'_> {
         match (&self.earlier, &self.signature) {
-            (Some(json), signature) => ReportDocument::Earlier {
-                report: &self.report,
-                signature: signature.as_ref(),
-                json,
-            },
+            (Some(_), _) => ReportDocument::Earlier(self),
             (None, None) => ReportDocument::Plain(&self.report),
             (None, Some(signature)) => ReportDocument::Signed {
                 report: &self.report,

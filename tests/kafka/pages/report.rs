@@ -189,7 +189,7 @@ fn report_is_readable_without_javascript() {
     let text = text.as_str().unwrap();
     for part in [
         "ZooKeeper and KRaft differ",
-        "2,000 differences need an operator",
+        "2,000 differences need attention",
         "0x100000052",
         "Partitions",
     ] {
