@@ -4,15 +4,19 @@ use std::io;
 use std::path::PathBuf;
 
 use kraft_bridge_config::ConfigError;
+use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_network::listener::ListenerError;
 use kraft_bridge_network::tls::TlsError;
+use kraft_bridge_protocol::Offset;
+use kraft_bridge_protocol::batch::BatchError;
+use kraft_bridge_protocol::wire::WireError;
+use kraft_bridge_raft::log::LogError;
 use kraft_bridge_raft::node::NodeError;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::meta_properties::MetaPropertiesError;
 
 use crate::http::HttpServerError;
-use crate::loader::LoaderError;
 
 /// A startup failure or fatal error of a controller.
 #[derive(Debug, thiserror::Error)]
@@ -79,6 +83,51 @@ pub enum ServeError {
     /// A thread panicked, which is a bug.
     #[error("a controller thread exited unexpectedly; this is a bug, see the preceding log messages")]
     ThreadPanicked,
+}
+
+/// A fatal error in replaying the log or starting a snapshot. A node that cannot replay the log could not
+/// lead either.
+#[derive(Debug, thiserror::Error)]
+pub enum LoaderError {
+    /// A record is of an unknown type or malformed.
+    #[error(
+        "offset {offset}: failed to decode metadata record: {error}; check whether the cluster uses a newer \
+         metadata.version"
+    )]
+    Record {
+        /// Offset of the record.
+        offset: Offset,
+        /// The cause.
+        error: WireError,
+    },
+    /// A record is inconsistent with the preceding ones.
+    #[error("offset {offset}: {error}")]
+    Replay {
+        /// Offset of the record.
+        offset: Offset,
+        /// The cause.
+        error: ReplayError,
+    },
+    /// A committed batch is malformed.
+    #[error("offset {offset}: {error}")]
+    Batch {
+        /// Offset of the batch.
+        offset: Offset,
+        /// The cause.
+        error: BatchError,
+    },
+    /// A required snapshot cannot be read.
+    #[error(transparent)]
+    Snapshot(#[from] ReadError),
+    /// Reading the log failed.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The snapshot file cannot be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The snapshot writer thread cannot be started.
+    #[error("failed to start writing a snapshot: {0}")]
+    Thread(#[from] io::Error),
 }
 
 /// An error reading `bootstrap.checkpoint`.

@@ -12,7 +12,6 @@ mod snapshot_loader;
 mod tests;
 
 use std::collections::BTreeSet;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,76 +20,28 @@ pub(super) use image_at::image_at;
 use kraft_bridge_config::{AuthorizerConfig, KafkaConfig};
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::authorizer::Authorizer;
-use kraft_bridge_metadata::image::{Replay, ReplayError};
+use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
-use kraft_bridge_protocol::batch::{Batch, BatchError};
-use kraft_bridge_protocol::wire::WireError;
+use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
-use kraft_bridge_raft::log::{DiskFile, LogError};
-use kraft_bridge_raft::storage::atomic_file::FileError;
-use kraft_bridge_raft::storage::batch_reader::ReadError;
+use kraft_bridge_raft::log::DiskFile;
 use kraft_bridge_raft::storage::file_names;
 use parking_lot::RwLock;
 use snapshot_generator::SnapshotGenerator;
-pub(super) use snapshot_generator::SnapshotSettings;
 use tokio::runtime::Builder;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::ServeError;
+use crate::error::LoaderError;
 use crate::raft::{CommittedChunk, RaftContext, RaftHandle, RaftStatus, RaftWatch};
-use crate::startup::settings;
+use crate::startup::settings::{self, SnapshotSettings};
 use crate::workers::{ThreadExit, start_thread};
 
 /// How long a follower lets committed records accumulate before replaying them. No request waits for its
 /// image, and each replay wakes threads that compete with other processes on the host.
 const FOLLOWER_REPLAY_DELAY: Duration = Duration::from_millis(5);
-
-/// A fatal error in replaying the log or starting a snapshot. A node that cannot replay the log could not
-/// lead either.
-#[derive(Debug, thiserror::Error)]
-pub enum LoaderError {
-    /// A record is of an unknown type or malformed.
-    #[error(
-        "offset {offset}: failed to decode metadata record: {error}; check whether the cluster uses a newer \
-         metadata.version"
-    )]
-    Record {
-        /// Offset of the record.
-        offset: Offset,
-        /// The cause.
-        error: WireError,
-    },
-    /// A record is inconsistent with the preceding ones.
-    #[error("offset {offset}: {error}")]
-    Replay {
-        /// Offset of the record.
-        offset: Offset,
-        /// The cause.
-        error: ReplayError,
-    },
-    /// A committed batch is malformed.
-    #[error("offset {offset}: {error}")]
-    Batch {
-        /// Offset of the batch.
-        offset: Offset,
-        /// The cause.
-        error: BatchError,
-    },
-    /// A required snapshot cannot be read.
-    #[error(transparent)]
-    Snapshot(#[from] ReadError),
-    /// Reading the log failed.
-    #[error(transparent)]
-    Log(#[from] LogError),
-    /// The snapshot file cannot be read.
-    #[error(transparent)]
-    File(#[from] FileError),
-    /// The snapshot writer thread cannot be started.
-    #[error("failed to start writing a snapshot: {0}")]
-    Thread(#[from] io::Error),
-}
 
 /// The committed metadata that has been replayed so far.
 #[derive(Debug, Default)]

@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 use super::LoaderError;
 use crate::raft::PendingSnapshot;
 use crate::raft::driver::{RaftEvent, RaftHandle};
+use crate::startup::settings::SnapshotSettings;
 
 /// Multiplier for the snapshot size threshold while the node is catching up.
 const CATCH_UP_FACTOR: u64 = 4;
@@ -23,15 +24,6 @@ const REPLACE_INTERVAL_MIN: Duration = Duration::from_secs(10);
 const NICENESS: i32 = 15;
 
 const WRITE_FAILED: &str = "Failed to write a snapshot; the log grows until one succeeds";
-
-/// The thresholds for writing a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct SnapshotSettings {
-    /// `metadata.log.max.record.bytes.between.snapshots`
-    pub(crate) bytes: u64,
-    /// `metadata.log.max.snapshot.interval.ms`, or `None` if disabled.
-    pub(crate) interval: Option<Duration>,
-}
 
 /// Writes a node's snapshots, one at a time.
 pub(super) struct SnapshotGenerator {

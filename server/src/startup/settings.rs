@@ -14,7 +14,6 @@ use kraft_bridge_raft::log::LogConfig;
 use kraft_bridge_raft::quorum::{Listener, RaftConfig, ReplicaKey, Timeouts, Voter, VoterSet};
 
 use super::identity::DirectoryIdentity;
-use crate::loader::SnapshotSettings;
 
 const MILLISECONDS: &str = "a number of milliseconds";
 const BYTES: &str = "a number of bytes";
@@ -22,6 +21,15 @@ const BYTES: &str = "a number of bytes";
 const UNCOMMITTED_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Default maximum fetch size, as in Kafka 4.x. A larger batch is still returned whole.
 const FETCH_BYTES: i32 = 1024 * 1024;
+
+/// The thresholds for writing a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SnapshotSettings {
+    /// `metadata.log.max.record.bytes.between.snapshots`
+    pub(crate) bytes: u64,
+    /// `metadata.log.max.snapshot.interval.ms`, or `None` if disabled.
+    pub(crate) interval: Option<Duration>,
+}
 
 /// Builds the Raft settings.
 ///
