@@ -26,7 +26,6 @@ jobs:
           java-version: "17"
       # tests/harness/install uses micromamba to install Java 8 for old Kafka releases.
       - uses: mamba-org/setup-micromamba@v2
-      - run: sudo apt-get update && sudo apt-get install -y kcat
       - uses: taiki-e/install-action@just
       - run: just setup
       - run: just soak
