@@ -15,6 +15,8 @@ mod finalize;
 mod format;
 mod help;
 mod man;
+#[cfg(test)]
+mod markdown_tests;
 mod migrate;
 mod migration_args;
 mod offsets;
