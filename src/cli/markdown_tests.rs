@@ -61,13 +61,16 @@ impl Document {
 }
 
 /// Returns the Markdown files below `directory`, except in hidden and build directories.
+///
+/// Files below `src` are templates, whose links are checked in the generated pages.
 fn documents(directory: &Path) -> Vec<Document> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
         let name = entry.file_name().to_string_lossy().into_owned();
+        let is_skipped = name.starts_with('.') || name == "target" || name == "src";
         if name.ends_with(".md") {
             found.push(Document::read(&entry.path()));
-        } else if entry.file_type().unwrap().is_dir() && !name.starts_with('.') && name != "target" {
+        } else if entry.file_type().unwrap().is_dir() && !is_skipped {
             found.extend(documents(&entry.path()));
         }
     }
