@@ -90,7 +90,7 @@ pub(crate) fn assert_dump_fails_without_leader(controllers: &Controllers) {
     let addresses = uri.trim_start_matches("kafka://");
     assert!(
         error.contains(&format!(
-            "no leader of the quorum at {addresses} was found (waited 4"
+            "no quorum leader found at {addresses} after 4"
         )),
         "{error}"
     );
