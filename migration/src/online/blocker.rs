@@ -10,129 +10,171 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationBlocker;
 use serde::Serialize;
 
+use self::Fix::{Docs, Print};
+
+/// The action that resolves a kind of blocker.
+#[derive(Clone, Copy)]
+enum Fix {
+    /// Printed after the message, and in the reference page.
+    Print(&'static str),
+    /// Only in the reference page, because the message has the details of the case.
+    Docs(&'static str),
+}
+
 macro_rules! blocker_codes {
-    ($( $(#[doc = $doc:literal])* $code:ident = $name:literal $(, $fix:literal)?; )*) => {
+    ($( $(#[doc = $doc:literal])* $code:ident = $name:literal, $fix:expr; )*) => {
         /// The kind of a [`Blocker`].
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
         pub enum BlockerCode { $( $(#[doc = $doc])* #[serde(rename = $name)] $code, )* }
 
-        /// Each code with its name, its description, and its fix unless the message contains one.
-        const TABLE: &[(BlockerCode, &str, &str, &[&str])] =
-            &[$( (BlockerCode::$code, $name, concat!($( $doc, )*), &[$( $fix )?]), )*];
+        /// Each code with its name, its description and its fix.
+        const TABLE: &[(BlockerCode, &str, &str, Fix)] =
+            &[$( (BlockerCode::$code, $name, concat!($( $doc, )*), $fix), )*];
     };
 }
 
 blocker_codes! {
     /// The controllers are not running an online migration.
-    NotMigrating = "not-migrating";
+    NotMigrating = "not-migrating",
+        Print("check that the command connects to the controllers of the migrating cluster");
     /// The active controller does not have migration enabled.
     MigrationDisabled = "migration-disabled",
-        "set zookeeper.metadata.migration.enable=true on all controllers and restart them";
+        Print("set zookeeper.metadata.migration.enable=true on all controllers and restart them");
     /// The metadata has not been copied from ZooKeeper yet.
-    CopyPending = "copy-pending";
+    CopyPending = "copy-pending", Print("resolve any other blockers, and wait for the copy");
     /// A rollback has been started or completed.
-    RollbackStarted = "rollback-started", "see `kraft-bridge rollback`";
+    RollbackStarted = "rollback-started", Print("see `kraft-bridge rollback`");
     /// The rollback is waiting for ZooKeeper to catch up.
-    RollbackInProgress = "rollback-in-progress", "it continues automatically; run the command again";
+    RollbackInProgress = "rollback-in-progress", Print("it continues automatically; run the command again");
     /// The migration is finalized, so it cannot be rolled back.
-    AlreadyFinalized = "already-finalized";
+    AlreadyFinalized = "already-finalized", Docs("keep the cluster in KRaft mode");
     /// The migration must be finalized first.
-    NotFinalized = "not-finalized", "see `kraft-bridge finalize`";
+    NotFinalized = "not-finalized", Print("see `kraft-bridge finalize`");
     /// The value of `--confirm` is wrong or has expired.
-    InvalidConfirmation = "invalid-confirmation", "run the command without --apply to get the current value";
+    InvalidConfirmation = "invalid-confirmation",
+        Print("run the command without --apply to get the current value");
     /// The active controller rejected the request or could not commit it.
-    RequestRejected = "request-rejected";
+    RequestRejected = "request-rejected", Docs("resolve the cause in the message, and run the command again");
 
     /// Brokers still run in ZooKeeper mode.
     ZookeeperModeBrokers = "zookeeper-mode-brokers",
-        "restart each broker in KRaft mode, or unregister it if it is permanently removed";
+        Print("restart each broker in KRaft mode, or unregister it if it is permanently removed");
     /// Brokers run in KRaft mode, and a rollback would leave them without a controller.
     KraftModeBrokers = "kraft-mode-brokers",
-        "restart one broker at a time with its migration-mode server.properties (no process.roles, \
+        Print("restart one broker at a time with its migration-mode server.properties (no process.roles, \
          broker.id instead of node.id, zookeeper.*, zookeeper.metadata.migration.enable=true). First \
-         unregister any permanently removed broker, through a broker that is still in KRaft mode; if there \
-         is none, temporarily restart one in KRaft mode";
+         unregister any permanently removed broker, through a broker that is still in KRaft mode; if \
+         there is none, temporarily restart one in KRaft mode");
     /// KRaft-mode brokers are fenced, and may be unable to run in KRaft mode.
     FencedBrokers = "fenced-brokers",
-        "start each broker in KRaft mode, or unregister it if it is permanently removed";
+        Print("start each broker in KRaft mode, or unregister it if it is permanently removed");
     /// Brokers have not acknowledged their control requests.
-    BrokersPendingAck = "brokers-pending-ack", "retry in a moment, and stop any broker that stays in this list";
+    BrokersPendingAck = "brokers-pending-ack",
+        Print("retry in a moment, and stop any broker that stays in this list");
     /// A broker runs in ZooKeeper mode without migration enabled.
-    BrokerNotMigrating = "broker-not-migrating";
+    BrokerNotMigrating = "broker-not-migrating",
+        Docs("restart the broker with migration enabled and the configs that the message lists");
     /// A broker in migration mode is registered but fenced.
-    BrokerNotReady = "broker-not-ready";
+    BrokerNotReady = "broker-not-ready",
+        Docs("start the broker if it is down, or wait until it has caught up with the metadata log");
     /// A broker has replicas but is not running.
-    BrokerMissing = "broker-missing";
+    BrokerMissing = "broker-missing",
+        Docs("start the broker, reassign its replicas, or start the controllers with --decommissioned");
     /// No broker is registered in ZooKeeper.
-    NoBrokers = "no-brokers";
+    NoBrokers = "no-brokers", Docs("start the brokers, and check zookeeper.connect and its chroot");
     /// A broker does not accept control requests from the active controller.
-    BrokerProbeFailed = "broker-probe-failed";
+    BrokerProbeFailed = "broker-probe-failed",
+        Docs("check the controllers' inter-broker listener and credentials, and grant them ClusterAction");
     /// The controllers and a broker disagree on the inter-broker listener.
-    ListenerMismatch = "listener-mismatch";
+    ListenerMismatch = "listener-mismatch",
+        Docs("set the listener's name and security protocol on the controllers as on the brokers");
 
     /// A voter has not registered.
-    ControllerMissing = "controller-missing";
+    ControllerMissing = "controller-missing",
+        Docs("start the controller with zookeeper.metadata.migration.enable=true");
     /// A voter does not have migration enabled.
-    ControllerNotReady = "controller-not-ready";
+    ControllerNotReady = "controller-not-ready",
+        Docs("set zookeeper.metadata.migration.enable=true on the controller and restart it");
     /// A voter is an Apache Kafka controller or an older kraft-bridge build.
-    ControllerIncompatible = "controller-incompatible";
+    ControllerIncompatible = "controller-incompatible",
+        Docs("stop the controller, and run this build's `kraft-bridge serve` with its configuration file");
     /// A voter has the same id as a broker.
-    NodeIdConflict = "node-id-conflict";
+    NodeIdConflict = "node-id-conflict",
+        Docs("give the controller an unused node.id, and reformat the directories of all controllers");
     /// ZooKeeper contains ACLs, but the controllers have no authorizer.
-    AuthorizerMissing = "authorizer-missing";
+    AuthorizerMissing = "authorizer-missing",
+        Docs("set authorizer.class.name and super.users on the controllers as on the brokers");
     /// The log's `metadata.version` does not support ZooKeeper mode.
-    UnsupportedMetadataVersion = "unsupported-metadata-version";
+    UnsupportedMetadataVersion = "unsupported-metadata-version",
+        Print("reformat the directories of all controllers for the brokers' inter.broker.protocol.version");
     /// A migration step failed in the controller, which retries it.
-    StepFailed = "step-failed";
+    StepFailed = "step-failed",
+        Docs("if it persists, resolve the cause in the message; see the active controller's log");
 
     /// The active controller has no connection to ZooKeeper.
-    ZookeeperUnreachable = "zookeeper-unreachable", "start ZooKeeper, or check the network and zookeeper.connect";
+    ZookeeperUnreachable = "zookeeper-unreachable",
+        Print("start ZooKeeper, or check the network and zookeeper.connect");
     /// Reading from ZooKeeper failed.
-    ZookeeperReadFailed = "zookeeper-read-failed";
+    ZookeeperReadFailed = "zookeeper-read-failed",
+        Docs("check that ZooKeeper is running, and check zookeeper.connect and the credentials");
     /// Writing to ZooKeeper failed.
-    ZookeeperWriteFailed = "zookeeper-write-failed";
+    ZookeeperWriteFailed = "zookeeper-write-failed",
+        Docs("check that ZooKeeper is running, and that the controllers may write the znode in the message");
     /// Committed records have not been written to ZooKeeper yet.
-    ZookeeperLagging = "zookeeper-lagging", "resolve any other blockers, and run the command again";
+    ZookeeperLagging = "zookeeper-lagging", Print("resolve any other blockers, and run the command again");
     /// No full parity check has passed within the last hour, or the latest one did not pass.
-    ParityUnconfirmed = "parity-unconfirmed";
+    ParityUnconfirmed = "parity-unconfirmed",
+        Docs("wait for the next check, or list the differences with `kraft-bridge verify`");
     /// The chroot contains no Kafka cluster.
-    NoCluster = "no-cluster";
+    NoCluster = "no-cluster", Docs("use the brokers' zookeeper.connect, including the chroot");
     /// Znodes cannot be migrated as they are; `kraft-bridge preflight` lists them.
-    PreflightBlockers = "preflight-blockers";
+    PreflightBlockers = "preflight-blockers",
+        Docs("run `kraft-bridge preflight`, and fix each blocker that it lists");
     /// Topic znodes have lost their topic id.
-    TopicIdsLost = "topic-ids-lost";
+    TopicIdsLost = "topic-ids-lost",
+        Docs("restore topic_id in each topic znode from partition.metadata in a replica's log directory");
     /// The deletion guard stopped a mass deletion in ZooKeeper.
-    MassDelete = "mass-delete";
+    MassDelete = "mass-delete",
+        Docs("check that this quorum migrated the cluster; if the deletions are intended, start the \
+         controllers with --allow-mass-delete");
     /// ZooKeeper contains a different cluster than the controllers were formatted for.
-    OtherCluster = "other-cluster";
+    OtherCluster = "other-cluster",
+        Docs("correct zookeeper.connect on the controllers, especially the chroot");
     /// Another quorum has migrated the cluster, or this quorum's directories were wiped.
-    OtherQuorum = "other-quorum";
+    OtherQuorum = "other-quorum",
+        Docs("restore that quorum's directories; if it is permanently lost, delete /migration and then \
+         /controller");
     /// ZooKeeper contains records that are missing from the metadata log.
-    LogBehindZookeeper = "log-behind-zookeeper";
+    LogBehindZookeeper = "log-behind-zookeeper",
+        Docs("restore the controller directories that contain these records");
     /// A broker became the controller, although the quorum has not released leadership.
-    BrokerIsController = "broker-is-controller";
+    BrokerIsController = "broker-is-controller",
+        Docs("complete the manual rollback as the message describes, or keep the log as the source of \
+         truth with --allow-mass-delete");
     /// `/migration` is missing: ZooKeeper lost its data, or the cluster was rolled back manually.
-    MigrationZnodeMissing = "migration-znode-missing";
+    MigrationZnodeMissing = "migration-znode-missing",
+        Docs("determine whether ZooKeeper lost its data or the cluster was rolled back, and follow the \
+         steps for that case in the message");
 
     /// Partitions would have no leader after a rollback.
     PartitionsWithoutLeader = "partitions-without-leader",
-        "start a broker with an in-sync replica of each partition";
+        Print("start a broker with an in-sync replica of each partition");
     /// ZooKeeper would differ from the metadata log after a rollback.
-    ParityMismatch = "parity-mismatch", "list the differences with --json";
+    ParityMismatch = "parity-mismatch", Print("list the differences with --json");
     /// `/cluster/id` is missing, so the znodes may belong to another cluster.
     ClusterIdMissing = "cluster-id-missing",
-        "check the chroot; if an earlier cleanup kept these znodes, delete them with `deleteall` in \
-         zookeeper-shell.sh";
+        Print("check the chroot; if an earlier cleanup kept these znodes, delete them with `deleteall` in \
+         zookeeper-shell.sh");
     /// The quorum has none of the topics in ZooKeeper.
     NoSharedTopics = "no-shared-topics",
-        "check that the cluster was migrated to this quorum; if it was, delete the znodes manually";
+        Print("check that the cluster was migrated to this quorum; if it was, delete the znodes manually");
     /// No broker has run in KRaft mode yet, and a rollback needs the znodes.
-    NoKraftBrokers = "no-kraft-brokers", "start the brokers in KRaft mode";
+    NoKraftBrokers = "no-kraft-brokers", Print("start the brokers in KRaft mode");
     /// Brokers are registered in ZooKeeper, although the cluster has been migrated.
-    BrokersInZookeeper = "brokers-in-zookeeper", "stop each of these brokers";
+    BrokersInZookeeper = "brokers-in-zookeeper", Print("stop each of these brokers");
 
     /// The controller runs a newer build, and reported a code that this build does not know.
-    Unknown = "unknown";
+    Unknown = "unknown", Print("run the command with the same kraft-bridge build as the controllers");
 }
 
 impl BlockerCode {
@@ -165,7 +207,7 @@ pub struct Blocker {
     pub message: String,
     /// The brokers that cause the problem, if any.
     pub brokers: Vec<NodeId>,
-    /// The action that resolves the problem; `None` if there is none, or if the message contains it.
+    /// The action that resolves the problem; `None` if it depends on the case.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fix: Option<&'static str>,
 }
@@ -173,11 +215,15 @@ pub struct Blocker {
 impl Blocker {
     /// Creates a blocker that concerns no particular broker.
     pub fn new(code: BlockerCode, message: impl ToString) -> Blocker {
+        let fix = match TABLE[code as usize].3 {
+            Print(fix) => Some(fix),
+            Docs(_) => None,
+        };
         Blocker {
             code,
             message: message.to_string(),
             brokers: Vec::new(),
-            fix: TABLE[code as usize].3.first().copied(),
+            fix,
         }
     }
 
@@ -249,8 +295,8 @@ With `--json`, and in `status --json` and a controller's `/status`, `blockers` i
 {\"code\": \"fenced-brokers\", \"message\": \"broker 2 is fenced\", \"brokers\": [2], \"fix\": \"start each broker…\"}
 ```
 
-Codes are stable; messages may change. Where the table has no fix, there is none, or it depends on the case and is
-part of the message. The codes of `preflight` are in [findings.md](findings.md).
+Codes are stable; messages may change. A blocker has no `fix` field if the fix depends on the case: its message then has
+the details. The codes of `preflight` are in [findings.md](findings.md).
 
 | Code | Meaning | Fix |
 |---|---|---|
@@ -258,12 +304,11 @@ part of the message. The codes of `preflight` are in [findings.md](findings.md).
 
     #[test]
     fn reference_page_is_current() {
-        let rows = TABLE.iter().map(|(_, name, description, fix)| {
-            format!(
-                "| `{name}` |{description} | {} |\n",
-                fix.concat().replace('*', "\\*")
-            )
-        });
+        let rows = TABLE
+            .iter()
+            .map(|(_, name, description, Print(fix) | Docs(fix))| {
+                format!("| `{name}` |{description} | {} |\n", fix.replace('*', "\\*"))
+            });
         let page = INTRODUCTION.to_owned() + &rows.collect::<String>();
         kraft_bridge_harness::assert_snapshot("docs/blockers.md", &page);
     }
