@@ -2,6 +2,8 @@
 
 use std::io;
 
+use kraft_bridge_protocol::text::counted;
+
 use crate::capture::CaptureError;
 use crate::online::control_requests::ProbeError;
 use crate::online::dual_write::TooManyDeletionsError;
@@ -27,8 +29,8 @@ pub(super) enum DriverError {
     DeletionGuard(#[from] TooManyDeletionsError),
     /// A znode cannot be migrated as it is.
     #[error(
-        "{count} blockers prevent the migration (first: {first}); run `kraft-bridge preflight` to list them \
-         all"
+        "{} the migration (first: {first}); run `kraft-bridge preflight` to list them all",
+        counted(*.count, "blocker prevents", "blockers prevent")
     )]
     Blocked {
         /// Number of blockers.
@@ -38,9 +40,10 @@ pub(super) enum DriverError {
     },
     /// Topic znodes lost their id. Brokers would treat the logs as strays if the topics got new ids.
     #[error(
-        "{count} topics have lost their topic id (first: {first}); tools older than Kafka 2.8 drop it when \
-         they write to ZooKeeper. Before another broker becomes controller, restore \"topic_id\" in the \
-         topic znode from partition.metadata in a replica's log directory"
+        "{} topic id (first: {first}); tools older than Kafka 2.8 drop it when they write to ZooKeeper. \
+         Before another broker becomes controller, restore \"topic_id\" in the topic znode from \
+         partition.metadata in a replica's log directory",
+        counted(*.count, "topic has lost its", "topics have lost their")
     )]
     LostIds {
         /// Number of topics.

@@ -48,7 +48,7 @@ fn configs_invalid_in_kraft_block_migration() {
         let blockers = join_messages(&poll_once(driver.advance(Some(Epoch(5)))).blockers);
         match code {
             Some(code) => assert!(blockers.contains(code), "{blockers}"),
-            None => assert!(!blockers.contains("prevent the migration"), "{blockers}"),
+            None => assert!(!blockers.contains("the migration (first"), "{blockers}"),
         }
     }
 }
