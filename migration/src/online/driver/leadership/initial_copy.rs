@@ -33,7 +33,6 @@ const QUIET_PERIOD: Duration = Duration::from_millis(100);
 const QUIESCENCE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tracks changes in ZooKeeper after leadership is claimed. Times are on the monotonic clock.
-#[derive(Clone, Copy, Debug)]
 pub(super) struct Quiescence {
     /// When the new controller was announced to the brokers.
     started: Duration,
@@ -60,24 +59,20 @@ impl<H: MigrationHost> LeadershipState<H> {
     pub(super) async fn shadow(&mut self, host: &H) -> Result<(), DriverError> {
         // First let brokers without a controller elect one.
         self.release_unused_claim(host).await?;
-        if let Phase::Unclaimed { shadow, .. } = &self.phase
-            && self.has_pending()
-            && host.now().elapsed >= shadow.next
-        {
+        if self.has_pending() && host.now().elapsed >= self.shadow.next {
             let (error, pause) = match self.copy_pending(host).await {
                 Ok(()) => (None, SHADOW_COPY_INTERVAL),
                 Err(DriverError::Log(error)) => (Some(error), RETRY_BACKOFF),
                 Err(error) => return Err(error),
             };
-            if let Phase::Unclaimed { shadow, .. } = &mut self.phase {
-                (shadow.error, shadow.next) = (error, host.now().elapsed + pause);
-            }
+            let next = host.now().elapsed + pause;
+            self.shadow = ShadowCopies { next, error };
         }
         self.refresh_from_zk(host).await?;
-        match &self.phase {
-            Phase::Unclaimed { shadow, .. } => shadow.error.clone().map_or(Ok(()), |error| Err(error.into())),
-            Phase::Claimed(_) => Ok(()),
-        }
+        self.shadow
+            .error
+            .clone()
+            .map_or(Ok(()), |error| Err(error.into()))
     }
 
     /// Brings the log up to date just before leadership is claimed.
@@ -110,9 +105,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             tracing::info!(epoch = %self.epoch, took_ms = took.as_millis(), "Copied ZooKeeper metadata into the log");
         }
         self.pending.clear();
-        if let Phase::Unclaimed { shadow, .. } = &mut self.phase {
-            shadow.error = None;
-        }
+        self.shadow.error = None;
         Ok(())
     }
 
@@ -194,15 +187,10 @@ impl<H: MigrationHost> LeadershipState<H> {
         let Phase::Claimed(claimed) = &mut self.phase else {
             return Err(MigrationStepError::NotController.into());
         };
-        let Some(quiescence) = claimed.quiescence else {
-            let current = host.with_image(|image, end| (without_content(image), end));
-            if let Some(current) = current {
-                host.propagate(claimed_image(
-                    host.config(),
-                    &claimed.claim,
-                    &self.inherited,
-                    current,
-                ));
+        let Some(quiescence) = &mut claimed.quiescence else {
+            if let Some(current) = host.with_image(|image, end| (without_content(image), end)) {
+                let image = claimed_image(host.config(), &claimed.claim, &self.inherited, current);
+                host.propagate(image);
             }
             claimed.quiescence = Some(Quiescence {
                 started: now,
@@ -214,19 +202,15 @@ impl<H: MigrationHost> LeadershipState<H> {
         if let Some(cache) = &mut self.cache {
             cache.catch_up(&mut touched).await?;
         }
-        let last_change = if touched.is_empty() {
-            quiescence.last_change
-        } else {
-            now
-        };
+        if !touched.is_empty() {
+            quiescence.last_change = now;
+        }
         self.pending.append(&mut touched);
-        let deadline = (last_change + QUIET_PERIOD).min(quiescence.started + QUIESCENCE_TIMEOUT);
+        let deadline = (quiescence.last_change + QUIET_PERIOD).min(quiescence.started + QUIESCENCE_TIMEOUT);
         let delay = deadline.saturating_sub(now);
-        claimed.quiescence = Some(Quiescence {
-            last_change,
-            ..quiescence
-        })
-        .filter(|_| !delay.is_zero());
+        if delay.is_zero() {
+            claimed.quiescence = None;
+        }
         Ok(delay)
     }
 }

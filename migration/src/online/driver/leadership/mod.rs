@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use deletion_guard::Reconciliation;
+use initial_copy::ShadowCopies;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
@@ -43,6 +44,7 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     inherited: Arc<MetadataImage>,
     cache: Option<ZkCache<H::Follower>>,
     phase: Phase<H::Ensemble>,
+    shadow: ShadowCopies,
     /// True if every partition state znode has a version of at least its partition epoch, which a
     /// ZooKeeper-mode controller requires.
     versions_caught_up: bool,
@@ -76,7 +78,8 @@ impl<H: MigrationHost> LeadershipState<H> {
             written: None,
             inherited: committed(host),
             cache: None,
-            phase: Phase::unclaimed(false),
+            phase: Phase::Unclaimed,
+            shadow: ShadowCopies::default(),
             versions_caught_up: false,
             pending: BTreeSet::new(),
             deferred: BTreeSet::new(),
@@ -101,7 +104,8 @@ impl<H: MigrationHost> LeadershipState<H> {
     /// Returns the broker that is the ZooKeeper controller, unless this node has been in this epoch.
     pub(super) fn controller_broker(&self) -> Option<NodeId> {
         let controller = self.cache.as_ref()?.cluster().controller?;
-        (controller.kraft_epoch.is_none() && !self.phase.has_ever_claimed()).then_some(controller.node)
+        (controller.kraft_epoch.is_none() && matches!(self.phase, Phase::Unclaimed))
+            .then_some(controller.node)
     }
 
     /// Returns true if there are changes that have not been compared yet.

@@ -1,25 +1,22 @@
-//! Whether this node holds ZooKeeper controller leadership, with the data that exists only then or only
-//! otherwise.
+//! Whether this node holds ZooKeeper controller leadership, with the data that exists only then.
 //!
 //! ```text
-//!  Unclaimed ── claim ─▶ Claimed ── release, or a failed write ─▶ Unclaimed { was_claimed }
+//!  Unclaimed ── claim ─▶ Claimed ── release, or a failed write ─▶ Lapsed ── claim ─▶ Claimed
 //! ```
 
 use std::time::Duration;
 
-use super::initial_copy::{Quiescence, ShadowCopies};
+use super::initial_copy::Quiescence;
 use crate::zk::{ControllerSession, Ensemble, LeadershipClaim};
 
 /// This node's role in ZooKeeper.
 pub(super) enum Phase<E: Ensemble> {
-    /// This node must not write metadata to ZooKeeper.
-    Unclaimed {
-        /// True if leadership was claimed earlier in this epoch. It is then reclaimed if a broker takes it.
-        was_claimed: bool,
-        shadow: ShadowCopies,
-    },
+    /// This node has not claimed leadership in this epoch, and must not write metadata to ZooKeeper.
+    Unclaimed,
     /// This node is the ZooKeeper controller.
     Claimed(Claimed<E>),
+    /// This node released or lost its claim, and must not write either. It may reclaim it from a broker.
+    Lapsed,
 }
 
 /// A claim of ZooKeeper controller leadership, and the session that writes under it.
@@ -33,25 +30,9 @@ pub(super) struct Claimed<E: Ensemble> {
 }
 
 impl<E: Ensemble> Phase<E> {
-    pub(super) fn unclaimed(was_claimed: bool) -> Phase<E> {
-        let shadow = ShadowCopies::default();
-        Phase::Unclaimed { was_claimed, shadow }
-    }
-
-    /// Returns true if leadership is claimed, or was claimed earlier in this epoch.
-    pub(super) fn has_ever_claimed(&self) -> bool {
-        !matches!(
-            self,
-            Phase::Unclaimed {
-                was_claimed: false,
-                ..
-            }
-        )
-    }
-
     /// Leaves the claimed phase and returns its session. The claim stays in ZooKeeper.
     pub(super) fn take_session(&mut self) -> Option<ControllerSession<E>> {
-        match std::mem::replace(self, Phase::unclaimed(true)) {
+        match std::mem::replace(self, Phase::Lapsed) {
             Phase::Claimed(claimed) => Some(claimed.session),
             unclaimed => {
                 *self = unclaimed;
