@@ -34,8 +34,7 @@ impl MigrationHost for MigrationTask {
 
     async fn follow(&self) -> Result<ZkFollower, CaptureError> {
         let follower = ZkFollower::open(self.zookeeper.clone()).await?;
-        let state = self.with_image(|image, _| image.features.migration_state);
-        match state.flatten() {
+        match self.migration_state() {
             // A broker is still the controller, unless a previous leader failed right after claiming
             // controller leadership.
             Some(ZkMigrationState::PreMigration) => {

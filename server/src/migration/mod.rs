@@ -151,7 +151,7 @@ impl MigrationTask {
             let host = driver.host();
             if driver_progress.unsafe_state == Some(UnsafeStateError::OtherCluster)
                 && let Some(epoch) = active_epoch
-                && host.is_in_dual_write()
+                && host.migration_state() == Some(ZkMigrationState::Migration)
                 && !has_resigned
             {
                 // Another controller may have the correct `zookeeper.connect`, and ZooKeeper-mode brokers
@@ -166,12 +166,6 @@ impl MigrationTask {
             });
             inputs.wait(poll_interval).await;
         }
-    }
-
-    /// Returns whether the initial copy is complete and the cluster is in dual write.
-    fn is_in_dual_write(&self) -> bool {
-        let state = self.with_image(|image, _| image.features.migration_state);
-        state.flatten() == Some(ZkMigrationState::Migration)
     }
 }
 

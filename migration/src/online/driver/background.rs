@@ -101,24 +101,14 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
     }
 }
 
-/// The changes that were read, in order.
+/// The changes that were read, in order, each with its path.
 #[derive(Default)]
-pub(super) struct Changes(Vec<ZnodeChange>);
+pub(super) struct Changes(Vec<(String, ZnodeChange)>);
 
 enum ZnodeChange {
-    Znode { path: String, data: Vec<u8>, stat: Stat },
-    Deleted(String),
-    Unreadable(String, String),
-}
-
-impl ZnodeChange {
-    fn path(&self) -> &str {
-        match self {
-            ZnodeChange::Znode { path, .. }
-            | ZnodeChange::Deleted(path)
-            | ZnodeChange::Unreadable(path, _) => path,
-        }
-    }
+    Written(Vec<u8>, Stat),
+    Deleted,
+    Unreadable(String),
 }
 
 impl Changes {
@@ -129,18 +119,16 @@ impl Changes {
         sink: &mut dyn ZnodeSink,
     ) -> Result<BTreeSet<String>, SinkError> {
         let mut skipped = BTreeSet::new();
-        for change in self.0 {
-            if excluded.contains(change.path()) {
-                skipped.insert(change.path().to_owned());
+        for (path, change) in self.0 {
+            if excluded.contains(path.as_str()) {
+                skipped.insert(path);
                 continue;
             }
+            let path = &path;
             match change {
-                ZnodeChange::Znode { path, data, stat } => {
-                    let (path, data) = (&path, &data);
-                    sink.znode(&Znode { path, data, stat })?;
-                }
-                ZnodeChange::Deleted(path) => sink.deleted(&path)?,
-                ZnodeChange::Unreadable(path, reason) => sink.unreadable(&path, &reason)?,
+                ZnodeChange::Written(ref data, stat) => sink.znode(&Znode { path, data, stat })?,
+                ZnodeChange::Deleted => sink.deleted(path)?,
+                ZnodeChange::Unreadable(reason) => sink.unreadable(path, &reason)?,
             }
         }
         Ok(skipped)
@@ -149,22 +137,19 @@ impl Changes {
 
 impl ZnodeSink for Changes {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        self.0.push(ZnodeChange::Znode {
-            path: znode.path.to_owned(),
-            data: znode.data.to_vec(),
-            stat: znode.stat,
-        });
+        let change = ZnodeChange::Written(znode.data.to_vec(), znode.stat);
+        self.0.push((znode.path.to_owned(), change));
         Ok(())
     }
 
     fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
-        self.0.push(ZnodeChange::Deleted(path.to_owned()));
+        self.0.push((path.to_owned(), ZnodeChange::Deleted));
         Ok(())
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        self.0
-            .push(ZnodeChange::Unreadable(path.to_owned(), reason.to_owned()));
+        let change = ZnodeChange::Unreadable(reason.to_owned());
+        self.0.push((path.to_owned(), change));
         Ok(())
     }
 }

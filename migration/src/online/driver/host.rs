@@ -5,6 +5,7 @@ use std::io;
 
 use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
 use super::command::ControllerCommand;
@@ -67,6 +68,11 @@ pub trait MigrationHost {
 
     /// Calls `f` with the committed image and its end offset. Returns `None` if nothing is committed yet.
     fn with_image<T>(&self, f: impl FnOnce(&MetadataImage, OffsetAndEpoch) -> T) -> Option<T>;
+
+    /// Returns the migration state in the committed image, or `None` if it has none.
+    fn migration_state(&self) -> Option<ZkMigrationState> {
+        self.with_image(|image, _| image.features.migration_state)?
+    }
 
     /// Rebuilds the image as of `end` by replaying the log. Returns `None` if the log is no longer retained,
     /// never ended at `end`, or does not lead from there to `current`.

@@ -1,5 +1,6 @@
 //! Checks the controller's inter-broker listener against the brokers' registrations in ZooKeeper.
 
+use itertools::Itertools;
 use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::NodeId;
@@ -12,12 +13,11 @@ pub(super) fn mismatch(listener: &InterBrokerListener, id: NodeId, broker: &Brok
     let blocker = |message: String| Blocker::new(BlockerCode::ListenerMismatch, message).with_brokers([id]);
     let name = &listener.name;
     let Some(endpoint) = broker.endpoints.get(name) else {
-        let names: Vec<&str> = broker.endpoints.keys().map(String::as_str).collect();
         return Some(blocker(format!(
             "the active controller uses the inter-broker listener {name}, but broker {id} advertises only \
              [{}]; set inter.broker.listener.name (and control.plane.listener.name, if used) in the \
              controllers' configuration files to the brokers' value, and restart the controllers",
-            names.join(", ")
+            broker.endpoints.keys().join(", ")
         )));
     };
     (endpoint.security_protocol != listener.protocol).then(|| {

@@ -12,25 +12,14 @@ use super::state::{DriverState, DriverStep, UnsafeStateError};
 use crate::online::blocker::{Blocker, join_messages};
 
 /// The next step and its unmet preconditions.
-#[derive(PartialEq)]
+#[derive(Default, PartialEq)]
 pub(super) struct NextStep {
     pub(super) step: DriverStep,
     waiting: Vec<Blocker>,
-    /// See `Progress`.
+    /// See [`super::MigrationProgress::assigned_brokers`].
     pub(super) assigned_brokers: Option<BTreeSet<NodeId>>,
-    /// See `Progress`.
+    /// See [`super::MigrationProgress::live_brokers`].
     pub(super) live_brokers: Vec<NodeId>,
-}
-
-impl Default for NextStep {
-    fn default() -> NextStep {
-        NextStep {
-            step: DriverStep::Follow,
-            waiting: Vec::new(),
-            assigned_brokers: None,
-            live_brokers: Vec::new(),
-        }
-    }
 }
 
 impl NextStep {
@@ -71,9 +60,8 @@ impl NextStep {
                 written: leadership.written,
                 has_pending: leadership.has_pending(),
             };
-            let step = driver_state.next();
             NextStep {
-                step,
+                step: driver_state.next(),
                 waiting,
                 // The brokers of another cluster, or of an unknown one, do not register with this quorum.
                 assigned_brokers: assigned.filter(|_| found == Some(expected)),
@@ -107,13 +95,8 @@ impl NextStep {
                 tracing::error!(event = event::BLOCKED, ?epoch, %reason, "Migration is blocked")
             }
             DriverStep::Wait | DriverStep::Shadow => {
-                let waiting: Vec<Blocker> = self.blockers().collect();
-                tracing::info!(
-                    event = event::WAITING,
-                    ?epoch,
-                    waiting = join_messages(&waiting),
-                    "Migration is waiting"
-                );
+                let waiting = join_messages(&self.waiting);
+                tracing::info!(event = event::WAITING, ?epoch, waiting, "Migration is waiting");
             }
             DriverStep::Write | DriverStep::InSync => {
                 tracing::debug!(?epoch, step = ?self.step, "Dual write is active")

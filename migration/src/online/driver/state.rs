@@ -50,9 +50,10 @@ pub enum WaitingFor {
 }
 
 /// The driver's next action.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DriverStep {
     /// This node is not the active controller.
+    #[default]
     Follow,
     /// The cluster no longer uses ZooKeeper.
     Done,

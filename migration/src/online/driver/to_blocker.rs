@@ -12,18 +12,16 @@ impl From<&DriverError> for Blocker {
             DriverError::Read(_) => BlockerCode::ZookeeperReadFailed,
             DriverError::Write(_) => BlockerCode::ZookeeperWriteFailed,
             DriverError::Log(_) | DriverError::Random(_) => BlockerCode::StepFailed,
-            DriverError::Probe(_) => BlockerCode::BrokerProbeFailed,
+            DriverError::Probe(probe) => {
+                return Blocker::new(BlockerCode::BrokerProbeFailed, error).with_brokers([probe.broker]);
+            }
             DriverError::DeletionGuard(_) => BlockerCode::MassDelete,
             DriverError::Blocked { .. } => BlockerCode::PreflightBlockers,
             DriverError::LostIds { .. } => BlockerCode::TopicIdsLost,
             DriverError::MissingAuthorizer => BlockerCode::AuthorizerMissing,
             DriverError::MetadataVersion(_) => BlockerCode::UnsupportedMetadataVersion,
         };
-        let broker = match error {
-            DriverError::Probe(probe) => Some(probe.broker),
-            _ => None,
-        };
-        Blocker::new(code, error).with_brokers(broker)
+        Blocker::new(code, error)
     }
 }
 

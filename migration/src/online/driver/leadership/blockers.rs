@@ -54,10 +54,8 @@ impl<H: MigrationHost> LeadershipState<H> {
         };
         let cluster = cache.cluster();
         if cluster.cluster_id.is_none() && cluster.brokers.is_empty() {
-            return (
-                WaitingFor::Blockers,
-                vec![Blocker::new(BlockerCode::NoCluster, NO_CLUSTER)],
-            );
+            let no_cluster = Blocker::new(BlockerCode::NoCluster, NO_CLUSTER);
+            return (WaitingFor::Blockers, vec![no_cluster]);
         }
         if let Some(listener) = &config.inter_broker_listener
             && let Some(mismatch) = cluster
@@ -80,10 +78,8 @@ impl<H: MigrationHost> LeadershipState<H> {
             _ => WaitingFor::Blockers,
         };
         let missing = missing.into_iter().map(Blocker::from);
-        (
-            waiting_for,
-            missing.chain(blocked.iter().map(Blocker::from)).collect(),
-        )
+        let blocked = blocked.iter().map(Blocker::from);
+        (waiting_for, missing.chain(blocked).collect())
     }
 
     /// Returns the blockers in the ZooKeeper data. Content checks cover only `subset`.

@@ -118,12 +118,10 @@ impl<H: MigrationHost> LeadershipState<H> {
         {
             // Copy everything ahead again before the next claim.
             self.pending.insert(Scope::All);
-            let leader = self.leader(host);
+            let (leader, still_leads) = (self.leader(host), leadership_check(host, self.epoch));
             if let Some(mut session) = self.phase.take_session() {
                 host.stop_propagating();
-                session
-                    .release(leader, false, leadership_check(host, self.epoch))
-                    .await?;
+                session.release(leader, false, still_leads).await?;
             }
         }
         copied

@@ -160,8 +160,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         let password_encoder = host.config().password_encoder.clone();
         let cache = ZkCache::read(host.follow().await?, password_encoder, &self.conflicts).await?;
         self.cache = Some(cache);
-        let is_copied = host.with_image(|image, _| image.features.migration_state)
-            != Some(Some(ZkMigrationState::PreMigration));
+        let is_copied = host.migration_state() != Some(ZkMigrationState::PreMigration);
         if !(mutant!(SkipsReconciliation) && is_copied) {
             self.pending.insert(Scope::All);
         }
@@ -189,14 +188,10 @@ impl<H: MigrationHost> LeadershipState<H> {
     /// Releases a previous leader's unused claim. With `delete_marker`, also removes the migration's znodes.
     async fn release_stale_claim(&self, host: &H, delete_marker: bool) -> Result<(), DriverError> {
         let voters = host.voters().await;
-        let mut session = ControllerSession::new(host.connect().await.map_err(WriteError::from)?);
+        let (leader, still_leads) = (self.leader(host), leadership_check(host, self.epoch));
+        let mut session = connect(host).await?;
         let released = session
-            .release_stale(
-                self.leader(host),
-                &voters,
-                delete_marker,
-                leadership_check(host, self.epoch),
-            )
+            .release_stale(leader, &voters, delete_marker, still_leads)
             .await;
         session.close().await;
         Ok(released?)
@@ -245,10 +240,7 @@ impl<H: MigrationHost> LeadershipState<H> {
 
     /// Claims ZooKeeper controller leadership.
     async fn claim_leadership(&mut self, host: &H) -> Result<(), DriverError> {
-        let state = host
-            .with_image(|image, _| image.features.migration_state)
-            .flatten();
-        let is_first = state == Some(ZkMigrationState::PreMigration);
+        let is_first = host.migration_state() == Some(ZkMigrationState::PreMigration);
         if is_first {
             // Brokers without a controller must not wait for the probe of an unresponsive broker.
             self.release_unused_claim(host).await?;
@@ -257,20 +249,13 @@ impl<H: MigrationHost> LeadershipState<H> {
                 return Err(error.into());
             }
         }
-        let ensemble = host.connect().await.map_err(WriteError::from)?;
-        let mut session = ControllerSession::new(ensemble);
-        let (leader, now) = (self.leader(host), host.now());
-        let claim = match is_first {
-            true => {
-                session
-                    .claim(leader, now.wall, leadership_check(host, self.epoch))
-                    .await?
-            }
-            false => {
-                session
-                    .resume(leader, now.wall, leadership_check(host, self.epoch))
-                    .await?
-            }
+        let mut session = connect(host).await?;
+        let (leader, still_leads) = (self.leader(host), leadership_check(host, self.epoch));
+        let now = host.now();
+        let claim = if is_first {
+            session.claim(leader, now.wall, still_leads).await?
+        } else {
+            session.resume(leader, now.wall, still_leads).await?
         };
         self.phase = Phase::Claimed(Claimed {
             session,
@@ -300,21 +285,13 @@ impl<H: MigrationHost> LeadershipState<H> {
         self.inherited = committed(host);
         let mut session = match self.phase.take_session() {
             Some(session) => session,
-            None => ControllerSession::new(host.connect().await.map_err(WriteError::from)?),
+            None => connect(host).await?,
         };
-        let leader = self.leader(host);
+        let (leader, still_leads) = (self.leader(host), leadership_check(host, self.epoch));
         match self.inherited.features.migration_state {
             // Before the copy, ZooKeeper has always been complete.
-            Some(ZkMigrationState::PreMigration) => {
-                session
-                    .release(leader, true, leadership_check(host, self.epoch))
-                    .await?
-            }
-            _ => {
-                session
-                    .roll_back(leader, self.written, leadership_check(host, self.epoch))
-                    .await?
-            }
+            Some(ZkMigrationState::PreMigration) => session.release(leader, true, still_leads).await?,
+            _ => session.roll_back(leader, self.written, still_leads).await?,
         }
         session.close().await;
         tracing::info!(epoch = %self.epoch, "Released ZooKeeper controller leadership to the brokers");
@@ -362,6 +339,11 @@ impl<H: MigrationHost> LeadershipState<H> {
             host.stop_tracking();
         }
     }
+}
+
+/// Opens a write session without a claim.
+async fn connect<H: MigrationHost>(host: &H) -> Result<ControllerSession<H::Ensemble>, WriteError> {
+    Ok(ControllerSession::new(host.connect().await?))
 }
 
 /// Returns a check that this node still leads `epoch`, to run right before a claim or release.
