@@ -6,6 +6,7 @@
 
 use std::fmt;
 
+use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationBlocker;
 use serde::Serialize;
@@ -270,8 +271,7 @@ impl From<Blocker> for MigrationBlocker {
 
 /// Joins the blockers' messages on one line.
 pub(super) fn join_messages(blockers: &[Blocker]) -> String {
-    let messages: Vec<&str> = blockers.iter().map(|blocker| &*blocker.message).collect();
-    messages.join("; ")
+    blockers.iter().map(|blocker| &blocker.message).join("; ")
 }
 
 /// Formats ids with their noun: `broker 1`, `brokers 1, 2`.

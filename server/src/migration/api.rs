@@ -135,8 +135,7 @@ impl MigrationApi {
 
     /// Returns the current migration phase.
     pub(super) fn phase(&self) -> MigrationPhase {
-        let loaded = self.image.read();
-        phase(&loaded.replay.image().features)
+        phase(&self.image.read().replay.image().features)
     }
 
     /// Returns the migration status, or `NOT_CONTROLLER` if this node is not the leader.
@@ -159,12 +158,10 @@ impl MigrationApi {
         };
         let end = |end: Option<OffsetAndEpoch>| end.map_or(Offset(-1), |end| end.offset);
         let needs_zookeeper = phase == MigrationPhase::PreMigration || is_dual_write(phase);
-        let disconnected = (needs_zookeeper && self.outage.is_ongoing()).then(|| {
-            Blocker::new(
-                BlockerCode::ZookeeperUnreachable,
-                "the active controller has no connection to ZooKeeper",
-            )
-        });
+        let is_disconnected = needs_zookeeper && self.outage.is_ongoing();
+        let message = "the active controller has no connection to ZooKeeper";
+        let disconnected = is_disconnected.then(|| Blocker::new(BlockerCode::ZookeeperUnreachable, message));
+        let blockers = disconnected.into_iter().chain(progress.driver.blockers);
         OnlineMigrationResponse {
             phase,
             committed_offset: end(loaded.end),
@@ -173,12 +170,7 @@ impl MigrationApi {
             brokers_pending_ack: progress.pending_ack,
             kraft_brokers: brokers(|broker| !broker.is_migrating_zk_broker),
             fenced_brokers: brokers(|broker| broker.fenced),
-            blockers: disconnected
-                .iter()
-                .cloned()
-                .chain(progress.driver.blockers)
-                .map(Into::into)
-                .collect(),
+            blockers: blockers.map(Into::into).collect(),
             parity_age_ms: progress.parity.age().map_or(-1, millis),
             parity_problem: progress
                 .parity
@@ -186,7 +178,7 @@ impl MigrationApi {
                 .filter(|_| phase == MigrationPhase::Migration && migration_enabled),
             confirmation_token: Some(confirmation::token(&self.cluster_id, epoch)),
             migration_enabled,
-            is_shadowing: progress.driver.is_shadowing && disconnected.is_none(),
+            is_shadowing: progress.driver.is_shadowing && !is_disconnected,
             live_zookeeper_brokers: progress.driver.live_brokers,
             assigned_brokers: progress.driver.assigned_brokers.into_iter().flatten().collect(),
             ..Default::default()

@@ -45,11 +45,8 @@ impl MigrationApi {
                 kraft_brokers: Vec::new(),
                 ..self.describe()
             };
-            if !MigrationStatus::for_rollback(response)
-                .assessment
-                .blockers
-                .is_empty()
-            {
+            let status = MigrationStatus::for_rollback(response);
+            if !status.assessment.blockers.is_empty() {
                 return Err(None);
             }
         }
@@ -59,15 +56,12 @@ impl MigrationApi {
         result.map_err(|error| self.describe().kraft_brokers.is_empty().then(|| rejected(error)))?;
         let mut progress = progress.clone();
         let is_rolled_back = |_: &MigrationTaskProgress| self.phase() == MigrationPhase::RolledBack;
-        match timeout(ROLLBACK_TIMEOUT, progress.wait_for(is_rolled_back)).await {
-            Ok(Ok(_)) => Ok(()),
-            _ => Err(Some(Blocker::new(
-                BlockerCode::RollbackInProgress,
-                format!(
-                    "the rollback has started, but ZooKeeper has not caught up after {ROLLBACK_TIMEOUT:?}"
-                ),
-            ))),
+        if let Ok(Ok(_)) = timeout(ROLLBACK_TIMEOUT, progress.wait_for(is_rolled_back)).await {
+            return Ok(());
         }
+        let message =
+            format!("the rollback has started, but ZooKeeper has not caught up after {ROLLBACK_TIMEOUT:?}");
+        Err(Some(Blocker::new(BlockerCode::RollbackInProgress, message)))
     }
 }
 

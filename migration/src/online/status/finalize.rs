@@ -65,12 +65,8 @@ fn dual_write_blockers(response: &OnlineMigrationResponse) -> impl Iterator<Item
     let fenced = fenced(response, &response.kraft_brokers);
     let fenced = Blocker::for_brokers(BlockerCode::FencedBrokers, &fenced, "is fenced", "are fenced");
     let is_lagging = response.migration_enabled && response.zookeeper_offset < Offset(0);
-    let lagging = is_lagging.then(|| {
-        Blocker::new(
-            BlockerCode::ZookeeperLagging,
-            "ZooKeeper has not caught up with the metadata log",
-        )
-    });
+    let message = "ZooKeeper has not caught up with the metadata log";
+    let lagging = is_lagging.then(|| Blocker::new(BlockerCode::ZookeeperLagging, message));
     let parity = response.parity_problem.as_ref();
     let parity = parity.map(|problem| Blocker::new(BlockerCode::ParityUnconfirmed, problem));
     [zk_brokers, fenced, lagging, parity].into_iter().flatten()

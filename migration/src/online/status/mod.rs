@@ -4,8 +4,7 @@
 mod finalize;
 mod rollback;
 
-use std::collections::BTreeSet;
-
+use itertools::Itertools;
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::{NodeId, Offset};
 pub use rollback::RollbackStatus;
@@ -77,6 +76,16 @@ impl Assessment {
             ..Assessment::default()
         }
     }
+
+    /// Returns this assessment if there are no `blockers`, and otherwise only the blockers.
+    fn unless(self, blockers: impl Iterator<Item = Blocker>) -> Assessment {
+        let blocked = Assessment::blocked(blockers);
+        if blocked.blockers.is_empty() {
+            self
+        } else {
+            blocked
+        }
+    }
 }
 
 impl MigrationStatus {
@@ -108,12 +117,8 @@ impl MigrationStatus {
         };
         // A failed request is never shown as a success, even if its blocker has just been resolved.
         if response.error_code != ErrorCode::None && assessment.blockers.is_empty() {
-            let message = response
-                .error_message
-                .unwrap_or_else(|| response.error_code.to_string());
-            assessment
-                .blockers
-                .push(Blocker::new(BlockerCode::RequestRejected, message));
+            let message = response.error_message.unwrap_or(response.error_code.to_string());
+            assessment.blockers = vec![Blocker::new(BlockerCode::RequestRejected, message)];
         }
         let zookeeper_offset = Some(response.zookeeper_offset).filter(|end| *end >= Offset(0));
         // In the shadow phase ZooKeeper lists brokers that have not registered with the controllers.
@@ -142,10 +147,8 @@ fn reported_blockers(response: &OnlineMigrationResponse) -> impl Iterator<Item =
 }
 
 fn not_migrating() -> Blocker {
-    Blocker::new(
-        BlockerCode::NotMigrating,
-        "this cluster is not being migrated from ZooKeeper",
-    )
+    let message = "this cluster is not being migrated from ZooKeeper";
+    Blocker::new(BlockerCode::NotMigrating, message)
 }
 
 /// Returns those of `brokers` that are fenced.
@@ -155,14 +158,14 @@ fn fenced(response: &OnlineMigrationResponse, brokers: &[NodeId]) -> Vec<NodeId>
 
 /// Returns the ids in ascending order, without duplicates.
 fn sorted<'a>(ids: impl Iterator<Item = &'a NodeId>) -> Vec<NodeId> {
-    ids.copied().collect::<BTreeSet<_>>().into_iter().collect()
+    ids.copied().sorted().dedup().collect()
 }
 
 /// Formats ids as a comma-separated list, or `none`.
 pub fn format_ids(ids: &[NodeId]) -> String {
     match ids {
         [] => "none".to_owned(),
-        ids => ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", "),
+        ids => ids.iter().join(", "),
     }
 }
 

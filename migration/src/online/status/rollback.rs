@@ -59,22 +59,13 @@ pub(super) fn assess(response: &OnlineMigrationResponse) -> Assessment {
         ),
         // The preconditions of the initial copy are irrelevant for a rollback.
         MigrationPhase::PreMigration => {
-            let blocked =
-                Assessment::blocked(reported_blockers(response).filter(|it| it.code.blocks_writes()));
-            match blocked.blockers.is_empty() {
-                true => Assessment::steps([ABANDON]),
-                false => blocked,
-            }
+            let blockers = reported_blockers(response).filter(|blocker| blocker.code.blocks_writes());
+            Assessment::steps([ABANDON]).unless(blockers)
         }
         MigrationPhase::Migration => {
-            let blocked = Assessment::blocked(reported_blockers(response).chain(broker_blockers(response)));
-            match blocked.blockers.is_empty() {
-                true => Assessment {
-                    warnings: warnings(response),
-                    ..Assessment::steps([APPLY])
-                },
-                false => blocked,
-            }
+            let mut possible = Assessment::steps([APPLY]);
+            possible.warnings = warnings(response);
+            possible.unless(reported_blockers(response).chain(broker_blockers(response)))
         }
         MigrationPhase::RollingBack => {
             let message = "the rollback is in progress, and ZooKeeper has not caught up yet";

@@ -84,7 +84,7 @@ impl Propagator {
     }
 
     /// Builds the probes that test whether brokers would accept this node as their controller; see
-    /// [`trials`].
+    /// [`broker_probes`].
     pub(crate) fn probes(
         &self,
         image: &MetadataImage,
@@ -115,10 +115,8 @@ impl Propagator {
         let failures: Vec<ProbeFailure> = results.into_iter().filter_map(Result::err).collect();
         let rejected = failures.iter().find(|failure| failure.is_auth_failure);
         *auth_failure() = rejected.map(|failure| (Clock::start(), failure.error.clone()));
-        match failures.into_iter().next() {
-            Some(failure) => Err(failure.error),
-            None => Ok(()),
-        }
+        let first = failures.into_iter().next();
+        first.map_or(Ok(()), |failure| Err(failure.error))
     }
 
     /// Publishes a new image, which is sent to all brokers that need it.
