@@ -1,7 +1,8 @@
 //! The deletion guard: a plan with many deletions requires an operator override.
 
 use std::collections::BTreeSet;
-use std::fmt;
+
+use itertools::Itertools;
 
 use crate::legacy::paths::{quota_path, user_path};
 use crate::legacy::{ConfigMap, LegacyCluster, QuotaName, configs};
@@ -64,22 +65,8 @@ pub struct DeletionGuard {
 
 /// A plan exceeds the deletion guard. None of it may be written without an operator override.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("would delete {} from ZooKeeper; check that this is the quorum that migrated the cluster.", ExcessList(.0))]
-pub struct TooManyDeletionsError(
-    /// The kinds of entity that exceed the limit.
-    pub Vec<ExcessDeletions>,
-);
-
-/// A kind of entity whose deletions exceed the limit.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ExcessDeletions {
-    /// The kind's name, for messages.
-    pub kind: &'static str,
-    /// The znodes that would be deleted or emptied.
-    pub paths: BTreeSet<String>,
-    /// Number of entities of this kind in ZooKeeper.
-    pub total: usize,
-}
+#[error("would delete {0} from ZooKeeper; check that this is the quorum that migrated the cluster.")]
+pub struct TooManyDeletionsError(String);
 
 impl DeletionGuard {
     /// Checks that the deletions are within the limits. Topics already pending deletion do not count.
@@ -108,9 +95,11 @@ impl DeletionGuard {
             ),
         ];
         let excess = kinds
-            .into_iter()
-            .map(|(kind, paths, total)| ExcessDeletions { kind, paths, total });
-        let excess: Vec<ExcessDeletions> = excess.filter(|excess| self.is_exceeded_by(excess)).collect();
+            .iter()
+            .filter(|(_, paths, total)| self.is_exceeded(paths.len(), *total));
+        let excess = excess
+            .map(|(kind, paths, total)| describe(kind, paths, *total))
+            .join(", ");
         if excess.is_empty() {
             Ok(())
         } else {
@@ -118,9 +107,8 @@ impl DeletionGuard {
         }
     }
 
-    fn is_exceeded_by(&self, excess: &ExcessDeletions) -> bool {
-        let deleted = excess.paths.len();
-        deleted > self.always_allowed && deleted * 100 > excess.total * self.percent_max
+    fn is_exceeded(&self, deleted: usize, total: usize) -> bool {
+        deleted > self.always_allowed && deleted * 100 > total * self.percent_max
     }
 }
 
@@ -140,21 +128,8 @@ fn entities_with_configs(observed: &LegacyCluster) -> usize {
 }
 
 /// Formats as `40 of 50 topics (/brokers/topics/a, /brokers/topics/b, /brokers/topics/c, …)`.
-struct ExcessList<'a>(&'a [ExcessDeletions]);
-
-impl fmt::Display for ExcessList<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, ExcessDeletions { kind, paths, total }) in self.0.iter().enumerate() {
-            let examples: Vec<&str> = paths.iter().take(3).map(String::as_str).collect();
-            let more = if paths.len() > examples.len() { ", …" } else { "" };
-            let comma = if index > 0 { ", " } else { "" };
-            write!(
-                f,
-                "{comma}{} of {total} {kind} ({}{more})",
-                paths.len(),
-                examples.join(", ")
-            )?;
-        }
-        Ok(())
-    }
+fn describe(kind: &str, paths: &BTreeSet<String>, total: usize) -> String {
+    let examples = paths.iter().take(3).join(", ");
+    let more = if paths.len() > 3 { ", …" } else { "" };
+    format!("{} of {total} {kind} ({examples}{more})", paths.len())
 }

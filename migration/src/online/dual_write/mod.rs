@@ -33,7 +33,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 pub use cleanup::ZnodeInventory;
-pub use deletion_guard::{DeletionGuard, Deletions, ExcessDeletions, TooManyDeletionsError};
+pub use deletion_guard::{DeletionGuard, Deletions, TooManyDeletionsError};
 use kraft_bridge_protocol::Timestamp;
 pub use seen::SeenZnodes;
 use stale::Stale;
