@@ -37,6 +37,17 @@ pub enum ZnodeOp {
 pub type ZkTransaction = Vec<ZnodeOp>;
 
 impl ZnodeOp {
+    /// Returns the operation that creates a persistent znode.
+    pub fn create(path: impl Into<String>, data: Vec<u8>) -> ZnodeOp {
+        let path = path.into();
+        ZnodeOp::Create { path, data }
+    }
+
+    /// Returns the operation that deletes a znode.
+    pub fn delete(path: impl Into<String>) -> ZnodeOp {
+        ZnodeOp::Delete { path: path.into() }
+    }
+
     /// Returns the znode's path, or the prefix of a sequential znode.
     pub fn path(&self) -> &str {
         match self {

@@ -101,19 +101,14 @@ impl ZnodeInventory {
         let children_first = self.kafka_znodes.keys().rev().map(String::as_str);
         let removed =
             children_first.filter(|path| !DELETED_LAST.contains(path) && !has_kept_descendant(path));
-        let mut txns: Vec<ZkTransaction> = removed.map(|path| vec![delete(path)]).collect();
+        let mut txns: Vec<ZkTransaction> = removed.map(|path| vec![ZnodeOp::delete(path)]).collect();
         let last = DELETED_LAST
             .into_iter()
             .filter(|path| self.kafka_znodes.contains_key(*path) && !has_kept_descendant(path));
-        let last: ZkTransaction = last.map(delete).collect();
+        let last: ZkTransaction = last.map(ZnodeOp::delete).collect();
         txns.extend((!last.is_empty()).then_some(last));
         txns
     }
-}
-
-fn delete(path: &str) -> ZnodeOp {
-    let path = path.to_owned();
-    ZnodeOp::Delete { path }
 }
 
 #[cfg(test)]

@@ -109,8 +109,7 @@ pub fn plan(
     txns.extend(stale.tokens.iter().map(|id| planner.token(id)));
     if stale.reassignments {
         // Its result is in the log. After a rollback it would run again and undo later reassignments.
-        let path = "/admin/reassign_partitions".to_owned();
-        txns.push(vec![ZnodeOp::Delete { path }]);
+        txns.push(vec![ZnodeOp::delete("/admin/reassign_partitions")]);
     }
     txns.extend(planner.expired_notifications());
     txns.retain(|txn| !txn.is_empty());

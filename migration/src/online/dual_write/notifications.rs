@@ -21,7 +21,7 @@ impl Planner<'_> {
         let cutoff = Timestamp(self.options.now.0 - NOTIFICATION_RETENTION_MS);
         let notifications = self.observed.notifications.iter();
         let expired = notifications.filter(|(_, created)| **created < cutoff);
-        let delete = |path: &String| ZnodeOp::Delete { path: path.clone() };
-        expired.map(|(path, _)| vec![delete(path)]).collect()
+
+        expired.map(|(path, _)| vec![ZnodeOp::delete(path)]).collect()
     }
 }

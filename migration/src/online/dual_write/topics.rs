@@ -56,8 +56,7 @@ impl Planner<'_> {
             operations.extend(self.remove(&configs, known.then(|| configs.clone())));
         }
         if is_deleting {
-            let path = format!("/admin/delete_topics/{name}");
-            operations.push(ZnodeOp::Delete { path });
+            operations.push(ZnodeOp::delete(format!("/admin/delete_topics/{name}")));
         }
         operations.extend(last);
         operations.into_iter().map(|operation| vec![operation]).collect()

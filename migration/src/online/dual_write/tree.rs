@@ -73,25 +73,22 @@ impl Planner<'_> {
         paths.retain(|path| self.seen.get(path) != Some(false));
         self.seen.mark_missing(path);
         // A parent's path is a prefix of its children's, so it sorts first.
-        let children_first = paths.into_iter().rev();
-        children_first.map(|path| ZnodeOp::Delete { path }).collect()
+        paths.into_iter().rev().map(ZnodeOp::delete).collect()
     }
 
     fn create_ancestors(&mut self, path: &str) -> ZkTransaction {
         let missing = ancestors(path).filter(|ancestor| self.seen.get(ancestor) != Some(true));
         let missing: Vec<String> = missing.map(str::to_owned).collect();
         missing.iter().for_each(|path| self.seen.mark_present(path));
-        missing.into_iter().map(create_empty).collect()
+        missing
+            .into_iter()
+            .map(|path| ZnodeOp::create(path, Vec::new()))
+            .collect()
     }
 }
 
 /// Returns the operations that create a znode and its parent, which must be the only missing ancestor.
 pub(super) fn create_with_parent(path: String, data: Vec<u8>) -> ZkTransaction {
     let (parent, _) = path.rsplit_once('/').expect("paths begin with a slash");
-    vec![create_empty(parent.to_owned()), ZnodeOp::Create { path, data }]
-}
-
-fn create_empty(path: String) -> ZnodeOp {
-    let data = Vec::new();
-    ZnodeOp::Create { path, data }
+    vec![ZnodeOp::create(parent, Vec::new()), ZnodeOp::create(path, data)]
 }

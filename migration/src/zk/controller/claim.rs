@@ -126,8 +126,8 @@ impl ControllerZnodes {
         let txn = match self.migration {
             Some(_) => Vec::new(),
             None => {
-                let empty = self.has_empty_migration.then(|| delete(MIGRATION));
-                let created = create(MIGRATION, stamped(MigrationZnode::INITIAL, leader).encode());
+                let empty = self.has_empty_migration.then(|| ZnodeOp::delete(MIGRATION));
+                let created = ZnodeOp::create(MIGRATION, stamped(MigrationZnode::INITIAL, leader).encode());
                 empty.into_iter().chain([created]).collect()
             }
         };
@@ -160,8 +160,9 @@ impl ControllerZnodes {
     fn take_over(&self, leader: QuorumLeader, now: Timestamp) -> Result<ClaimStep, WriteError> {
         self.check_epoch(leader)?;
         // Delete instead of overwrite: a broker's znode is ephemeral and would vanish with its session.
-        let before = (self.controller.is_some() || self.has_empty_controller).then(|| delete(CONTROLLER));
-        let created = create(CONTROLLER, znode(leader).encode(now));
+        let before =
+            (self.controller.is_some() || self.has_empty_controller).then(|| ZnodeOp::delete(CONTROLLER));
+        let created = ZnodeOp::create(CONTROLLER, znode(leader).encode(now));
         // Increment it instead of using the quorum epoch: brokers reject a lower controller epoch.
         let mut controller_epoch = self.controller_epoch;
         controller_epoch.value += 1;
@@ -239,13 +240,13 @@ impl ControllerZnodes {
         }
         let (mut txn, mut guard) = (ZkTransaction::new(), Guard::Check(self.controller_epoch.version));
         if self.controller.is_some_and(|holder| holder.kraft_epoch.is_some()) {
-            txn.push(delete(CONTROLLER));
+            txn.push(ZnodeOp::delete(CONTROLLER));
             // Fence an earlier leader's writes. Not done if a broker is the controller: it would be fenced
             // too.
             guard = Guard::Write(self.controller_epoch);
         }
         if delete_marker && self.migration.is_some() {
-            txn.push(delete(MIGRATION));
+            txn.push(ZnodeOp::delete(MIGRATION));
         }
         Ok((!txn.is_empty()).then_some(ClaimStep {
             guard,
@@ -270,19 +271,6 @@ fn stamped(mut migration: MigrationZnode, leader: QuorumLeader) -> MigrationZnod
         kraft_controller: Some(leader.node),
         kraft_controller_epoch: leader.epoch.0,
         ..migration
-    }
-}
-
-fn create(path: &str, data: Vec<u8>) -> ZnodeOp {
-    ZnodeOp::Create {
-        path: path.to_owned(),
-        data,
-    }
-}
-
-fn delete(path: &str) -> ZnodeOp {
-    ZnodeOp::Delete {
-        path: path.to_owned(),
     }
 }
 

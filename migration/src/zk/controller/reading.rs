@@ -43,10 +43,7 @@ impl<E: Ensemble> ControllerSession<E> {
             if missing.is_empty() {
                 return Ok(());
             }
-            let create = |path: &str| ZnodeOp::Create {
-                path: path.to_owned(),
-                data: Vec::new(),
-            };
+            let create = |path| ZnodeOp::create(path, Vec::new());
             let txn: ZkTransaction = missing.into_iter().map(create).collect();
             match self.apply(&[txn], None).await {
                 // A starting broker may have created them concurrently.
