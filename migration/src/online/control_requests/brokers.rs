@@ -19,7 +19,7 @@ use super::former::FormerReplicas;
 use super::full::{FullUpdate, StalePartitions};
 use super::incremental::IncrementalUpdate;
 
-/// Unique id of an [`ControlRequestBatch`].
+/// Unique id of a [`ControlRequestBatch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestBatchId(u64);
 
@@ -36,7 +36,7 @@ pub struct ControlRequestBatch {
     pub requests: Vec<AnyRequest>,
 }
 
-/// The outcome of sending an [`ControlRequestBatch`].
+/// The outcome of sending a [`ControlRequestBatch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BatchOutcome {
     /// Every request got a response without an error.
@@ -57,7 +57,7 @@ pub struct LegacyBrokers {
     last_batch_id: u64,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Broker {
     epoch: BrokerEpoch,
     state: SyncState,
@@ -79,9 +79,10 @@ struct Broker {
 }
 
 /// A broker's propagation state.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 enum SyncState {
     /// The broker's metadata is unknown.
+    #[default]
     Unknown,
     /// Requests for this image are in flight.
     InFlight(RequestBatchId, ClaimedImage),
@@ -120,7 +121,8 @@ impl LegacyBrokers {
                         ..StalePartitions::default()
                     },
                     baseline,
-                    ..Broker::new(epoch)
+                    epoch,
+..Broker::default()
                 }
             });
             if broker.epoch != epoch {
@@ -241,20 +243,6 @@ impl LegacyBrokers {
 }
 
 impl Broker {
-    fn new(epoch: BrokerEpoch) -> Broker {
-        Broker {
-            epoch,
-            state: SyncState::Unknown,
-            acknowledged: None,
-            baseline: None,
-            unacked: None,
-            maybe_applied: Vec::new(),
-            stale: StalePartitions::default(),
-            former: FormerReplicas::default(),
-            full_request_failed: false,
-        }
-    }
-
     fn acknowledge(&mut self, image: ClaimedImage) {
         // A controller announcement contains no replicas.
         if !image.awaits_copy() {
@@ -307,7 +295,8 @@ impl Broker {
         *self = Broker {
             baseline: self.unacked.take().or(self.baseline.take()),
             former: std::mem::take(&mut self.former),
-            ..Broker::new(epoch)
+            epoch,
+            ..Broker::default()
         };
     }
 

@@ -216,13 +216,28 @@ impl ClaimedImage {
         })
     }
 
-    /// Builds the LeaderAndIsr entry for a partition.
-    pub(super) fn partition_state(
+    /// Builds the LeaderAndIsr entry for those of `partitions` that the broker hosts; `None` if it hosts none.
+    pub(super) fn hosted_topic<'a>(
         &self,
-        id: PartitionId,
-        partition: &Partition,
-        is_new: bool,
-    ) -> LeaderAndIsrPartition {
+        broker: NodeId,
+        topic: &Topic,
+        partitions: impl Iterator<Item = (&'a PartitionId, &'a Partition)>,
+        is_new: impl Fn(&PartitionId) -> bool,
+    ) -> Option<LeaderAndIsrTopic> {
+        let partition_states: Vec<_> = partitions
+            .filter(|(_, partition)| partition.replicas.contains(&broker))
+            .map(|(id, partition)| self.partition_state(*id, partition, is_new(id)))
+            .collect();
+        (!partition_states.is_empty()).then(|| LeaderAndIsrTopic {
+            topic_name: topic.name.clone(),
+            topic_id: topic.id,
+            partition_states,
+            ..Default::default()
+        })
+    }
+
+    /// Builds the LeaderAndIsr entry for a partition.
+    fn partition_state(&self, id: PartitionId, partition: &Partition, is_new: bool) -> LeaderAndIsrPartition {
         let reassignment = partition.reassignment.as_deref();
         LeaderAndIsrPartition {
             partition_index: id,

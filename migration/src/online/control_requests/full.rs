@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, ControlRequestType, LeaderAndIsrTopic, UpdateMetadataRequest, UpdateMetadataTopic,
+    AnyRequest, ControlRequestType, UpdateMetadataRequest, UpdateMetadataTopic,
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId};
 
@@ -62,20 +62,10 @@ impl FullUpdate {
         stale: &StalePartitions,
         is_full: bool,
     ) -> Vec<AnyRequest> {
-        let hosted = current.image.topics.iter().filter_map(|(name, topic)| {
+        let hosted = current.image.topics.iter().filter_map(|(_, topic)| {
             let was_hosted = baseline.map(|baseline| baseline.hosts(broker, topic));
-            let is_new = |id| was_hosted.as_ref().is_some_and(|was_hosted| !was_hosted(id));
-            let partitions = topic.partitions.iter();
-            let hosted = partitions.filter(|(_, partition)| partition.replicas.contains(&broker));
-            let partition_states: Vec<_> = hosted
-                .map(|(id, partition)| current.partition_state(*id, partition, is_new(id)))
-                .collect();
-            (!partition_states.is_empty()).then(|| LeaderAndIsrTopic {
-                topic_name: name.to_owned(),
-                topic_id: topic.id,
-                partition_states,
-                ..Default::default()
-            })
+            let is_new = |id: &PartitionId| was_hosted.as_ref().is_some_and(|was_hosted| !was_hosted(id));
+            current.hosted_topic(broker, topic, topic.partitions.iter(), is_new)
         });
         let request_type = match is_full {
             true => ControlRequestType::Full,

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use itertools::EitherOrBoth;
 use kraft_bridge_metadata::image::{Partition, Topic};
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, ControlRequestType, EPOCH_DURING_DELETE, LeaderAndIsrTopic, StopReplicaRequest,
-    UpdateMetadataRequest,
+    AnyRequest, ControlRequestType, EPOCH_DURING_DELETE, StopReplicaRequest, UpdateMetadataRequest,
 };
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId};
 
@@ -156,19 +155,9 @@ impl<'a> IncrementalUpdate<'a> {
         let topics = self.changed.iter().filter_map(|(name, ids)| {
             let topic = self.current.image.topics.get(name)?;
             let was_hosted = self.before.hosts(broker, topic);
-            let hosted = ids.iter().filter_map(|id| {
-                let partition = topic.partitions.get(id)?;
-                let is_new = !was_hosted(id);
-                let is_hosted = partition.replicas.contains(&broker);
-                is_hosted.then(|| self.current.partition_state(*id, partition, is_new))
-            });
-            let partition_states: Vec<_> = hosted.collect();
-            (!partition_states.is_empty()).then(|| LeaderAndIsrTopic {
-                topic_name: name.clone(),
-                topic_id: topic.id,
-                partition_states,
-                ..Default::default()
-            })
+            let changed = ids.iter().filter_map(|id| Some((id, topic.partitions.get(id)?)));
+            self.current
+                .hosted_topic(broker, topic, changed, |id| !was_hosted(id))
         });
         let request = self
             .current

@@ -30,7 +30,7 @@ mod former;
 mod full;
 mod incremental;
 mod probe;
-pub mod response;
+mod response;
 #[cfg(test)]
 mod tests;
 
