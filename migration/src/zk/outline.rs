@@ -57,17 +57,6 @@ impl Outline {
     }
 }
 
-/// How a znode compares to the previous pass.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ZnodeDelta {
-    /// Unchanged.
-    Same,
-    /// The version differs.
-    Changed,
-    /// The znode did not exist.
-    New,
-}
-
 /// The comparison of the current pass with the previous one.
 #[derive(Debug, Default)]
 pub(crate) struct PassComparison {
@@ -85,6 +74,7 @@ impl PassComparison {
     }
 
     /// Compares the next znode of this pass. Calls `on_deleted` for each deleted znode that sorts before it.
+    /// Returns true if the znode is new or has changed.
     ///
     /// # Errors
     ///
@@ -94,19 +84,15 @@ impl PassComparison {
         path: &str,
         fingerprint: Fingerprint,
         on_deleted: impl FnMut(&str) -> Result<(), E>,
-    ) -> Result<ZnodeDelta, E> {
+    ) -> Result<bool, E> {
         self.report_deleted(Some(path), on_deleted)?;
         self.current.push(path, fingerprint);
         match self.before.current {
             Some(before) if self.before.path == path => {
                 self.before.advance();
-                Ok(if before == fingerprint {
-                    ZnodeDelta::Same
-                } else {
-                    ZnodeDelta::Changed
-                })
+                Ok(before != fingerprint)
             }
-            _ => Ok(ZnodeDelta::New),
+            _ => Ok(true),
         }
     }
 
@@ -201,16 +187,13 @@ mod tests {
     type Tree = BTreeMap<String, u64>;
 
     /// Returns the changes and deletions that a pass over `now` reports after one over `before`.
-    fn passes(before: &Tree, now: &Tree) -> (Vec<(String, ZnodeDelta)>, Vec<String>) {
+    fn passes(before: &Tree, now: &Tree) -> (Vec<(String, bool)>, Vec<String>) {
         let first = pass(PassComparison::default(), before).2;
         let (changes, deleted, _) = pass(PassComparison::new(first), now);
         (changes, deleted)
     }
 
-    fn pass(
-        mut comparison: PassComparison,
-        tree: &Tree,
-    ) -> (Vec<(String, ZnodeDelta)>, Vec<String>, Outline) {
+    fn pass(mut comparison: PassComparison, tree: &Tree) -> (Vec<(String, bool)>, Vec<String>, Outline) {
         let (mut changes, mut deleted) = (Vec::new(), Vec::new());
         let mut on_deleted = |path: &str| -> Result<(), Infallible> {
             deleted.push(path.to_owned());
@@ -247,11 +230,11 @@ mod tests {
         let now = tree(&[("/", 1), ("/a", 2), ("/a/b", 8), ("/a/n", 9), ("/a-", 4)]);
         let (changes, deleted) = passes(&before, &now);
         let expected = [
-            ("/", ZnodeDelta::Same),
-            ("/a", ZnodeDelta::Same),
-            ("/a/b", ZnodeDelta::Changed),
-            ("/a/n", ZnodeDelta::New),
-            ("/a-", ZnodeDelta::Same),
+            ("/", false),
+            ("/a", false),
+            ("/a/b", true),
+            ("/a/n", true),
+            ("/a-", false),
         ];
         assert_eq!(changes, expected.map(|(path, change)| (path.to_owned(), change)));
         assert_eq!(deleted, ["/c", "/c/d", "/z"]);
@@ -336,12 +319,7 @@ mod tests {
                 prop_assert!(patched.remove(path).is_some(), "{} was reported twice or never existed", path);
             }
             for (path, change) in changes {
-                let expected = match before.get(&path) {
-                    None => ZnodeDelta::New,
-                    Some(version) if *version == now[&path] => ZnodeDelta::Same,
-                    Some(_) => ZnodeDelta::Changed,
-                };
-                prop_assert_eq!(change, expected);
+                prop_assert_eq!(change, before.get(&path) != now.get(&path));
                 patched.insert(path.clone(), now[&path]);
             }
             prop_assert_eq!(patched, now);

@@ -19,11 +19,11 @@
 //! If the last pass does see a change, the capture contains all transactions up to the newest one seen before
 //! that pass, and some of the later ones. It is then marked as not being a consistent cut.
 
-use super::outline::{Fingerprint, Outline, PassComparison, ZnodeDelta};
-use super::walk::{Visited, WalkStep};
+use super::outline::{Outline, PassComparison};
+use super::walk::{ReadResult, WalkStep};
 use crate::capture::CaptureSummary;
 use crate::legacy::is_foreign;
-use crate::znode::{SinkError, Znode, ZnodeSink, Zxid};
+use crate::znode::{SinkError, ZnodeSink, Zxid};
 
 /// Maximum number of passes. After that, the capture is accepted even if it is inconsistent.
 pub(crate) const PASSES_MAX: u32 = 5;
@@ -51,49 +51,31 @@ impl Passes {
     /// Returns the sink's error.
     pub(crate) fn handle(&mut self, step: &WalkStep, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
         let path = step.path.as_str();
-        match &step.result {
-            Visited::Znode { data, stat } => {
-                if stat.last_zxid() > self.newest && !is_foreign(path) {
-                    self.newest = stat.last_zxid();
-                }
-                self.znodes += 1;
-                self.data_bytes += data.len() as u64;
-                if self.compare(path, Fingerprint::from_stat(stat), sink)? {
-                    sink.znode(&Znode {
-                        path,
-                        data,
-                        stat: *stat,
-                    })?;
-                }
+        if let ReadResult::Read { data, stat, .. } = &step.result {
+            if stat.last_zxid() > self.newest && !is_foreign(path) {
+                self.newest = stat.last_zxid();
             }
-            Visited::Unreadable(reason) => {
-                if self.compare(path, Fingerprint::UNREADABLE, sink)? {
-                    sink.unreadable(path, reason)?;
-                }
-            }
-            // Deleted after its parent was read. The next pass sees the parent without it.
-            Visited::Missing => self.changes += u64::from(!is_foreign(path)),
+            self.znodes += 1;
+            self.data_bytes += data.len() as u64;
         }
-        Ok(())
-    }
-
-    /// Returns true if this version has not been delivered to `sink` yet.
-    fn compare(
-        &mut self,
-        path: &str,
-        fingerprint: Fingerprint,
-        sink: &mut dyn ZnodeSink,
-    ) -> Result<bool, SinkError> {
+        let Some(fingerprint) = step.result.fingerprint() else {
+            // Deleted after its parent was read. The next pass sees the parent without it.
+            self.changes += u64::from(!is_foreign(path));
+            return Ok(());
+        };
         let changes = &mut self.changes;
-        let change = self.comparison.advance(path, fingerprint, |path| {
+        let is_new = self.comparison.advance(path, fingerprint, |path| {
             *changes += u64::from(!is_foreign(path));
             sink.deleted(path)
         })?;
-        let is_new = change != ZnodeDelta::Same;
+
         let has_changed = is_new && self.completed > 0;
         self.changes += u64::from(has_changed && !is_foreign(path));
         self.reread += u64::from(has_changed);
-        Ok(is_new)
+        if is_new {
+            step.result.deliver(path, sink)?;
+        }
+        Ok(())
     }
 
     /// Ends the current pass. Returns `None` and starts the next pass if another is needed.
@@ -181,16 +163,11 @@ mod tests {
             mzxid: Zxid(mzxid),
             ..Stat::default()
         };
-        WalkStep {
-            path: path.to_owned(),
-            result: Visited::Znode {
-                data: vec![0; 10],
-                stat,
-            },
-        }
+        let (data, children) = (vec![0; 10], Vec::new());
+        step(path, ReadResult::Read { data, stat, children })
     }
 
-    fn step(path: &str, result: Visited) -> WalkStep {
+    fn step(path: &str, result: ReadResult) -> WalkStep {
         WalkStep {
             path: path.to_owned(),
             result,
@@ -212,7 +189,7 @@ mod tests {
         let steps = [
             znode("/", 3),
             znode("/brokers", 9),
-            step("/config", Visited::Unreadable("denied".to_owned())),
+            step("/config", ReadResult::Unreadable("denied".to_owned())),
         ];
         let (calls, summary) = run(&mut passes, &steps);
         assert_eq!(calls, ["znode /", "znode /brokers", "unreadable /config"]);
@@ -249,7 +226,10 @@ mod tests {
     fn znode_deleted_after_parent_was_read_is_a_change() {
         let mut passes = Passes::default();
         run(&mut passes, &[znode("/", 1)]);
-        let (_, summary) = run(&mut passes, &[znode("/", 1), step("/brokers", Visited::Missing)]);
+        let (_, summary) = run(
+            &mut passes,
+            &[znode("/", 1), step("/brokers", ReadResult::Missing)],
+        );
         assert_eq!(summary, None);
     }
 

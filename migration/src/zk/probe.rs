@@ -3,16 +3,15 @@
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
+use itertools::Itertools;
+
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns a diagnosis for each of `servers` (`host1:2181,host2:2181`). Blocks for a few seconds at most.
 pub(crate) fn diagnose(servers: &str) -> String {
-    let probes: Vec<String> = servers
-        .split(',')
-        .map(|server| format!("{server} {}", probe(server)))
-        .collect();
-    probes.join("; ")
+    let describe = |server| format!("{server} {}", probe(server));
+    servers.split(',').map(describe).join("; ")
 }
 
 fn probe(server: &str) -> String {

@@ -27,7 +27,7 @@ use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
 use super::reads::{Extent, multi_read, single_reads};
 use super::throttle::Throttle;
-use super::walk::{Batch, BatchLost, Limits, ReadResult, Visited, Walk, WalkStep};
+use super::walk::{Batch, Limits, ReadResult, Walk, WalkStep};
 use super::{probe, tls};
 use crate::capture::CaptureError;
 use crate::znode::{SinkError, ZnodeSink};
@@ -127,8 +127,8 @@ impl Session {
                     sink.size_hint(znodes);
                 }
                 match &step.result {
-                    Visited::Missing if step.path == "/" => return Err(self.no_chroot()),
-                    Visited::Unreadable(reason) if step.path == "/" => {
+                    ReadResult::Missing if step.path == "/" => return Err(self.no_chroot()),
+                    ReadResult::Unreadable(reason) if step.path == "/" => {
                         return Err(self.unreadable_chroot(reason));
                     }
                     _ => visit(&step, sink)?,
@@ -190,14 +190,18 @@ impl Session {
         let (batch, results) =
             read.map_err(|error| ensemble_error(&self.options, format!("a read task failed: {error}")))?;
         if let Err(error) = &results {
-            tracing::debug!(servers = self.options.servers, %error, "Read batch failed");
-            if *error == Error::Unimplemented {
-                self.has_multi_read = None;
-            }
+            self.handle_read_error(error);
         }
         let succeeded = results.is_ok();
-        walk.handle_results(batch, results.map_err(|error| BatchLost(error.to_string())));
+        walk.handle_results(batch, results.map_err(|error| error.to_string()));
         Ok(Some(succeeded))
+    }
+
+    fn handle_read_error(&mut self, error: &Error) {
+        tracing::debug!(servers = self.options.servers, %error, "Read batch failed");
+        if *error == Error::Unimplemented {
+            self.has_multi_read = None;
+        }
     }
 
     fn send(&mut self, batch: Batch) {
@@ -268,20 +272,11 @@ impl Session {
     async fn read_batch(&mut self, paths: &[String]) -> Result<Vec<ReadResult>, CaptureError> {
         let mut chunks = ChunkedRead::new(paths);
         while let Some(chunk) = chunks.next() {
-            match read_paths(
-                &self.client,
-                self.has_multi_read == Some(true),
-                chunk,
-                Extent::Data,
-            )
-            .await
-            {
+            let has_multi_read = self.has_multi_read == Some(true);
+            match read_paths(&self.client, has_multi_read, chunk, Extent::Data).await {
                 Ok(results) => chunks.handle_results(results),
                 Err(error) => {
-                    tracing::debug!(servers = self.options.servers, %error, "Read batch failed");
-                    if error == Error::Unimplemented {
-                        self.has_multi_read = None;
-                    }
+                    self.handle_read_error(&error);
                     chunks.handle_loss(&error.to_string());
                     self.recover().await?;
                 }
@@ -424,18 +419,11 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
 }
 
 fn auth_failure_message(options: &ConnectOptions) -> String {
-    match &options.digest {
-        Some(digest) => format!(
-            "authentication failed for user {:?}; use the username and password from the Client section of \
-             the brokers' JAAS file",
-            digest.user
-        ),
-        None => {
-            "the servers require authentication; use the username and password from the Client section of \
-             the brokers' JAAS file"
-                .to_owned()
-        }
-    }
+    let problem = match &options.digest {
+        Some(digest) => format!("authentication failed for user {:?}", digest.user),
+        None => "the servers require authentication".to_owned(),
+    };
+    format!("{problem}; use the username and password from the Client section of the brokers' JAAS file")
 }
 
 fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {
@@ -458,18 +446,13 @@ async fn with_connection_timeout<T>(
     options: &ConnectOptions,
     connecting: impl Future<Output = Result<T, CaptureError>>,
 ) -> Result<T, CaptureError> {
-    match timeout(options.connection_timeout, connecting).await {
-        Ok(result) => result,
-        Err(_) => {
-            let servers = options.servers.clone();
-            let reasons = spawn_blocking(move || probe::diagnose(&servers))
-                .await
-                .unwrap_or_default();
-            let waited = options.connection_timeout;
-            Err(ensemble_error(
-                options,
-                format!("no server could be reached within {waited:?}: {reasons}"),
-            ))
-        }
+    let waited = options.connection_timeout;
+    if let Ok(result) = timeout(waited, connecting).await {
+        return result;
     }
+    let servers = options.servers.clone();
+    let reasons = spawn_blocking(move || probe::diagnose(&servers)).await;
+    let reasons = reasons.unwrap_or_default();
+    let problem = format!("no server could be reached within {waited:?}: {reasons}");
+    Err(ensemble_error(options, problem))
 }

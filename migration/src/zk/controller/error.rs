@@ -1,7 +1,5 @@
 //! Errors of ZooKeeper writes, grouped by what the caller must do next.
 
-use std::fmt;
-
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use crate::capture::CaptureError;
@@ -85,25 +83,18 @@ pub enum WriteError {
 }
 
 /// How the tree differs from what a write assumed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ZnodeConflict {
     /// The znode to create already exists.
+    #[error("already exists")]
     NodeExists,
     /// The znode to set or delete, or the parent of the znode to create, does not exist.
+    #[error("or its parent does not exist")]
     NoNode,
     /// The znode to delete has children.
+    #[error("still has children")]
     NotEmpty,
     /// The data version has changed since it was read.
+    #[error("has changed since it was read")]
     BadVersion,
-}
-
-impl fmt::Display for ZnodeConflict {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            ZnodeConflict::NodeExists => "already exists",
-            ZnodeConflict::NoNode => "or its parent does not exist",
-            ZnodeConflict::NotEmpty => "still has children",
-            ZnodeConflict::BadVersion => "has changed since it was read",
-        })
-    }
 }

@@ -21,13 +21,13 @@ use zookeeper_client::{EventType, PersistentWatcher};
 use super::controller::CONTROLLER;
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
-use super::outline::{Fingerprint, Outline, PassComparison, ZnodeDelta};
+use super::outline::{Outline, PassComparison};
 use super::own_writes::OwnWrites;
 use super::session::Session;
-use super::walk::{ReadResult, Visited, WalkStep};
+use super::walk::{ReadResult, WalkStep};
 use crate::capture::{CaptureError, CaptureSummary, IncrementalCapture};
 use crate::legacy::ControllerZnode;
-use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeSink, Zxid};
+use crate::znode::{SinkError, Stat, ZkTransaction, ZnodeSink, Zxid};
 
 /// A session that follows the changes of an ensemble.
 ///
@@ -244,41 +244,26 @@ impl ZkFollower {
         let results = self.session.read(&paths).await?;
         for (path, result) in paths.iter().zip(results) {
             self.counters.reread += 1;
+            result.deliver(path, sink)?;
             match result {
-                ReadResult::Read { data, stat, .. } => {
-                    self.counters.observe(&stat);
-                    sink.znode(&Znode {
-                        path,
-                        data: &data,
-                        stat,
-                    })?;
-                }
-                ReadResult::Missing => {
-                    sink.deleted(path)?;
-                    self.forget(path);
-                }
-                ReadResult::Unreadable(reason) => sink.unreadable(path, &reason)?,
+                ReadResult::Read { stat, .. } => self.counters.observe(&stat),
+                ReadResult::Missing => self.forget(path),
+                ReadResult::Unreadable(_) => {}
             }
         }
         Ok(())
     }
 
     fn summary(&self, before: Zxid) -> CaptureSummary {
-        let Counters {
-            znodes,
-            data_bytes,
-            reread,
-            newest,
-        } = self.counters;
         CaptureSummary {
             source: format!("zk://{}", self.options.servers),
             chroot: self.options.chroot.clone(),
             first_zxid: before,
-            last_zxid: newest,
+            last_zxid: self.counters.newest,
             consistent_cut: false,
-            znodes,
-            reread,
-            data_bytes,
+            znodes: self.counters.znodes,
+            reread: self.counters.reread,
+            data_bytes: self.counters.data_bytes,
         }
     }
 
@@ -349,41 +334,20 @@ struct Pass {
 impl Pass {
     fn handle(&mut self, step: &WalkStep, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
         let path = step.path.as_str();
-        match &step.result {
-            Visited::Znode { data, stat } => {
-                self.counters.observe(stat);
-                self.counters.znodes += 1;
-                self.counters.data_bytes += data.len() as u64;
-                if self.is_changed(path, Fingerprint::from_stat(stat), sink)? {
-                    sink.znode(&Znode {
-                        path,
-                        data,
-                        stat: *stat,
-                    })?;
-                }
-            }
-            Visited::Unreadable(reason) => {
-                if self.is_changed(path, Fingerprint::UNREADABLE, sink)? {
-                    sink.unreadable(path, reason)?;
-                }
-            }
+        if let ReadResult::Read { data, stat, .. } = &step.result {
+            self.counters.observe(stat);
+            self.counters.znodes += 1;
+            self.counters.data_bytes += data.len() as u64;
+        }
+        let Some(fingerprint) = step.result.fingerprint() else {
             // Deleted after its parent was read. The sink may have it from an earlier walk.
-            Visited::Missing => sink.deleted(path)?,
+            return sink.deleted(path);
+        };
+        let on_deleted = |path: &str| sink.deleted(path);
+        if self.comparison.advance(path, fingerprint, on_deleted)? {
+            self.counters.reread += u64::from(!self.is_first);
+            step.result.deliver(path, sink)?;
         }
         Ok(())
-    }
-
-    fn is_changed(
-        &mut self,
-        path: &str,
-        fingerprint: Fingerprint,
-        sink: &mut dyn ZnodeSink,
-    ) -> Result<bool, SinkError> {
-        let change = self
-            .comparison
-            .advance(path, fingerprint, |path| sink.deleted(path))?;
-        let is_changed = change != ZnodeDelta::Same;
-        self.counters.reread += u64::from(is_changed && !self.is_first);
-        Ok(is_changed)
     }
 }

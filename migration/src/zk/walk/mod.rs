@@ -20,7 +20,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::znode::Stat;
+use super::outline::Fingerprint;
+use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
 /// Number of connection losses after which a single path is reported as unreadable.
 pub(crate) const LOSSES_MAX: u32 = 3;
@@ -84,33 +85,33 @@ pub(crate) enum ReadResult {
     Unreadable(String),
 }
 
-/// The error received instead of a batch's results.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct BatchLost(pub(crate) String);
+impl ReadResult {
+    /// Returns the fingerprint of the znode's version, or `None` if the znode does not exist.
+    pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
+        match self {
+            ReadResult::Read { stat, .. } => Some(Fingerprint::from_stat(stat)),
+            ReadResult::Missing => None,
+            ReadResult::Unreadable(_) => Some(Fingerprint::UNREADABLE),
+        }
+    }
+
+    /// Passes the result for `path` to `sink`.
+    pub(crate) fn deliver(&self, path: &str, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
+        match *self {
+            ReadResult::Read { ref data, stat, .. } => sink.znode(&Znode { path, data, stat }),
+            ReadResult::Missing => sink.deleted(path),
+            ReadResult::Unreadable(ref reason) => sink.unreadable(path, reason),
+        }
+    }
+}
 
 /// The next znode to deliver, in subtree order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WalkStep {
     /// The absolute path under the chroot.
     pub(crate) path: String,
-    /// The result for that path.
-    pub(crate) result: Visited,
-}
-
-/// The result for a path, like [`ReadResult`] but without children.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Visited {
-    /// An existing znode.
-    Znode {
-        /// The znode's data.
-        data: Vec<u8>,
-        /// The znode's stat.
-        stat: Stat,
-    },
-    /// The znode was deleted after its parent was listed.
-    Missing,
-    /// A znode that cannot be read.
-    Unreadable(String),
+    /// The result for that path, without its children. Missing if it was deleted after its parent was listed.
+    pub(crate) result: ReadResult,
 }
 
 /// The children of one parent that have not been requested yet.
@@ -226,8 +227,8 @@ impl Walk {
         }
     }
 
-    /// Handles the results of a batch, one per path.
-    pub(crate) fn handle_results(&mut self, batch: Batch, results: Result<Vec<ReadResult>, BatchLost>) {
+    /// Handles the results of a batch, one per path, or the reason that they were lost.
+    pub(crate) fn handle_results(&mut self, batch: Batch, results: Result<Vec<ReadResult>, String>) {
         self.in_flight.remove(&batch.positions[0]);
         match results {
             Ok(results) if results.len() == batch.paths.len() => {
@@ -238,7 +239,7 @@ impl Walk {
                 }
             }
             Ok(results) => self.suspect(batch, &format!("received {} results", results.len())),
-            Err(BatchLost(problem)) => self.suspect(batch, &problem),
+            Err(problem) => self.suspect(batch, &problem),
         }
     }
 
@@ -251,23 +252,12 @@ impl Walk {
             .clamp(1, self.limits.batch_paths);
     }
 
-    fn arrive(&mut self, position: Position, path: String, read: ReadResult) {
-        let visited = match read {
-            ReadResult::Read { data, stat, children } => {
-                self.buffered_bytes += data.len();
-                self.wait_for_children(&position, &path, children);
-                Visited::Znode { data, stat }
-            }
-            ReadResult::Missing => Visited::Missing,
-            ReadResult::Unreadable(reason) => Visited::Unreadable(reason),
-        };
-        self.arrived.insert(
-            position,
-            WalkStep {
-                path,
-                result: visited,
-            },
-        );
+    fn arrive(&mut self, position: Position, path: String, mut result: ReadResult) {
+        if let ReadResult::Read { data, children, .. } = &mut result {
+            self.buffered_bytes += data.len();
+            self.wait_for_children(&position, &path, std::mem::take(children));
+        }
+        self.arrived.insert(position, WalkStep { path, result });
     }
 
     fn wait_for_children(&mut self, position: &Position, path: &str, mut names: Vec<String>) {
@@ -326,7 +316,7 @@ impl Walk {
             return None;
         }
         let (_, step) = self.arrived.pop_first()?;
-        if let Visited::Znode { data, .. } = &step.result {
+        if let ReadResult::Read { data, .. } = &step.result {
             self.buffered_bytes -= data.len();
         }
         Some(step)

@@ -84,7 +84,7 @@ fn walk(
             walk.handle_results(
                 batch,
                 if is_lost {
-                    Err(BatchLost("connection closed".to_owned()))
+                    Err("connection closed".to_owned())
                 } else {
                     Ok(results)
                 },
@@ -119,9 +119,10 @@ fn znodes_are_delivered_in_subtree_order() {
     assert_eq!(paths(&steps), expected);
     assert_eq!(
         steps[3].result,
-        Visited::Znode {
+        ReadResult::Read {
             data: b"/a/b/c".to_vec(),
-            stat: Stat::default()
+            stat: Stat::default(),
+            children: Vec::new()
         }
     );
 }
@@ -143,14 +144,14 @@ fn znode_that_breaks_connection_is_reported_unreadable() {
     assert_eq!(paths(&steps), in_order(&tree));
     for step in &steps {
         match &step.result {
-            Visited::Unreadable(reason) => {
+            ReadResult::Unreadable(reason) => {
                 assert_eq!(step.path, "/topics/321");
                 assert!(
                     reason.contains("jute.maxbuffer") && reason.contains("connection closed"),
                     "{reason}"
                 );
             }
-            other => assert!(matches!(other, Visited::Znode { .. }) && step.path != "/topics/321"),
+            other => assert!(matches!(other, ReadResult::Read { .. }) && step.path != "/topics/321"),
         }
     }
 }
@@ -159,7 +160,7 @@ fn znode_that_breaks_connection_is_reported_unreadable() {
 fn walk_ends_if_every_batch_is_lost() {
     let steps = walk(&tree(&["/a"]), LIMITS, |_| (0, true));
     assert_eq!(steps.len(), 1);
-    assert!(matches!(steps[0].result, Visited::Unreadable(_)));
+    assert!(matches!(steps[0].result, ReadResult::Unreadable(_)));
 }
 
 #[test]
@@ -173,7 +174,7 @@ fn deleted_path_is_reported_missing() {
     walk.handle_results(children, Ok(vec![ReadResult::Missing]));
     let steps: Vec<WalkStep> = std::iter::from_fn(|| walk.next_step()).collect();
     assert_eq!(steps[1].path, "/a");
-    assert_eq!(steps[1].result, Visited::Missing);
+    assert_eq!(steps[1].result, ReadResult::Missing);
     assert!(walk.is_done());
 }
 
@@ -258,7 +259,8 @@ proptest! {
         expected.retain(|path| path != "/zookeeper" && !path.starts_with("/zookeeper/"));
         prop_assert_eq!(paths(&steps), expected);
         for step in steps {
-            prop_assert_eq!(step.result, Visited::Znode { data: tree[&step.path].clone(), stat: Stat::default() });
+            let (data, stat) = (tree[&step.path].clone(), Stat::default());
+            prop_assert_eq!(step.result, ReadResult::Read { data, stat, children: Vec::new() });
         }
     }
 }
