@@ -9,7 +9,7 @@
 //! before T and is read again after T with the same stat. A transaction that changes a znode or its list of
 //! children leaves its zxid or a higher version in the stat, and no transaction reverts that. So each znode
 //! had the delivered contents between its two reads, and therefore at T. The list of children was read after
-//! the first stat and before T, so it is also the list at T. Reads never go back in time (`live.rs` syncs
+//! the first stat and before T, so it is also the list at T. Reads never go back in time (the session syncs
 //! after each reconnect), so the capture is one state of the ensemble: the state at the newest zxid in any
 //! stat, because later transactions before T changed nothing in the tree.
 //!

@@ -89,7 +89,7 @@ impl ConflictingPaths {
 
     fn contains(&self, path: &str) -> bool {
         let mut ancestors = path.match_indices('/').skip(1).map(|(at, _)| &path[..at]);
-        self.paths.contains(path) || ancestors.any(|ancestors| self.deleted.contains(ancestors))
+        self.paths.contains(path) || ancestors.any(|ancestor| self.deleted.contains(ancestor))
     }
 }
 
@@ -182,7 +182,8 @@ impl<F: IncrementalCapture> ZkCache<F> {
             .await
     }
 
-    /// Applies the result of a finished read, if any. Updates `scopes` like [`ZkCache::catch_up`].
+    /// Applies the result of a finished read. Returns false if there is none. Updates `scopes` like
+    /// [`ZkCache::catch_up`].
     pub(super) fn apply_changes(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<bool, CaptureError> {
         let Some(changes) = self.background.take() else {
             return Ok(false);

@@ -152,7 +152,7 @@ impl ZooKeeper {
     ///
     /// # Errors
     ///
-    /// [`Refusal`] for the first check or operation that fails. The tree is then unchanged.
+    /// [`MultiError`] for the first check or operation that fails. The tree is then unchanged.
     pub fn multi(&mut self, guard: &[(&'static str, i32)], operations: &[ZnodeOp]) -> Result<(), MultiError> {
         let guard = guard.iter().map(|(path, version)| MultiOp::Check(path, *version));
         let planned = operations.iter().map(Cow::Borrowed).map(MultiOp::Planned);

@@ -26,7 +26,7 @@ const ZNODES_PER_WRITE_MAX: u64 = 32;
 const READ_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl ZkFollower {
-    /// See [`Follow::write_unwatched`](crate::capture::Follow::overlook).
+    /// See [`crate::capture::IncrementalCapture::write_unwatched`].
     pub(super) async fn unwatched<E>(
         &mut self,
         txns: &[ZkTransaction],
