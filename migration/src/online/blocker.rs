@@ -295,8 +295,8 @@ With `--json`, and in `status --json` and a controller's `/status`, `blockers` i
 {\"code\": \"fenced-brokers\", \"message\": \"broker 2 is fenced\", \"brokers\": [2], \"fix\": \"start each broker…\"}
 ```
 
-Codes are stable; messages may change. A blocker has no `fix` field if the fix depends on the case: its message then has
-the details. The codes of `preflight` are in [findings.md](findings.md).
+Codes are stable; messages may change. A blocker has no `fix` field if the fix depends on the case:
+its message then has the details. The codes of `preflight` are in [findings.md](findings.md).
 
 | Code | Meaning | Fix |
 |---|---|---|

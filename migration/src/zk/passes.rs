@@ -68,7 +68,6 @@ impl Passes {
             *changes += u64::from(!is_foreign(path));
             sink.deleted(path)
         })?;
-
         let has_changed = is_new && self.completed > 0;
         self.changes += u64::from(has_changed && !is_foreign(path));
         self.reread += u64::from(has_changed);

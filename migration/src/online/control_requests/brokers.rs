@@ -122,7 +122,7 @@ impl LegacyBrokers {
                     },
                     baseline,
                     epoch,
-..Broker::default()
+                    ..Broker::default()
                 }
             });
             if broker.epoch != epoch {

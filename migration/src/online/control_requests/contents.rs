@@ -216,7 +216,7 @@ impl ClaimedImage {
         })
     }
 
-    /// Builds the LeaderAndIsr entry for those of `partitions` that the broker hosts; `None` if it hosts none.
+    /// Builds the LeaderAndIsr entry for those of `partitions` that the broker hosts, if any.
     pub(super) fn hosted_topic<'a>(
         &self,
         broker: NodeId,

@@ -21,7 +21,6 @@ impl Planner<'_> {
         let cutoff = Timestamp(self.options.now.0 - NOTIFICATION_RETENTION_MS);
         let notifications = self.observed.notifications.iter();
         let expired = notifications.filter(|(_, created)| **created < cutoff);
-
         expired.map(|(path, _)| vec![ZnodeOp::delete(path)]).collect()
     }
 }
