@@ -13,6 +13,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
@@ -74,22 +75,7 @@ pub(crate) fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<
             servers: BTreeMap::new(),
         };
         search.add(uri.servers.clone());
-        match search.run().await {
-            Ok(status) => Ok(status),
-            Err(SearchError::NotAuthorized(server)) => Err(QuorumError::NotAuthorized {
-                server,
-                principal: log_reader::principal(config),
-                action: "describe the quorum",
-                operation: "Describe",
-            }),
-            Err(SearchError::NoLeader { waited, reasons }) => {
-                Err(QuorumError::Observer(ObserverError::NoLeader {
-                    servers: uri.to_string().replace(super::uri::SCHEME, ""),
-                    waited,
-                    reasons,
-                }))
-            }
-        }
+        search.run(uri, config).await
     })
 }
 
@@ -100,15 +86,10 @@ struct LeaderSearch {
     servers: BTreeMap<Endpoint, ServerState>,
 }
 
-enum SearchError {
-    NotAuthorized(Endpoint),
-    NoLeader { waited: Duration, reasons: String },
-}
-
 impl LeaderSearch {
-    async fn run(&mut self) -> Result<QuorumStatus, SearchError> {
+    async fn run(&mut self, uri: &QuorumUri, config: &ClientConfig) -> Result<QuorumStatus, QuorumError> {
         loop {
-            if let Some(status) = self.round().await? {
+            if let Some(status) = self.round(config).await? {
                 return Ok(status);
             }
             if self
@@ -120,17 +101,18 @@ impl LeaderSearch {
             }
             let waited = self.started.elapsed();
             if waited >= self.timeout || self.candidates().is_empty() {
-                return Err(SearchError::NoLeader {
+                return Err(QuorumError::Observer(ObserverError::NoLeader {
+                    servers: uri.servers.iter().join(","),
                     waited,
                     reasons: self.reasons(),
-                });
+                }));
             }
             sleep(RETRY_BACKOFF).await;
         }
     }
 
     /// Queries all candidates concurrently, so that an unresponsive server does not delay the others.
-    async fn round(&mut self) -> Result<Option<QuorumStatus>, SearchError> {
+    async fn round(&mut self, config: &ClientConfig) -> Result<Option<QuorumStatus>, QuorumError> {
         let remaining = self
             .timeout
             .saturating_sub(self.started.elapsed())
@@ -149,7 +131,14 @@ impl LeaderSearch {
             let Ok((server, result)) = joined else { continue };
             match result {
                 Ok(QueryResult::Leader(status)) => return Ok(Some(status)),
-                Ok(QueryResult::NotAuthorized) => return Err(SearchError::NotAuthorized(server)),
+                Ok(QueryResult::NotAuthorized) => {
+                    return Err(QuorumError::NotAuthorized {
+                        server,
+                        principal: log_reader::principal(config),
+                        action: "describe the quorum",
+                        operation: "Describe",
+                    });
+                }
                 Ok(QueryResult::NotLeader(reason, discovered)) => {
                     self.record_failure(server, reason, false);
                     self.add(discovered);
@@ -190,11 +179,11 @@ impl LeaderSearch {
     }
 
     fn reasons(&self) -> String {
-        let reasons = self.servers.iter().filter_map(|(server, state)| match state {
+        let mut reasons = self.servers.iter().filter_map(|(server, state)| match state {
             ServerState::Pending => None,
             ServerState::Failed { reason, .. } => Some(format!("{server} {reason}")),
         });
-        reasons.collect::<Vec<_>>().join("; ")
+        reasons.join("; ")
     }
 }
 

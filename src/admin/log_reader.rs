@@ -82,14 +82,9 @@ impl LiveQuorum {
         &mut self,
         mut on_entry: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<ReadOutcome, E> {
-        let mut session = ReadSession {
-            settings: &self.settings,
-            observer: &mut self.observer,
-            connection: &mut self.connection,
-            start: self.start,
-        };
-        let read = session.read(&mut on_entry);
-        self.runtime.block_on(read).map_err(|failure| match failure {
+        let runtime = self.runtime;
+        let result = runtime.block_on(self.poll_observer(&mut on_entry));
+        result.map_err(|failure| match failure {
             ReadError::Callback(error) => error,
             ReadError::Observer(ObserverError::NotAuthorized { server }) => QuorumError::NotAuthorized {
                 server,
@@ -122,22 +117,15 @@ impl<E> From<ObserverError> for ReadError<E> {
     }
 }
 
-/// The fields of a [`LiveQuorum`] that one read borrows.
-struct ReadSession<'a> {
-    settings: &'a ConnectionSettings,
-    observer: &'a mut Observer,
-    connection: &'a mut Option<(Endpoint, ClientConnection)>,
-    start: Instant,
-}
-
-/// The response to a [`ObserverRequest`].
+/// The response to an [`ObserverRequest`].
 enum ObserverResponse {
     Fetch(FetchResponse),
     FetchSnapshot(FetchSnapshotResponse),
 }
 
-impl ReadSession<'_> {
-    async fn read<E>(
+impl LiveQuorum {
+    /// Performs the observer's steps until it is done.
+    async fn poll_observer<E>(
         &mut self,
         on_entry: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<ReadOutcome, ReadError<E>> {
@@ -177,7 +165,7 @@ impl ReadSession<'_> {
                 .handle_snapshot_response(now, server, &response, on_entry),
             Err(error) => {
                 tracing::debug!(%server, %error, "Request failed");
-                *self.connection = None;
+                self.connection = None;
                 self.observer.handle_failure(now, server, connection_loss(&error));
                 Ok(())
             }
@@ -196,7 +184,7 @@ impl ReadSession<'_> {
                 self.connection.insert((endpoint, connection))
             }
             _ => {
-                let connection = with_timeout(limit, ClientConnection::open(server, self.settings)).await?;
+                let connection = with_timeout(limit, ClientConnection::open(server, &self.settings)).await?;
                 self.connection.insert((server.clone(), connection))
             }
         };

@@ -74,11 +74,7 @@ pub(crate) fn send_to_leader(
     config: &ClientConfig,
     request: &OnlineMigrationRequest,
 ) -> Result<OnlineMigrationResponse, MigrationRequestError> {
-    let leader = status
-        .voters
-        .iter()
-        .find(|voter| voter.node_id == status.leader_id);
-    let endpoints = leader.into_iter().flat_map(|leader| &leader.endpoints);
+    let endpoints = status.leader().into_iter().flat_map(|leader| &leader.endpoints);
     let mut endpoints = endpoints.filter_map(|endpoint| {
         let port = u16::try_from(endpoint.port).ok()?;
         Some(Endpoint {

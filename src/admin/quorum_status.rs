@@ -128,13 +128,14 @@ impl QuorumStatus {
         })
     }
 
+    /// Returns the leader's entry in `voters`.
+    pub(crate) fn leader(&self) -> Option<&ReplicaStatus> {
+        self.voters.iter().find(|voter| voter.node_id == self.leader_id)
+    }
+
     /// Returns the time of the response on the leader's clock.
     pub(crate) fn leader_time(&self) -> Option<Timestamp> {
-        let leader = self
-            .voters
-            .iter()
-            .find(|voter| voter.role == ReplicaRole::Leader)?;
-        leader.last_fetch_timestamp
+        self.leader()?.last_fetch_timestamp
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use itertools::Itertools;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 /// Prefix of a quorum URI.
@@ -30,10 +31,6 @@ impl FromStr for QuorumUri {
     type Err = QuorumUriError;
 
     fn from_str(text: &str) -> Result<QuorumUri, QuorumUriError> {
-        let error = |problem| QuorumUriError {
-            text: text.to_owned(),
-            problem,
-        };
         let rest = text.trim();
         let rest = rest.strip_prefix(SCHEME).unwrap_or(rest);
         if rest.contains('@') {
@@ -49,15 +46,17 @@ impl FromStr for QuorumUri {
         });
         match servers.collect::<Option<Vec<_>>>() {
             Some(servers) => Ok(QuorumUri { servers }),
-            None => Err(error("each server must be host:port")),
+            None => Err(QuorumUriError {
+                text: text.to_owned(),
+                problem: "each server must be host:port",
+            }),
         }
     }
 }
 
 impl fmt::Display for QuorumUri {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let servers: Vec<String> = self.servers.iter().map(Endpoint::to_string).collect();
-        write!(f, "{SCHEME}{}", servers.join(","))
+        write!(f, "{SCHEME}{}", self.servers.iter().join(","))
     }
 }
 
