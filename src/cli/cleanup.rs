@@ -23,7 +23,7 @@ use super::{Outcome, assessment};
 use crate::Source;
 use crate::output::progress::Progress;
 use crate::output::{Output, Terminal};
-use crate::verify::{KraftMetadata, LogSource};
+use crate::verify::KraftMetadata;
 use crate::workflows::source::SourceLocation;
 
 const NO_CLUSTER: &str =
@@ -84,12 +84,10 @@ struct CleanupOutput {
 
 impl Cleanup {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let (
-            SourceLocation::Live {
-                cluster: ensemble, ..
-            },
-            _,
-        ) = Source::from(&self.source).locate()?
+        let (location, _) = Source::from(&self.source).locate()?;
+        let SourceLocation::Live {
+            cluster: ensemble, ..
+        } = location
         else {
             bail!(
                 "--from must be the live ensemble, not a copy; use zk://host:2181/chroot or a broker's \
@@ -98,15 +96,19 @@ impl Cleanup {
         };
         let mut inventory = ZnodeInventory::default();
         Progress::new(&mut inventory).read_all(&mut LiveEnsemble::new((*ensemble).clone()))?;
+        let cluster_id = inventory.cluster().cluster_id.clone();
+        let kraft = match cluster_id.as_deref() {
+            None => None,
+            id => Some(KraftMetadata::from_quorum(
+                &self.quorum.quorum,
+                &self.quorum.config()?,
+                id,
+            )?),
+        };
         let mut output = CleanupOutput {
-            cluster_id: inventory.cluster().cluster_id.clone(),
+            cluster_id,
             ..CleanupOutput::default()
         };
-        let kraft = output
-            .cluster_id
-            .as_deref()
-            .map(|id| self.open_quorum(id))
-            .transpose()?;
         let image = kraft.as_ref().map(|kraft| kraft.wanted().replay.image());
         if !self.delete_unmigrated {
             output.unmigrated = inventory.keep_unmigrated(image.unwrap_or(&MetadataImage::default()));
@@ -117,10 +119,7 @@ impl Cleanup {
         if !transactions.is_empty() {
             output.assessment.blockers = self.blockers(inventory.cluster(), image);
         } else if output.unmigrated.is_empty() {
-            output
-                .assessment
-                .blockers
-                .push(Blocker::new(BlockerCode::NoCluster, NO_CLUSTER));
+            output.assessment.blockers = vec![Blocker::new(BlockerCode::NoCluster, NO_CLUSTER)];
         }
         if !transactions.is_empty() && output.assessment.blockers.is_empty() {
             match self.apply {
@@ -134,12 +133,6 @@ impl Cleanup {
         }
         out.print(&output)?;
         Ok(Outcome::from_blockers(&output.assessment.blockers))
-    }
-
-    fn open_quorum(&self, cluster_id: &str) -> anyhow::Result<KraftMetadata> {
-        let config = self.quorum.config()?;
-        let log = LogSource::quorum(&self.quorum.quorum, &config, Some(cluster_id))?;
-        Ok(KraftMetadata::open(log, Some(cluster_id))?)
     }
 
     /// Returns the blockers for deleting the cluster's znodes.
@@ -158,14 +151,11 @@ impl Cleanup {
                 "run in ZooKeeper mode",
             )
         });
-        let mismatch = self
-            .confirm
-            .as_deref()
-            .filter(|given| *given != cluster_id)
-            .map(|given| {
-                let message = format!("--confirm {given} does not match the cluster id {cluster_id}");
-                Blocker::new(BlockerCode::InvalidConfirmation, message)
-            });
+        let mismatch = self.confirm.as_deref().filter(|given| *given != cluster_id);
+        let mismatch = mismatch.map(|given| {
+            let message = format!("--confirm {given} does not match the cluster id {cluster_id}");
+            Blocker::new(BlockerCode::InvalidConfirmation, message)
+        });
         in_use.into_iter().chain(mismatch).collect()
     }
 }

@@ -66,19 +66,19 @@ pub(crate) fn write_bar(total: u64) -> ProgressBar {
     bar
 }
 
-/// Returns a progress bar for reading a metadata log. `bytes` is `None` for a live quorum.
-pub(crate) fn log_read_bar(bytes: Option<u64>) -> ProgressBar {
-    let bar = match bytes {
-        Some(_) => bar(
-            "{bar:30} {binary_bytes} of {binary_total_bytes} of the metadata log, {binary_bytes_per_sec}, \
-             {eta} left",
-        ),
-        None => bar("{spinner} read {human_pos} records of the metadata log, {per_sec}, {elapsed}"),
-    };
-    if let Some(bytes) = bytes {
-        bar.set_length(bytes);
-    }
+/// Returns a progress bar for reading `bytes` bytes of metadata log files.
+pub(crate) fn log_files_bar(bytes: u64) -> ProgressBar {
+    let bar = bar(
+        "{bar:30} {binary_bytes} of {binary_total_bytes} of the metadata log, {binary_bytes_per_sec}, \
+         {eta} left",
+    );
+    bar.set_length(bytes);
     bar
+}
+
+/// Returns a spinner that counts the records read from a live quorum.
+pub(crate) fn live_log_bar() -> ProgressBar {
+    bar("{spinner} read {human_pos} records of the metadata log, {per_sec}, {elapsed}")
 }
 
 fn bar(template: &str) -> ProgressBar {

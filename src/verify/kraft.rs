@@ -1,6 +1,7 @@
 //! The KRaft side of a comparison: a live quorum or files, read once and then kept up to date.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_controller::is_delta_boundary;
@@ -12,7 +13,7 @@ use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 
 use super::target::{KraftReadError, LogFiles};
-use crate::admin::{LiveQuorum, QuorumError, QuorumUri, ReadOutcome};
+use crate::admin::{LiveQuorum, QuorumUri, ReadOutcome};
 use crate::output::progress;
 
 /// Maximum number of consecutive attempts to read a live log from its start.
@@ -25,27 +26,11 @@ pub(crate) struct KraftMetadata {
 }
 
 /// Source of the metadata log.
-pub(crate) enum LogSource {
-    /// A live quorum, with its display name.
-    Live(Box<LiveQuorum>, String),
+enum LogSource {
+    /// A live quorum.
+    Live(Box<LiveQuorum>),
     /// Log files on disk.
     Files(LogFiles),
-}
-
-impl LogSource {
-    /// Connects to a live quorum. If `cluster_id` is given, a quorum of another cluster is rejected.
-    ///
-    /// # Errors
-    ///
-    /// [`QuorumError`] if the client configuration is invalid.
-    pub(crate) fn quorum(
-        uri: &QuorumUri,
-        config: &ClientConfig,
-        cluster_id: Option<&str>,
-    ) -> Result<LogSource, QuorumError> {
-        let quorum = LiveQuorum::connect(uri, config, cluster_id)?;
-        Ok(LogSource::Live(Box::new(quorum), uri.to_string()))
-    }
 }
 
 /// The part of a metadata log that has been read.
@@ -105,31 +90,38 @@ impl ReplayedLog {
 }
 
 impl KraftMetadata {
-    /// Reads the whole log.
+    /// Reads the whole log of a live quorum. If `cluster_id` is given, a quorum of another cluster is rejected.
     ///
     /// # Errors
     ///
-    /// [`KraftReadError`] if the log cannot be read or replayed.
-    pub(crate) fn open(source: LogSource, cluster_id: Option<&str>) -> Result<KraftMetadata, KraftReadError> {
-        let name = match &source {
-            LogSource::Live(_, name) => name.clone(),
-            LogSource::Files(target) => target.name(),
-        };
-        let mut kraft = KraftMetadata {
-            source,
-            log: ReplayedLog::new(name),
-        };
-        if kraft.is_live() {
-            // A live quorum has already checked this id, and the local node knows its own.
-            kraft.log.cluster_id = cluster_id.map(str::to_owned);
-        }
-        kraft.read()?;
-        Ok(kraft)
+    /// [`KraftReadError`] if the client configuration is invalid, or the log cannot be read or replayed.
+    pub(crate) fn from_quorum(
+        uri: &QuorumUri,
+        config: &ClientConfig,
+        cluster_id: Option<&str>,
+    ) -> Result<KraftMetadata, KraftReadError> {
+        let quorum = LiveQuorum::connect(uri, config, cluster_id)?;
+        let mut log = ReplayedLog::new(uri.to_string());
+        // The quorum checks this id in every request.
+        log.cluster_id = cluster_id.map(str::to_owned);
+        KraftMetadata::open(LogSource::Live(Box::new(quorum)), log)
     }
 
-    /// Returns true if the log can still grow.
-    pub(crate) fn is_live(&self) -> bool {
-        !matches!(self.source, LogSource::Files(_))
+    /// Reads the whole log at `path`; see [`LogFiles::from_path`].
+    ///
+    /// # Errors
+    ///
+    /// [`KraftReadError`] if the path is not recognized, or the log cannot be read or replayed.
+    pub(crate) fn from_path(path: &Path) -> Result<KraftMetadata, KraftReadError> {
+        let files = LogFiles::from_path(path)?;
+        let log = ReplayedLog::new(files.name());
+        KraftMetadata::open(LogSource::Files(files), log)
+    }
+
+    fn open(source: LogSource, log: ReplayedLog) -> Result<KraftMetadata, KraftReadError> {
+        let mut kraft = KraftMetadata { source, log };
+        kraft.read()?;
+        Ok(kraft)
     }
 
     fn read(&mut self) -> Result<(), KraftReadError> {
@@ -141,7 +133,7 @@ impl KraftMetadata {
                     self.log.scopes.clear();
                 }
             }
-            LogSource::Live(quorum, _) => read_live(quorum, &mut self.log)?,
+            LogSource::Live(quorum) => read_live(quorum, &mut self.log)?,
         }
         Ok(())
     }
@@ -156,7 +148,7 @@ impl KraftSource for KraftMetadata {
             target: &self.log.name,
             cluster_id: self.log.cluster_id.as_deref(),
             end: self.log.end,
-            is_live: self.is_live(),
+            is_live: matches!(self.source, LogSource::Live(_)),
         }
     }
 
@@ -169,7 +161,7 @@ impl KraftSource for KraftMetadata {
 
 fn read_live(quorum: &mut LiveQuorum, log: &mut ReplayedLog) -> Result<(), KraftReadError> {
     for _ in 0..READ_ATTEMPTS_MAX {
-        let bar = progress::log_read_bar(None);
+        let bar = progress::live_log_bar();
         let read = quorum.read(|location, entry| {
             bar.inc(1);
             log.push(location, entry)

@@ -9,5 +9,4 @@
 mod kraft;
 mod target;
 
-pub(crate) use kraft::{KraftMetadata, LogSource};
-pub(crate) use target::LogFiles;
+pub(crate) use kraft::KraftMetadata;

@@ -186,7 +186,7 @@ impl LogFiles {
     }
 }
 
-/// Progress bar over files that are read in sequence.
+/// Progress bar over files that are read in sequence. It is cleared when dropped.
 struct FilesBar {
     bar: ProgressBar,
     /// Bytes read from the preceding files.
@@ -200,7 +200,7 @@ impl FilesBar {
         let lengths = files.into_iter().filter_map(|path| path.metadata().ok());
         let bytes = lengths.map(|metadata| metadata.len()).sum();
         FilesBar {
-            bar: progress::log_read_bar(Some(bytes)),
+            bar: progress::log_files_bar(bytes),
             before: 0,
             last: 0,
         }
@@ -217,11 +217,5 @@ impl FilesBar {
             self.bar.set_position(self.before + self.last);
         }
         location
-    }
-}
-
-impl Drop for FilesBar {
-    fn drop(&mut self) {
-        self.bar.finish_and_clear();
     }
 }

@@ -237,12 +237,11 @@ fn write(
     let path = node.metadata_log_dir.join(&checkpoint);
     let replay = read_back(&path, expected)?;
     let identity = LogDir::open(&node.metadata_log_dir)?.identity;
+    let cluster_id = identity.and_then(|identity| identity.cluster_id);
     let written = KraftInput {
         replay: &replay,
         target: &path.to_string_lossy(),
-        cluster_id: identity
-            .as_ref()
-            .and_then(|identity| identity.cluster_id.as_deref()),
+        cluster_id: cluster_id.as_deref(),
         end: snapshot.id,
         is_live: false,
     };

@@ -18,9 +18,7 @@ use kraft_bridge_migration::capture::{
     Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
 };
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::diff::acl_matrix::DecisionOptions;
 use kraft_bridge_migration::finding::Finding;
-use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::ZookeeperInput;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};
@@ -100,10 +98,7 @@ impl Source {
     pub(crate) fn read(&self) -> anyhow::Result<CapturedCluster> {
         let legacy_broker = self.legacy_broker()?;
         let mut capture = self.open_with(legacy_broker.as_ref())?;
-        let encoder = legacy_broker
-            .as_ref()
-            .and_then(|broker| broker.password_encoder.clone());
-        let mut decoder = Decoder::new().with_password_encoder(encoder);
+        let mut decoder = decoder(legacy_broker.as_ref());
         let summary = Progress::new(&mut decoder).read_all(capture.as_mut())?;
         let last_modified = Timestamp(decoder.last_modified());
         let (cluster, mut findings) = decoder.finish();
@@ -149,36 +144,6 @@ impl Source {
     pub(crate) fn locate(&self) -> anyhow::Result<(SourceLocation, Option<ZkBrokerConfig>)> {
         let legacy_broker = self.legacy_broker()?;
         Ok((self.location(legacy_broker.as_ref())?, legacy_broker))
-    }
-
-    /// Returns the authorizer settings of the old broker's configuration, or the defaults.
-    ///
-    /// # Errors
-    ///
-    /// Fails if that file is unreadable or invalid.
-    pub(crate) fn decision_options(&self) -> anyhow::Result<DecisionOptions> {
-        Ok(self
-            .legacy_broker()?
-            .map(|broker| broker.decision_options())
-            .unwrap_or_default())
-    }
-
-    /// Returns `min.insync.replicas` of the old broker's configuration, if one was given.
-    ///
-    /// # Errors
-    ///
-    /// Fails if that file is unreadable or invalid.
-    pub(crate) fn min_insync_replicas(&self) -> anyhow::Result<Option<u32>> {
-        Ok(self.legacy_broker()?.map(|broker| broker.min_insync_replicas))
-    }
-
-    /// Returns the password encoder of the old broker's configuration, if it has one.
-    ///
-    /// # Errors
-    ///
-    /// Fails if that file is unreadable or invalid.
-    pub(crate) fn password_encoder(&self) -> anyhow::Result<Option<PasswordEncoder>> {
-        Ok(self.legacy_broker()?.and_then(|broker| broker.password_encoder))
     }
 
     fn location(&self, legacy_broker: Option<&ZkBrokerConfig>) -> anyhow::Result<SourceLocation> {
@@ -283,8 +248,12 @@ impl Source {
         Ok(options)
     }
 
-    /// Loads the old broker's configuration from `--from` or `--old-config`.
-    fn legacy_broker(&self) -> anyhow::Result<Option<ZkBrokerConfig>> {
+    /// Loads the old broker's configuration from `--from` or `--old-config`; `None` if neither is one.
+    ///
+    /// # Errors
+    ///
+    /// Fails if that file is unreadable or invalid, or if both options name one.
+    pub(crate) fn legacy_broker(&self) -> anyhow::Result<Option<ZkBrokerConfig>> {
         let file = match (&self.old_config, self.kind()?) {
             (Some(_), SourceKind::BrokerConfig) => {
                 bail!(
@@ -325,6 +294,11 @@ enum SourceKind {
     SnapshotFile,
     /// A file created by `capture`.
     CaptureFile,
+}
+
+/// Returns a decoder that decrypts passwords with the old broker's secret, if there is one.
+pub(super) fn decoder(broker: Option<&ZkBrokerConfig>) -> Decoder {
+    Decoder::new().with_password_encoder(broker.and_then(|broker| broker.password_encoder.clone()))
 }
 
 /// Reads a passphrase from the first line of a file.

@@ -6,15 +6,14 @@ use std::time::Duration;
 use anyhow::Context;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
-use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
 use kraft_bridge_network::random_bytes;
 
-use super::source::{Source, SourceLocation};
+use super::source::{Source, SourceLocation, decoder};
 use crate::admin::QuorumUri;
 use crate::data_check::{self, DataCheckOptions, DataChecker};
 use crate::output::progress::Progress;
-use crate::verify::{KraftMetadata, LogFiles, LogSource};
+use crate::verify::KraftMetadata;
 use crate::{admin, clock};
 
 /// Options of [`verify`].
@@ -39,14 +38,11 @@ pub struct VerifyOptions {
 ///
 /// # Errors
 ///
-/// Fails if either side cannot be fully read. Differences are part of the report, not an error.
+/// Fails if ZooKeeper or KRaft cannot be fully read. Differences are part of the report, not an error.
 pub fn verify(source: &Source, options: &VerifyOptions) -> anyhow::Result<ParityReport> {
     let compare_options = options.compare_options(source)?;
-    let data = options
-        .data_check
-        .as_ref()
-        .map(DataCheckOptions::prepare)
-        .transpose()?;
+    let data = options.data_check.as_ref();
+    let data = data.map(DataCheckOptions::prepare).transpose()?;
     let mut verification = options.open(source)?;
     let report = options.compare(&mut verification, &compare_options, data);
     verification.close();
@@ -89,16 +85,13 @@ impl VerifyOptions {
     pub(crate) fn open(&self, source: &Source) -> anyhow::Result<Verification<KraftMetadata>> {
         let zookeeper = self.zookeeper(source)?;
         let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
-        let kraft = KraftMetadata::open(self.log_source(cluster_id.as_deref())?, cluster_id.as_deref())?;
+        let kraft = self.kraft(cluster_id.as_deref())?;
         Ok(Verification::new(zookeeper, kraft, self.settle))
     }
 
     fn zookeeper(&self, source: &Source) -> anyhow::Result<ZkMetadata> {
         let (location, legacy_broker) = source.locate()?;
-        let encoder = legacy_broker
-            .as_ref()
-            .and_then(|broker| broker.password_encoder.clone());
-        let decoder = Decoder::new().with_password_encoder(encoder);
+        let decoder = decoder(legacy_broker.as_ref());
         Ok(match location {
             SourceLocation::Files(mut capture) => {
                 let loaded = ZkMetadata::from_files(decoder, clock::now()?, |sink| {
@@ -127,13 +120,13 @@ impl VerifyOptions {
             || kind == Kind::Topics && self.only.iter().any(implies_topics)
     }
 
-    fn log_source(&self, cluster_id: Option<&str>) -> anyhow::Result<LogSource> {
+    fn kraft(&self, cluster_id: Option<&str>) -> anyhow::Result<KraftMetadata> {
         if !self.target.starts_with(admin::SCHEME) {
-            return Ok(LogSource::Files(LogFiles::from_path(Path::new(&self.target))?));
+            return Ok(KraftMetadata::from_path(Path::new(&self.target))?);
         }
         let uri: QuorumUri = self.target.parse()?;
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
-        Ok(LogSource::quorum(&uri, &config, cluster_id)?)
+        Ok(KraftMetadata::from_quorum(&uri, &config, cluster_id)?)
     }
 
     /// Reads the ignore file and the old broker's settings.
@@ -152,12 +145,13 @@ impl VerifyOptions {
             }
             None => IgnoreList::default(),
         };
-        let decisions = source.decision_options()?;
+        let broker = source.legacy_broker()?;
+        let decisions = broker.as_ref().map(|broker| broker.decision_options());
         Ok(CompareOptions {
             kinds,
             ignore,
-            decisions,
-            min_insync_replicas: source.min_insync_replicas()?,
+            decisions: decisions.unwrap_or_default(),
+            min_insync_replicas: broker.map(|broker| broker.min_insync_replicas),
             ..default_compare_options()?
         })
     }

@@ -18,7 +18,7 @@ use crate::Source;
 use crate::admin::send_migration_request;
 use crate::output::Output;
 use crate::output::progress::Progress;
-use crate::verify::{KraftMetadata, LogSource};
+use crate::verify::KraftMetadata;
 use crate::workflows::default_compare_options;
 
 /// Simulate `rollback` on an in-memory copy of ZooKeeper.
@@ -59,8 +59,7 @@ impl Rehearse {
         let mut zookeeper = ZooKeeper::default();
         let summary = Progress::new(&mut zookeeper).read_all(source.open()?.as_mut())?;
         let cluster_id = zookeeper.cluster(None).cluster_id;
-        let log = LogSource::quorum(&self.quorum.quorum, config, cluster_id.as_deref())?;
-        let kraft = KraftMetadata::open(log, cluster_id.as_deref())?;
+        let kraft = KraftMetadata::from_quorum(&self.quorum.quorum, config, cluster_id.as_deref())?;
         let (wanted, options) = (kraft.wanted(), default_compare_options()?);
         let image = wanted.replay.image();
         let rehearsal = Rehearsal {
@@ -68,7 +67,7 @@ impl Rehearse {
             zookeeper: &zookeeper,
             image,
             end: wanted.end,
-            password_encoder: source.password_encoder()?,
+            password_encoder: source.legacy_broker()?.and_then(|broker| broker.password_encoder),
             entropy: options.salt,
             now: options.now,
         };

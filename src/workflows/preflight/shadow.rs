@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::standbys::wrong_chroots;
 use crate::admin::{QuorumUri, describe_quorum, send_to_leader};
 use crate::output::{Diagnostic, Level};
-use crate::verify::{KraftMetadata, LogSource};
+use crate::verify::KraftMetadata;
 
 /// Status of the controllers in the shadow phase.
 #[derive(Debug, Serialize)]
@@ -44,7 +44,7 @@ impl ShadowStatus {
         cluster: &LegacyCluster,
     ) -> anyhow::Result<ShadowStatus> {
         let cluster_id = cluster.cluster_id.as_deref();
-        let log = KraftMetadata::open(LogSource::quorum(quorum, config, cluster_id)?, cluster_id)?;
+        let log = KraftMetadata::from_quorum(quorum, config, cluster_id)?;
         let status = describe_quorum(quorum, config)?;
         let response = send_to_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
         if let Some(reason) = wrong_phase(response.phase) {
@@ -61,20 +61,19 @@ impl ShadowStatus {
             mismatch(&in_source, &response.live_zookeeper_brokers).filter(|_| response.is_shadowing);
         let mut problems = wrong_chroots(&status, config)?;
         problems.extend(mismatch);
+        let is_ready = response.is_shadowing && problems.is_empty();
+        problems.extend(
+            response
+                .blockers
+                .iter()
+                .map(|sent| Blocker::from(sent).to_string()),
+        );
         Ok(ShadowStatus {
             release: release.with_context(|| {
                 format!("the metadata log of {quorum} has no metadata.version yet; try again")
             })?,
-            is_ready: response.is_shadowing && problems.is_empty(),
-            waiting_for: problems
-                .into_iter()
-                .chain(
-                    response
-                        .blockers
-                        .iter()
-                        .map(|sent| Blocker::from(sent).to_string()),
-                )
-                .collect(),
+            is_ready,
+            waiting_for: problems,
         })
     }
 
