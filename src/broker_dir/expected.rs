@@ -73,16 +73,13 @@ fn replicas(node: NodeId, topic: &Topic) -> BTreeMap<PartitionId, ExpectedReplic
         .partitions
         .iter()
         .filter(|(_, partition)| partition.replicas.contains(&node));
-    assigned
-        .map(|(id, partition)| (*id, replica(node, partition)))
-        .collect()
-}
-
-fn replica(node: NodeId, partition: &Partition) -> ExpectedReplica {
-    ExpectedReplica {
+    let replica = |partition: &Partition| ExpectedReplica {
         sync: sync_state(node, partition),
         leader_epoch: partition.leader_epoch(),
-    }
+    };
+    assigned
+        .map(|(id, partition)| (*id, replica(partition)))
+        .collect()
 }
 
 /// A partition without state has never had a leader, so its replicas cannot be missing data.

@@ -17,59 +17,53 @@ pub(crate) fn check_configs(
     broker: Option<&ZkBrokerConfig>,
 ) -> Vec<Finding> {
     let brokers = brokers(cluster);
-    let check_one = |config| {
-        [
-            weakened_security(config, cluster, broker),
-            check_config(config, &brokers),
-        ]
-        .concat()
-    };
-    let mut findings: Vec<Finding> = configs.iter().flat_map(check_one).collect();
-    findings.extend(
-        configs
-            .first()
-            .and_then(|config| check_all_voters_given(config, configs.len())),
-    );
+    let mut findings = Vec::new();
+    for config in configs {
+        findings.extend(weakened_security(config, cluster, broker));
+        findings.extend(check_config(config, &brokers));
+    }
+    if let Some(first) = configs.first() {
+        findings.extend(check_all_voters_given(first, configs.len()));
+    }
     findings
 }
 
 /// Detects a dynamic quorum with missing controllers. Each one migrated separately would elect itself.
 fn check_all_voters_given(config: &KafkaConfig, given: usize) -> Option<Finding> {
     let listed = config.quorum.bootstrap_servers.len();
-    (config.quorum.is_dynamic() && listed > given).then(|| Code::VotersMissing.at(config.properties.path().display().to_string(), format!("controller.quorum.bootstrap.servers lists {listed} controllers, but the log would list only {given}")))
+    let problem = format!(
+        "controller.quorum.bootstrap.servers lists {listed} controllers, but the log would list only {given}"
+    );
+    (config.quorum.is_dynamic() && listed > given)
+        .then(|| config_finding(config, Code::VotersMissing, problem))
 }
 
 fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
-    let blocker =
-        |code: Code, problem: String| code.at(config.properties.path().display().to_string(), problem);
-    let id_conflict = !config.roles.broker && brokers.contains(&config.node_id);
-    let id_conflict = id_conflict.then(|| {
-        blocker(
-            Code::ControllerIdConflict,
-            format!("node.id {} belongs to a broker", config.node_id),
-        )
-    });
-    let no_log_dirs = config
-        .require_log_dirs()
-        .err()
-        .map(|error| blocker(Code::LogDirsMissing, error.to_string()));
+    let mut findings = Vec::new();
+    let mut add = |code, problem: &str| findings.push(config_finding(config, code, problem));
+    if !config.roles.broker && brokers.contains(&config.node_id) {
+        let problem = format!("node.id {} belongs to a broker", config.node_id);
+        add(Code::ControllerIdConflict, &problem);
+    }
+    if let Err(error) = config.require_log_dirs() {
+        add(Code::LogDirsMissing, &error.to_string());
+    }
     let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
     let uses_scram = credentials.is_some_and(|credentials| match credentials.mechanism {
         SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => true,
         SaslMechanism::Plain => false,
     });
-    let quorum = &config.quorum;
-    let has_peers = quorum.voters.len().max(quorum.bootstrap_servers.len()) > 1;
-    let locked_out = (uses_scram && has_peers).then(|| {
-        blocker(
-            Code::ControllerScramAuthentication,
-            "controllers authenticate to each other with SCRAM".to_owned(),
-        )
-    });
-    [id_conflict, no_log_dirs, locked_out]
-        .into_iter()
-        .flatten()
-        .collect()
+    let has_peers = config.quorum.voters.len() > 1 || config.quorum.bootstrap_servers.len() > 1;
+    if uses_scram && has_peers {
+        let problem = "controllers authenticate to each other with SCRAM";
+        add(Code::ControllerScramAuthentication, problem);
+    }
+    findings
+}
+
+/// Returns a finding about a configuration file.
+pub(crate) fn config_finding(config: &KafkaConfig, code: Code, problem: impl Into<String>) -> Finding {
+    code.at(config.properties.path().display().to_string(), problem)
 }
 
 /// Returns the ids of all brokers that are registered or have replicas.

@@ -9,15 +9,15 @@
 mod config_checks;
 mod generated;
 mod nodes;
-pub(crate) mod read_back;
+mod read_back;
 mod security;
 mod tally;
-pub(crate) mod verify;
+mod verify;
 mod voter;
 
-pub(crate) use config_checks::check_configs;
+pub(crate) use config_checks::{check_configs, config_finding};
 pub(crate) use generated::OutputDir;
-pub(crate) use nodes::{bootstrap_records, check_dynamic_voters, controllers, log_dir_paths};
+pub(crate) use nodes::{bootstrap_records, check_dynamic_voters, controllers, log_dir_paths, voter};
 pub(crate) use read_back::read_back;
 pub(crate) use security::weakened_security;
 pub(crate) use tally::RecordTally;

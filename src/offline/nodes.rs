@@ -12,7 +12,7 @@ use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
 use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet};
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
-use kraft_bridge_raft::storage::meta_properties::{MetaProperties, MetaPropertiesError};
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::voter_directory_id;
 
@@ -136,10 +136,11 @@ pub(crate) fn controllers(
         .collect::<Result<Vec<_>, NodeConfigError>>()?;
     if let Some(config) = configs.iter().find(|config| config.quorum.is_dynamic()) {
         check_dynamic_voters(config, target.release)?;
-        let voters = configs.iter().zip(&nodes);
-        let voters: Vec<_> = voters
-            .map(|(config, node)| voter(config, node))
-            .collect::<Result<_, _>>()?;
+        let voters = configs
+            .iter()
+            .zip(&nodes)
+            .map(|(config, node)| voter(config, &node.log_dirs));
+        let voters: Vec<_> = voters.collect::<Result<_, _>>()?;
         for node in &mut nodes {
             node.voters = VoterSet::Dynamic(voters.clone());
         }
@@ -216,9 +217,7 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
 fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeConfigError> {
     let path = log_dir.join(META_PROPERTIES);
     let identity = match fs::read(&path) {
-        Ok(content) => {
-            MetaProperties::decode(&content).map_err(|error: MetaPropertiesError| error.to_string())
-        }
+        Ok(content) => MetaProperties::decode(&content).map_err(|error| error.to_string()),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => Err(error.to_string()),
     };
@@ -228,12 +227,13 @@ fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeConfigErr
     }
 }
 
-fn voter(config: &KafkaConfig, node: &NodeFormat) -> Result<Voter, NodeConfigError> {
-    let directory = node
-        .log_dirs
-        .iter()
-        .find(|(path, _)| *path == node.metadata_log_dir)
-        .map_or(Uuid::ZERO, |(_, id)| *id);
+/// Returns the voter record of a controller, given its log directories with their ids.
+///
+/// # Errors
+///
+/// [`ConfigError`] if its controller listeners are invalid.
+pub(crate) fn voter(config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> Result<Voter, ConfigError> {
+    let directory = log_dirs.iter().find(|(path, _)| *path == config.metadata_log_dir);
     let endpoints = config
         .controller_endpoints()?
         .into_iter()
@@ -244,8 +244,8 @@ fn voter(config: &KafkaConfig, node: &NodeFormat) -> Result<Voter, NodeConfigErr
             ..Default::default()
         });
     Ok(Voter {
-        voter_id: node.node_id,
-        voter_directory_id: directory,
+        voter_id: config.node_id,
+        voter_directory_id: directory.map_or(Uuid::ZERO, |(_, id)| *id),
         endpoints: endpoints.collect(),
         ..Default::default()
     })

@@ -86,7 +86,7 @@ pub(crate) fn read_back(snapshot: &Path, expected: &RecordTally) -> Result<Repla
                 error,
             })
     })?;
-    if found == *expected {
+    if found.kinds == expected.kinds && found.digest() == expected.digest() {
         return Ok(replay);
     }
     Err(ReadBackError::Different {

@@ -8,23 +8,12 @@ use kraft_bridge_migration::translate::encode;
 use sha2::{Digest, Sha256};
 
 /// Record counts and digest of a sequence of records.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct RecordTally {
     /// Number of records by record type name.
     pub(crate) kinds: BTreeMap<&'static str, u64>,
-    digest: Sha256Digest,
+    digest: Sha256,
 }
-
-#[derive(Clone, Debug, Default)]
-struct Sha256Digest(Sha256);
-
-impl PartialEq for Sha256Digest {
-    fn eq(&self, other: &Sha256Digest) -> bool {
-        self.0.clone().finalize() == other.0.clone().finalize()
-    }
-}
-
-impl Eq for Sha256Digest {}
 
 impl RecordTally {
     /// Tallies `records` as encoded at `metadata_version`.
@@ -42,8 +31,8 @@ impl RecordTally {
     /// Adds a record and its encoded form.
     pub(crate) fn count(&mut self, record: &MetadataRecord, encoded: &[u8]) {
         *self.kinds.entry(record.name()).or_default() += 1;
-        self.digest.0.update((encoded.len() as u64).to_be_bytes());
-        self.digest.0.update(encoded);
+        self.digest.update((encoded.len() as u64).to_be_bytes());
+        self.digest.update(encoded);
     }
 
     /// Returns the total number of records.
@@ -53,6 +42,6 @@ impl RecordTally {
 
     /// Returns the hex SHA-256 over each record's length (8 bytes, big-endian) and bytes.
     pub(crate) fn digest(&self) -> String {
-        hex::encode(self.digest.0.clone().finalize())
+        hex::encode(self.digest.clone().finalize())
     }
 }

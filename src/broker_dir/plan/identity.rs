@@ -14,11 +14,8 @@ use crate::broker_dir::scan::LogDir;
 use crate::broker_dir::step::FileStep;
 use crate::offline::voter_directory_id;
 
-/// A blocker that prevents rewriting `meta.properties`.
-struct IdentityError {
-    code: Code,
-    problem: String,
-}
+/// The code and the problem of a blocker that prevents rewriting `meta.properties`.
+type IdentityError = (Code, String);
 
 /// Returns the `meta.properties` step of each directory, in order; `None` if it needs none or is blocked.
 pub(super) fn steps(
@@ -32,8 +29,8 @@ pub(super) fn steps(
     for directory in directories {
         let path = directory.path.join(META_PROPERTIES);
         match plan_directory(cluster_id, node, directory) {
-            Err(error) => {
-                findings.add(error.code, &path, error.problem);
+            Err((code, problem)) => {
+                findings.add(code, &path, problem);
                 steps.push(None);
             }
             Ok((id, step)) => {
@@ -91,10 +88,8 @@ fn directory_id(
         return Ok(existing.unwrap_or_else(derived));
     };
     if let Some(found) = found {
-        voters.check(found).map_err(|error| IdentityError {
-            code: Code::VoterDirectoryIdDiffers,
-            problem: error.to_string(),
-        })?;
+        let checked = voters.check(found);
+        checked.map_err(|error| (Code::VoterDirectoryIdDiffers, error.to_string()))?;
     }
     let listed = voters.directory_id(node.id);
     Ok(listed.unwrap_or_else(|| voter_directory_id(cluster_id, node.id, found)))
@@ -103,23 +98,19 @@ fn directory_id(
 fn read(directory: &LogDir) -> Result<Option<MetaProperties>, IdentityError> {
     match directory.meta_properties.as_deref().map(MetaProperties::decode) {
         Some(Ok(found)) => Ok(Some(found)),
-        Some(Err(error)) => Err(IdentityError {
-            code: Code::MalformedMetaProperties,
-            problem: error.to_string(),
-        }),
+        Some(Err(error)) => Err((Code::MalformedMetaProperties, error.to_string())),
         None if directory.replicas.is_empty() => Ok(None),
-        None => Err(IdentityError {
-            code: Code::MetaPropertiesMissing,
-            problem: "the file is missing, but the directory contains replicas".to_owned(),
-        }),
+        None => Err((
+            Code::MetaPropertiesMissing,
+            "the file is missing, but the directory contains replicas".to_owned(),
+        )),
     }
 }
 
 fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Result<(), IdentityError> {
-    let fail = |code, problem| Err(IdentityError { code, problem });
     if !(0..=1).contains(&found.version) {
         let problem = format!("unsupported version {}", found.version);
-        return fail(Code::MalformedMetaProperties, problem);
+        return Err((Code::MalformedMetaProperties, problem));
     }
     if found.node_id != Some(node.id) {
         let owner = found
@@ -129,16 +120,16 @@ fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Re
             "the directory belongs to {owner}, but the configuration is for node {}",
             node.id
         );
-        return fail(Code::NodeIdMismatch, problem);
+        return Err((Code::NodeIdMismatch, problem));
     }
     if let Some(other) = found.cluster_id.as_ref().filter(|id| *id != cluster_id) {
         let problem =
             format!("the directory belongs to cluster {other}, but the source is cluster {cluster_id}");
-        return fail(Code::ClusterIdMismatch, problem);
+        return Err((Code::ClusterIdMismatch, problem));
     }
     if found.directory_id.is_some_and(Uuid::is_reserved_directory) {
         let problem = "directory.id is a value reserved by Kafka".to_owned();
-        return fail(Code::DirectoryIdReserved, problem);
+        return Err((Code::DirectoryIdReserved, problem));
     }
     Ok(())
 }

@@ -48,14 +48,7 @@ impl PreparePlan {
     /// Computes the plan that brings the directories of broker `node` to the `expected` state.
     pub(crate) fn new(expected: &ExpectedState, node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
         let mut findings = Findings::default();
-        let mut plans: Vec<DirectoryPlan> = directories
-            .iter()
-            .map(|directory| DirectoryPlan {
-                path: directory.path.clone(),
-                replicas: directory.replicas.len(),
-                ..DirectoryPlan::default()
-            })
-            .collect();
+
         let restorations = Restorations::new(expected, directories, &mut findings);
         let restores_strays = !restorations.is_empty() || directories.iter().any(LogDir::is_restoring);
         let mut metadata_logs = directories
@@ -65,20 +58,23 @@ impl PreparePlan {
         if !restores_strays {
             replicas::check_source(expected, directories, &mut findings);
         }
-        for (plan, directory) in plans.iter_mut().zip(directories) {
+        let mut plans = Vec::new();
+        for directory in directories {
             check_not_running(directory, &mut findings);
             // While a broker runs, and after it has run in KRaft mode, topics can be newer than the source.
             if !(directory.in_use || has_metadata_log || restores_strays) {
                 committed::check(expected, directory, &mut findings);
             }
-            plan.steps
-                .extend(replicas::steps(expected, directory, &restorations, &mut findings));
-            plan.steps.extend(restorations.steps(directory));
+            let mut steps = replicas::steps(expected, directory, &restorations, &mut findings);
+            steps.extend(restorations.steps(directory));
             // Group steps by kind, so that they are executed in batches.
-            plan.steps
-                .sort_by_key(|step| !matches!(step.change, FileChange::Write { .. }));
-            plan.steps
-                .extend(leftovers::steps(node, directory, restores_strays, &mut findings));
+            steps.sort_by_key(|step| !matches!(step.change, FileChange::Write { .. }));
+            steps.extend(leftovers::steps(node, directory, restores_strays, &mut findings));
+            plans.push(DirectoryPlan {
+                path: directory.path.clone(),
+                replicas: directory.replicas.len(),
+                steps,
+            });
         }
         let identities = identity::steps(&expected.cluster_id, node, directories, &mut findings);
         for (plan, step) in plans.iter_mut().zip(identities) {

@@ -198,24 +198,21 @@ pub(super) fn compare(
 
 /// Reports a missing replica. An in-sync one could be elected while empty, which would truncate the others.
 fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Findings) {
-    let path = Path::new(replica);
-    match sync {
-        ReplicaSync::OutOfSync => findings.add(
+    let (code, problem) = match sync {
+        ReplicaSync::OutOfSync => (
             Code::ReplicaMissing,
-            path,
             "the replica is not in any log directory; it was not in sync",
         ),
-        ReplicaSync::Sole => findings.add(
+        ReplicaSync::Sole => (
             Code::OnlyReplicaMissing,
-            path,
             "the replica is not in any log directory, and no other broker has one",
         ),
-        ReplicaSync::InSync => findings.add(
+        ReplicaSync::InSync => (
             Code::ReplicaInSyncMissing,
-            path,
             "the replica was in sync but is not in any log directory",
         ),
-    }
+    };
+    findings.add(code, Path::new(replica), problem);
 }
 
 #[cfg(test)]

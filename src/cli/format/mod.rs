@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use super::Outcome;
 use super::random_uuid::random_uuid;
-use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths};
+use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths, voter};
 use crate::output::{Diagnostic, Level, Output};
 
 /// Format a node's log directories, like kafka-storage format.
@@ -145,13 +145,9 @@ impl Format {
 
     /// Returns the cluster id and the release to format with.
     fn identify(&self, config: &KafkaConfig) -> anyhow::Result<(String, Release)> {
-        let credentials = self
-            .zookeeper_jaas
-            .as_deref()
-            .map(zookeeper_credentials)
-            .transpose()?;
+        let credentials = self.zookeeper_jaas.as_deref().map(zookeeper_credentials);
         let given_id = self.cluster_id.as_deref();
-        if let Some(migration) = OnlineMigrationConfig::from_config(&config, credentials)? {
+        if let Some(migration) = OnlineMigrationConfig::from_config(config, credentials.transpose()?)? {
             return online::identify(config, migration.zookeeper, given_id, self.release_version);
         }
         let id = given_id.context("--cluster-id is missing; create one with `kraft-bridge random-uuid`")?;
@@ -211,18 +207,7 @@ impl Format {
 
     fn voters(&self, config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> anyhow::Result<VoterSet> {
         if self.standalone {
-            let endpoints = config.controller_endpoints()?;
-            let directory = log_dirs.iter().find(|(path, _)| *path == config.metadata_log_dir);
-            let (_, directory_id) =
-                directory.context("the metadata log directory is not among the log directories")?;
-            let endpoints = endpoints
-                .into_iter()
-                .map(|endpoint| (endpoint.name, endpoint.host, endpoint.port));
-            return Ok(VoterSet::Dynamic(vec![voter(
-                config.node_id,
-                *directory_id,
-                endpoints,
-            )]));
+            return Ok(VoterSet::Dynamic(vec![voter(config, log_dirs)?]));
         }
         if self.initial_controllers.is_empty() {
             let voters: Vec<_> = config.quorum.voters.keys().copied().collect();
@@ -235,34 +220,19 @@ impl Format {
         let endpoints = config.controller_endpoints()?;
         let listener = endpoints
             .first()
-            .context("the controller has no controller listener")?
-            .name
-            .clone();
-        let voters = self.initial_controllers.iter().map(|controller| {
-            let InitialController {
-                id,
-                address,
-                directory_id,
-            } = controller;
-            let endpoint = (listener.clone(), address.host.clone(), address.port);
-            voter(*id, *directory_id, std::iter::once(endpoint))
+            .context("the controller has no controller listener")?;
+        let voters = self.initial_controllers.iter().map(|controller| Voter {
+            voter_id: controller.id,
+            voter_directory_id: controller.directory_id,
+            endpoints: vec![VoterEndpoint {
+                name: listener.name.clone(),
+                host: controller.address.host.clone(),
+                port: controller.address.port,
+                ..Default::default()
+            }],
+            ..Default::default()
         });
         Ok(VoterSet::Dynamic(voters.collect()))
-    }
-}
-
-fn voter(id: NodeId, directory_id: Uuid, endpoints: impl Iterator<Item = (String, String, u16)>) -> Voter {
-    let endpoints = endpoints.map(|(name, host, port)| VoterEndpoint {
-        name,
-        host,
-        port,
-        ..Default::default()
-    });
-    Voter {
-        voter_id: id,
-        voter_directory_id: directory_id,
-        endpoints: endpoints.collect(),
-        ..Default::default()
     }
 }
 

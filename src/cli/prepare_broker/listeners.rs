@@ -9,6 +9,8 @@ use kraft_bridge_config::{KafkaConfig, listener_prefix};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+use crate::offline::config_finding;
+
 /// Configs that a broker can always change on an open listener.
 const LIMITS: [&str; 3] = [
     "max.connection.creation.rate",
@@ -43,15 +45,9 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
         .filter(|(key, value)| differs(config, key, *value))
         .map(|(key, _)| key.as_str())
         .collect();
-    (!differing.is_empty()).then(|| {
-        Code::DynamicListenerConfigs.at(
-            config.properties.path().display().to_string(),
-            format!(
-                "the broker's dynamic configs differ from this file in {}",
-                differing.join(", ")
-            ),
-        )
-    })
+    let differing = differing.join(", ");
+    let problem = format!("the broker's dynamic configs differ from this file in {differing}");
+    (!differing.is_empty()).then(|| config_finding(config, Code::DynamicListenerConfigs, problem))
 }
 
 /// Returns true if the broker would reject this dynamic config. `value` is `None` if it cannot be decrypted.

@@ -30,7 +30,7 @@ use crate::Source;
 use crate::accept::{Acceptance, accept};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan};
-use crate::offline::weakened_security;
+use crate::offline::{config_finding, weakened_security};
 use crate::output::Output;
 use crate::workflows::source::CapturedCluster;
 
@@ -197,10 +197,10 @@ fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories
     findings.extend(remote_storage::finding(config, cluster));
     findings.extend(match old {
         Some(old) => retention::finding(config, &old.properties, cluster),
-        None => Some(Code::OldConfigMissing.at(
-            config.properties.path().display().to_string(),
-            "listeners, authentication and retention were not compared with the broker's old \
-                 configuration",
+        None => Some(config_finding(
+            config,
+            Code::OldConfigMissing,
+            "listeners, authentication and retention were not compared with the broker's old configuration",
         )),
     });
     findings
@@ -283,6 +283,15 @@ fn running_brokers_finding(cluster: &LegacyCluster) -> Option<Finding> {
     let is_copied = cluster
         .migration
         .is_some_and(|migration| migration.log_end().is_some());
-    (!is_copied && !brokers.is_empty()).then(|| Code::BrokersRunning.at("/brokers/ids", format!("{} running when the source was read: {}", counted(brokers.len(), "broker was", "brokers were"), short_list(&brokers))).with_advice("a broker started in KRaft mode now would treat all its replicas as strays", "stop all brokers and read the source again; for an online migration, wait until `kraft-bridge \
-         status` shows the state Migration"))
+    let count = counted(brokers.len(), "broker was", "brokers were");
+    let problem = format!(
+        "{count} running when the source was read: {}",
+        short_list(&brokers)
+    );
+    let finding = Code::BrokersRunning.at("/brokers/ids", problem).with_advice(
+        "a broker started in KRaft mode now would treat all its replicas as strays",
+        "stop all brokers and read the source again; for an online migration, wait until `kraft-bridge \
+         status` shows the state Migration",
+    );
+    (!is_copied && !brokers.is_empty()).then_some(finding)
 }

@@ -79,7 +79,12 @@ impl Phase {
     /// Blocks a plan that would rewrite the directories of a broker in an online migration.
     pub(super) fn guard_apply(self, plan: PreparePlan) -> PreparePlan {
         let is_blocked = self.is_dual_write && !plan.restores_strays;
-        plan.with_findings(is_blocked.then(|| Code::MigrationInProgress.at("/migration", "an online migration has reached dual write").with_advice("--apply would move the broker's metadata log aside and prevent a rollback", "start the broker with its new configuration, without --apply. Accept this blocker only if you \
-             accepted it for `migrate`")))
+        let blocker =
+            Code::MigrationInProgress.at("/migration", "an online migration has reached dual write");
+        plan.with_findings(is_blocked.then_some(blocker.with_advice(
+            "--apply would move the broker's metadata log aside and prevent a rollback",
+            "start the broker with its new configuration, without --apply. Accept this blocker only if you \
+             accepted it for `migrate`",
+        )))
     }
 }

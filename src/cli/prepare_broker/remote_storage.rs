@@ -4,6 +4,8 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+use crate::offline::config_finding;
+
 const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
 
 /// Returns a blocker if a topic uses remote storage and the broker would run without it.
@@ -15,5 +17,9 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
             .is_some_and(|value| is_true(value));
         is_tiered && cluster.live_topic(topic).is_some()
     })?;
-    (!config.properties.get(SYSTEM_ENABLE).is_some_and(is_true)).then(|| Code::RemoteStorageDisabled.at(config.properties.path().display().to_string(), format!("topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true")))
+    let is_enabled = config.properties.get(SYSTEM_ENABLE).is_some_and(is_true);
+    let problem = format!(
+        "topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true"
+    );
+    (!is_enabled).then(|| config_finding(config, Code::RemoteStorageDisabled, problem))
 }

@@ -7,6 +7,7 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use crate::broker_dir::old_formats::LOG_CLEANUP_POLICY;
+use crate::offline::config_finding;
 
 const MINUTE: i64 = 60_000;
 const WEEK: i64 = 7 * 24 * 60 * MINUTE;
@@ -42,25 +43,16 @@ const LIMITS: [Limit; 3] = [
 /// Returns a blocker if the broker would delete more with `config` than with the `old` file.
 pub(super) fn finding(config: &KafkaConfig, old: &Properties, cluster: &LegacyCluster) -> Option<Finding> {
     let is_dynamic = |key: &str| {
-        let mut scopes = [Some(config.node_id), None].into_iter();
-        scopes.any(|scope| {
-            cluster
-                .broker_configs
-                .get(&scope)
-                .is_some_and(|configs| configs.contains_key(key))
-        })
+        let scopes = [Some(config.node_id), None];
+        let mut configs = scopes
+            .iter()
+            .filter_map(|scope| cluster.broker_configs.get(scope));
+        configs.any(|configs| configs.contains_key(key))
     };
     let changes = stricter(old, &config.properties, is_dynamic);
-    (!changes.is_empty()).then(|| {
-        Code::RetentionReduced.at(
-            config.properties.path().display().to_string(),
-            format!(
-                "the broker would delete data that it kept with {}: {}",
-                old.path().display(),
-                changes.join("; ")
-            ),
-        )
-    })
+    let (old, changes) = (old.path().display(), changes.join("; "));
+    let problem = format!("the broker would delete data that it kept with {old}: {changes}");
+    (!changes.is_empty()).then(|| config_finding(config, Code::RetentionReduced, problem))
 }
 
 /// Describes each setting that deletes more in `new` than in `old`, unless a dynamic config overrides both.

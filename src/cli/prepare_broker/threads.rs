@@ -4,11 +4,11 @@
 //! rejects the update if a thread count would more than double or halve. In ZooKeeper mode it read both at
 //! startup.
 
-use std::path::Path;
-
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
+
+use crate::offline::config_finding;
 
 /// The thread count that can be set per listener, with its default.
 const NETWORK_THREADS: (&str, i32) = ("num.network.threads", 3);
@@ -50,8 +50,12 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
         let is_accepted = (initial / 2..=initial.saturating_mul(2)).contains(&count);
         (!is_accepted).then(|| format!("{key}={count}"))
     });
-    let rejected: Vec<String> = rejected.collect();
-    (!rejected.is_empty()).then(|| thread_blocker(config.properties.path(), &rejected.join(", ")))
+    let rejected = rejected.collect::<Vec<_>>().join(", ");
+    let problem = format!(
+        "the broker's dynamic configs set {rejected}, which is more than double or less than half the value \
+         from this file"
+    );
+    (!rejected.is_empty()).then(|| config_finding(config, Code::DynamicThreads, problem))
 }
 
 /// Returns the thread count at startup; `None` if the value in the file is not a number.
@@ -59,11 +63,6 @@ fn initial_count(properties: &Properties, key: &str, default: i32) -> Option<i32
     properties
         .get(key)
         .map_or(Some(default), |text| text.parse().ok())
-}
-
-fn thread_blocker(path: &Path, rejected: &str) -> Finding {
-    Code::DynamicThreads.at(path.display().to_string(), format!("the broker's dynamic configs set {rejected}, which is more than double or less than half the value \
-         from this file"))
 }
 
 #[cfg(test)]

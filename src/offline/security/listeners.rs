@@ -43,21 +43,15 @@ pub(super) fn check(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings
         && was.is_some_and(|was| was.name != now.name)
         && let Some(lost) = lost(was, now.protection)
     {
-        findings.all.push(
-            Code::ListenerSecurityWeakened
-                .at(
-                    &findings.path,
-                    format!(
-                        "brokers would replicate over listener {}, without the {lost} that they had",
-                        now.name
-                    ),
-                )
-                .with_advice(
-                    "replication is less secure than before",
-                    "set inter.broker.listener.name or security.inter.broker.protocol as in the old \
-                 configuration",
-                ),
+        let problem = format!(
+            "brokers would replicate over listener {}, without the {lost} that they had",
+            now.name
         );
+        let finding = Code::ListenerSecurityWeakened.at(&findings.path, problem);
+        findings.all.push(finding.with_advice(
+            "replication is less secure than before",
+            "set inter.broker.listener.name or security.inter.broker.protocol as in the old configuration",
+        ));
     }
 }
 
