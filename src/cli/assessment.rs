@@ -3,33 +3,22 @@
 use kraft_bridge_migration::online::status::{Assessment, MigrationStatus, format_ids};
 use kraft_bridge_protocol::text::{counted, span};
 
-use crate::output::{Diagnostic, Level, Terminal};
+use crate::output::{Diagnostic, Terminal};
 
 /// Renders the blockers and warnings, then the result with the next steps. The result is `success`, or
 /// `failure` with the number of blockers.
 pub(super) fn render(terminal: Terminal, assessment: &Assessment, success: &str, failure: &str) -> String {
     let blockers = assessment.blockers.iter().map(|blocker| {
-        let error = Diagnostic::new(Level::Error, &blocker.message).code(blocker.code.name());
-        blocker
-            .fix
-            .iter()
-            .fold(error, |error, fix| error.line("fix", fix))
+        Diagnostic::error(&blocker.message)
+            .code(blocker.code.name())
+            .lines("fix", &blocker.fix)
     });
-    let warnings = assessment
-        .warnings
-        .iter()
-        .map(|warning| Diagnostic::new(Level::Warning, warning));
+    let warnings = assessment.warnings.iter().map(Diagnostic::warning);
     let result = match assessment.blockers.len() {
-        0 => Diagnostic::new(Level::Ok, success),
-        count => Diagnostic::new(
-            Level::Error,
-            format!("{failure}: {}", counted(count, "blocker", "blockers")),
-        ),
+        0 => Diagnostic::ok(success),
+        count => Diagnostic::error(format!("{failure}: {}", counted(count, "blocker", "blockers"))),
     };
-    let result = assessment
-        .next_steps
-        .iter()
-        .fold(result, |result, step| result.line("next", step));
+    let result = result.lines("next", &assessment.next_steps);
     let all = blockers.chain(warnings).chain([result]);
     all.map(|diagnostic| "\n".to_owned() + &diagnostic.render(terminal))
         .collect()

@@ -15,7 +15,7 @@ use super::Outcome;
 use super::source::SourceArgs;
 use crate::Source;
 use crate::output::progress::Progress;
-use crate::output::{Diagnostic, Level, Output, Terminal};
+use crate::output::{Diagnostic, Output, Terminal};
 use crate::workflows::source::passphrase;
 
 /// Save a cluster's ZooKeeper metadata to a file.
@@ -76,54 +76,27 @@ impl Capture {
 
 impl fmt::Display for CaptureOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let CaptureOutput {
-            file,
-            bytes,
-            secrets,
-            summary,
-        } = self;
-        f.write_str(&Terminal::stdout().paragraph(&SummaryText(summary).to_string()))?;
-        let bytes = counted(*bytes, "byte", "bytes");
-        let headline = format!("wrote {} ({bytes}, secrets {secrets})", file.display());
-        write!(f, "{}", Diagnostic::new(Level::Ok, headline))
+        f.write_str(&Terminal::stdout().paragraph(&summary_text(&self.summary)))?;
+        let (file, bytes) = (self.file.display(), counted(self.bytes, "byte", "bytes"));
+        Diagnostic::ok(format!("wrote {file} ({bytes}, secrets {})", self.secrets)).fmt(f)
     }
 }
 
 /// Formats a capture summary as one line.
-pub(crate) struct SummaryText<'a>(pub(crate) &'a CaptureSummary);
-
-impl fmt::Display for SummaryText<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let CaptureSummary {
-            source,
-            chroot,
-            first_zxid,
-            last_zxid,
-            consistent_cut,
-            znodes,
-            reread,
-            data_bytes,
-        } = self.0;
-        let (znodes, bytes) = (
-            counted(*znodes, "znode", "znodes"),
-            counted(*data_bytes, "byte", "bytes"),
-        );
-        write!(f, "read {znodes} ({bytes}) under {chroot} from {source}: ")?;
-        if *consistent_cut {
-            write!(f, "consistent as of zxid {last_zxid}")?;
-        } else {
-            write!(
-                f,
-                "NOT consistent: znodes were modified between zxid {first_zxid} and {last_zxid}"
-            )?;
-        }
-        if *reread > 0 {
-            write!(
-                f,
-                "; reread {} that changed during the read",
-                counted(*reread, "znode", "znodes")
-            )?;
-        }
-        Ok(())
+pub(super) fn summary_text(summary: &CaptureSummary) -> String {
+    let (source, chroot) = (&summary.source, &summary.chroot);
+    let (first_zxid, last_zxid) = (summary.first_zxid, summary.last_zxid);
+    let znodes = counted(summary.znodes, "znode", "znodes");
+    let bytes = counted(summary.data_bytes, "byte", "bytes");
+    let consistency = if summary.consistent_cut {
+        format!("consistent as of zxid {last_zxid}")
+    } else {
+        format!("NOT consistent: znodes were modified between zxid {first_zxid} and {last_zxid}")
+    };
+    let mut text = format!("read {znodes} ({bytes}) under {chroot} from {source}: {consistency}");
+    if summary.reread > 0 {
+        let reread = counted(summary.reread, "znode", "znodes");
+        text += &format!("; reread {reread} that changed during the read");
     }
+    text
 }

@@ -5,16 +5,14 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::Outcome;
-use super::capture::SummaryText;
+use super::capture::summary_text;
 use super::source::SourceArgs;
 use crate::output::{Column, Diagnostic, FindingsText, Level, Output, Terminal};
-use crate::{
-    Acceptance, Destination, MigrateOptions, MigrateOutput, RecordSummary, Source, WrittenController,
-};
+use crate::{Acceptance, Destination, MigrateOptions, MigrateOutput, RecordSummary, Source};
 
 /// Convert a stopped cluster's metadata to KRaft.
 ///
@@ -70,11 +68,7 @@ impl Migrate {
 impl fmt::Display for MigrateOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let terminal = Terminal::stdout();
-        writeln!(
-            f,
-            "{}",
-            terminal.paragraph(&SummaryText(&self.source).to_string())
-        )?;
+        writeln!(f, "{}", terminal.paragraph(&summary_text(&self.source)))?;
         write!(f, "{}", FindingsText::new(&self.findings))?;
         let Some(RecordSummary {
             cluster_id,
@@ -84,71 +78,47 @@ impl fmt::Display for MigrateOutput {
         }) = &self.records
         else {
             let blockers = counted(self.blockers, "blocker", "blockers");
-            let conclusion = Diagnostic::new(Level::Error, format!("{blockers}; nothing was written"));
-            return write!(
-                f,
-                "{}",
-                conclusion.line("next", "fix the errors above, then run migrate again")
-            );
+            let conclusion = Diagnostic::error(format!("{blockers}; nothing was written"));
+            let next = "fix the errors above, then run migrate again";
+            return conclusion.line("next", next).fmt(f);
         };
         let rows = records
             .iter()
             .map(|(kind, count)| [grouped(*count), (*kind).to_owned()]);
-        writeln!(
-            f,
-            "{}",
-            terminal.table([Column::Right("RECORDS"), Column::Left("TYPE")], rows)
-        )?;
-        let voters: Vec<String> = voters.iter().map(NodeId::to_string).collect();
+        let columns = [Column::Right("RECORDS"), Column::Left("TYPE")];
+        writeln!(f, "{}", terminal.table(columns, rows))?;
+        let (release, version) = (self.release, self.metadata_version);
         let fields = [
-            ("cluster id:", cluster_id.clone()),
+            ("cluster id:", cluster_id),
             (
                 "release:",
-                format!(
-                    "Kafka {} (metadata.version {})",
-                    self.release, self.metadata_version
-                ),
+                &format!("Kafka {release} (metadata.version {version})"),
             ),
-            (
-                "voters:",
-                if voters.is_empty() {
-                    "none".to_owned()
-                } else {
-                    voters.join(", ")
-                },
-            ),
-            ("digest:", digest.clone()),
+            ("voters:", &format_ids(voters)),
+            ("digest:", digest),
         ];
         writeln!(f, "{}", terminal.fields(fields))?;
-        for WrittenController {
-            node_id,
-            config,
-            checkpoint,
-            verified,
-        } in &self.controllers
-        {
-            let verified = counted(*verified, "entity matches", "entities match");
+        for controller in &self.controllers {
+            let verified = counted(controller.verified, "entity matches", "entities match");
             let written = Diagnostic::new(Level::Info, format!("read back; {verified} the source"))
-                .title(format!("controller {node_id}"))
-                .line("snapshot", checkpoint.display())
-                .line("config", config.display());
+                .title(format!("controller {}", controller.node_id))
+                .line("snapshot", controller.checkpoint.display())
+                .line("config", controller.config.display());
             writeln!(f, "{written}")?;
         }
         let total = counted(records.values().sum::<u64>(), "record", "records");
+        let controllers = counted(self.controllers.len(), "controller", "controllers");
         let (headline, next) = match self.dry_run {
             true => (
                 format!("dry run with {total}; nothing was written"),
                 "run migrate without --dry-run",
             ),
             false => (
-                format!(
-                    "wrote and verified {total} for {}",
-                    counted(self.controllers.len(), "controller", "controllers")
-                ),
+                format!("wrote and verified {total} for {controllers}"),
                 "run record-offsets and prepare-broker on each broker; then start all controllers, and only \
                  then the brokers",
             ),
         };
-        write!(f, "{}", Diagnostic::new(Level::Ok, headline).line("next", next))
+        write!(f, "{}", Diagnostic::ok(headline).line("next", next))
     }
 }

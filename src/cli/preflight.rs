@@ -5,15 +5,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
 use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::Outcome;
-use super::capture::SummaryText;
+use super::capture::summary_text;
 use super::source::SourceArgs;
-use crate::output::{Column, Diagnostic, FindingsText, Level, Output, Terminal};
-use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, Source};
+use crate::output::{Column, Diagnostic, FindingsText, Output, Terminal};
+use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, ShadowStatus, Source};
 
 /// Check a cluster for migration blockers.
 ///
@@ -72,11 +72,7 @@ impl fmt::Display for PreflightOutput {
             not_migrated,
         } = &self.report;
         let terminal = Terminal::stdout();
-        writeln!(
-            f,
-            "{}",
-            terminal.paragraph(&SummaryText(&self.source).to_string())
-        )?;
+        writeln!(f, "{}", terminal.paragraph(&summary_text(&self.source)))?;
         write!(f, "{}", FindingsText::new(findings))?;
         write_required_brokers(f, required_brokers)?;
         let counts = [
@@ -85,7 +81,7 @@ impl fmt::Display for PreflightOutput {
         ];
         writeln!(f, "{}", terminal.fields(counts))?;
         match &self.shadow {
-            Some(shadow) => shadow.write_conclusion(f, self.blockers),
+            Some(shadow) => write_online_conclusion(f, shadow, self.blockers),
             None => write!(f, "{}", self.conclusion()),
         }
     }
@@ -100,7 +96,7 @@ impl PreflightOutput {
         );
         if self.blockers > 0 {
             let blockers = counted(self.blockers, "blocker", "blockers");
-            return Diagnostic::new(Level::Error, format!("{blockers} for {target}"))
+            return Diagnostic::error(format!("{blockers} for {target}"))
                 .line("next", "fix the errors above, then run preflight again");
         }
         let (blockers, flags) = match self.accepted {
@@ -110,24 +106,40 @@ impl PreflightOutput {
                 " with the same --accept",
             ),
         };
-        let has = |test: fn(&Finding) -> bool, step| {
-            if self.report.findings.iter().any(test) {
-                step
-            } else {
-                ""
-            }
-        };
-        let review = has(
-            |finding| finding.severity == Severity::Warning,
-            "review the warnings above, then ",
-        );
-        let stop = has(
-            |finding| finding.code == Code::BrokersRunning,
-            "stop all brokers and ",
-        );
-        Diagnostic::new(Level::Ok, format!("{blockers} for {target}"))
-            .line("next", format!("{review}{stop}run `kraft-bridge migrate`{flags}"))
+        let findings = &self.report.findings;
+        let mut next = String::new();
+        if findings.iter().any(|it| it.severity == Severity::Warning) {
+            next += "review the warnings above, then ";
+        }
+        if findings.iter().any(|it| it.code == Code::BrokersRunning) {
+            next += "stop all brokers and ";
+        }
+        Diagnostic::ok(format!("{blockers} for {target}"))
+            .line("next", format!("{next}run `kraft-bridge migrate`{flags}"))
     }
+}
+
+/// Writes what the controllers are waiting for, then the verdict and the next step of an online migration.
+fn write_online_conclusion(
+    f: &mut fmt::Formatter<'_>,
+    shadow: &ShadowStatus,
+    blockers: usize,
+) -> fmt::Result {
+    for reason in &shadow.waiting_for {
+        let waiting = Diagnostic::warning(reason).title("controllers are waiting");
+        writeln!(f, "{waiting}")?;
+    }
+    let conclusion = match (blockers, shadow.is_ready) {
+        (0, true) => Diagnostic::ok("the controllers are waiting only for the brokers")
+            .line("next", "run verify, then restart the brokers in migration mode"),
+        (0, false) if shadow.waiting_for.is_empty() => {
+            Diagnostic::error("the controllers are still reading ZooKeeper")
+                .line("next", "run preflight again")
+        }
+        _ => Diagnostic::error("the controllers cannot start the migration")
+            .line("next", "fix the problems above, then run preflight again"),
+    };
+    write!(f, "{conclusion}")
 }
 
 /// Writes the required brokers (sole in-sync replicas) as a table, if there are any.
@@ -151,12 +163,8 @@ fn write_required_brokers(f: &mut fmt::Formatter<'_>, brokers: &[RequiredBroker]
             required.examples.join(", "),
         ]
     });
-    writeln!(
-        f,
-        "{}{}",
-        terminal.paragraph(heading),
-        terminal.table(columns, rows)
-    )
+    f.write_str(&terminal.paragraph(heading))?;
+    writeln!(f, "{}", terminal.table(columns, rows))
 }
 
 fn totals_text(totals: &ClusterTotals) -> String {

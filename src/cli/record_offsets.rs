@@ -18,7 +18,7 @@ use super::Outcome;
 use crate::broker_dir::{LogDir, replica_offsets};
 use crate::clock;
 use crate::data_check::{BrokerOffsets, FORMAT_VERSION};
-use crate::output::{Diagnostic, Level, Output};
+use crate::output::{Diagnostic, Output};
 
 /// Record a stopped broker's offsets for `verify --offsets`.
 ///
@@ -133,6 +133,6 @@ impl fmt::Display for RecordOffsetsOutput {
             counted(self.groups, "consumer group", "consumer groups"),
             self.file.display()
         );
-        write!(f, "{}", Diagnostic::new(Level::Ok, headline))
+        write!(f, "{}", Diagnostic::ok(headline))
     }
 }

@@ -14,7 +14,7 @@ use super::quorum::QuorumArgs;
 use super::{Outcome, assessment};
 use crate::admin;
 use crate::admin::{MigrationRequestError, QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
-use crate::output::{Column, Diagnostic, Level, Output, Terminal};
+use crate::output::{Column, Diagnostic, Output, Terminal};
 
 /// Show the quorum's leader, voters, lag and migration state.
 ///
@@ -55,13 +55,8 @@ impl Status {
         quorum: &QuorumStatus,
         config: &ClientConfig,
     ) -> Result<Option<MigrationSummary>, MigrationRequestError> {
-        let result = admin::send_to_leader(
-            quorum,
-            &self.quorum.quorum,
-            config,
-            &OnlineMigrationRequest::default(),
-        );
-        match result {
+        let request = OnlineMigrationRequest::default();
+        match admin::send_to_leader(quorum, &self.quorum.quorum, config, &request) {
             Ok(response) => {
                 Ok((response.phase != MigrationPhase::None).then(|| MigrationSummary::new(response)))
             }
@@ -155,20 +150,17 @@ impl StatusOutput {
             terminal.table(ADDRESSES, replicas().map(address_row)),
         ];
         sections.extend(self.migration.iter().map(|migration| migration.render(terminal)));
-        sections.extend(self.migration_problem.iter().map(|problem| {
-            Diagnostic::new(
-                Level::Warning,
-                format!("the migration status is unknown: {problem}"),
-            )
-            .render(terminal)
-        }));
+        if let Some(problem) = &self.migration_problem {
+            let warning = Diagnostic::warning(format!("the migration status is unknown: {problem}"));
+            sections.push(warning.render(terminal));
+        }
         let result = format!(
             "node {} is the leader; the quorum has {} and {}",
             status.leader_id,
             counted(status.voters.len(), "voter", "voters"),
             counted(status.observers.len(), "observer", "observers")
         );
-        sections.push(Diagnostic::new(Level::Ok, result).render(terminal));
+        sections.push(Diagnostic::ok(result).render(terminal));
         sections.join("\n")
     }
 }

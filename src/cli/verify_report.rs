@@ -9,7 +9,7 @@ use kraft_bridge_migration::parity::ParityReport;
 use serde::Serialize;
 
 use super::Outcome;
-use crate::output::{Diagnostic, Level, Output};
+use crate::output::{Diagnostic, Output};
 use crate::report::{ParsedReport, PublicKey, ReportSummary, embedded_json, is_page, page, write_page};
 
 /// Check the signature of a report written by `verify --sign`.
@@ -145,25 +145,21 @@ impl PageStatus {
 impl VerifyReportOutput<'_> {
     fn conclusion(&self) -> Diagnostic {
         let file = self.file.display();
-        let (level, verdict) = match &self.signature {
-            SignatureStatus::Invalid { problem } => (Level::Error, format!("not valid: {problem}")),
-            SignatureStatus::OtherKey { .. } => {
-                (Level::Error, "not valid: signed with a different key".to_owned())
+        let invalid = |problem: &str| Diagnostic::error(format!("{file} is not valid: {problem}"));
+        let conclusion = match &self.signature {
+            SignatureStatus::Invalid { problem } => invalid(problem),
+            SignatureStatus::OtherKey { .. } => invalid("signed with a different key"),
+            _ if self.page == Some(PageStatus::Differs) => invalid("the page was modified"),
+            SignatureStatus::NotSigned => Diagnostic::error(format!(
+                "{file} is not signed, so its integrity cannot be verified"
+            )),
+            SignatureStatus::UnknownKey { .. } => {
+                Diagnostic::warning(format!("{file} is validly signed, but the signer is unverified"))
             }
-            _ if self.page == Some(PageStatus::Differs) => {
-                (Level::Error, "not valid: the page was modified".to_owned())
+            SignatureStatus::Trusted { .. } => {
+                Diagnostic::ok(format!("{file} is valid, signed with the given key"))
             }
-            SignatureStatus::NotSigned => (
-                Level::Error,
-                "not signed, so its integrity cannot be verified".to_owned(),
-            ),
-            SignatureStatus::UnknownKey { .. } => (
-                Level::Warning,
-                "validly signed, but the signer is unverified".to_owned(),
-            ),
-            SignatureStatus::Trusted { .. } => (Level::Ok, "valid, signed with the given key".to_owned()),
         };
-        let conclusion = Diagnostic::new(level, format!("{file} is {verdict}"));
         let conclusion = match &self.signature {
             SignatureStatus::Trusted { fingerprint } => conclusion.line("key", fingerprint),
             SignatureStatus::UnknownKey { fingerprint } => conclusion
@@ -175,19 +171,15 @@ impl VerifyReportOutput<'_> {
             } => conclusion.line("key", fingerprint).line("given", expected),
             SignatureStatus::NotSigned | SignatureStatus::Invalid { .. } => conclusion,
         };
-        match self.page {
-            None => conclusion,
-            Some(PageStatus::Matches) => conclusion.line("page", "matches its embedded data"),
-            Some(PageStatus::Differs) => conclusion.line("page", "does not match its embedded data"),
-            Some(PageStatus::OtherVersion) => conclusion.line(
-                "page",
-                format!(
-                    "created by kraft-bridge {}; its embedded data was checked, but not the displayed \
-                     content",
-                    self.report.tool_version
-                ),
+        let page = self.page.map(|page| match page {
+            PageStatus::Matches => "matches its embedded data".to_owned(),
+            PageStatus::Differs => "does not match its embedded data".to_owned(),
+            PageStatus::OtherVersion => format!(
+                "created by kraft-bridge {}; its embedded data was checked, but not the displayed content",
+                self.report.tool_version
             ),
-        }
+        });
+        conclusion.lines("page", page)
     }
 }
 

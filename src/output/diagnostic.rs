@@ -72,6 +72,21 @@ impl Diagnostic {
         }
     }
 
+    /// Creates a diagnostic for a failure or a blocker.
+    pub(crate) fn error(headline: impl Display) -> Diagnostic {
+        Diagnostic::new(Level::Error, headline)
+    }
+
+    /// Creates a warning.
+    pub(crate) fn warning(headline: impl Display) -> Diagnostic {
+        Diagnostic::new(Level::Warning, headline)
+    }
+
+    /// Creates the final line of a command that succeeded.
+    pub(crate) fn ok(headline: impl Display) -> Diagnostic {
+        Diagnostic::new(Level::Ok, headline)
+    }
+
     /// Sets the code, which is shown in brackets.
     pub(crate) fn code(self, code: impl Display) -> Diagnostic {
         let title = format!("{}[{code}]", self.title);
@@ -89,6 +104,15 @@ impl Diagnostic {
     pub(crate) fn line(mut self, label: &'static str, text: impl Display) -> Diagnostic {
         self.lines.push((label, text.to_string()));
         self
+    }
+
+    /// Appends a labelled line for each of `texts`.
+    pub(crate) fn lines(
+        self,
+        label: &'static str,
+        texts: impl IntoIterator<Item = impl Display>,
+    ) -> Diagnostic {
+        texts.into_iter().fold(self, |all, text| all.line(label, text))
     }
 
     /// Returns the diagnostic as laid out for `terminal`, with a trailing newline.

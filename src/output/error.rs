@@ -1,6 +1,6 @@
 //! Errors as diagnostics.
 
-use super::{Diagnostic, Level, Terminal};
+use super::{Diagnostic, Terminal};
 
 /// Returns an error followed by its causes, each once.
 ///
@@ -30,14 +30,10 @@ pub(super) fn render(error: &anyhow::Error, terminal: Terminal) -> String {
     };
     let parts = first.split_once("; ").filter(|(_, rest)| is_fix(rest));
     let diagnostic = match parts {
-        Some((problem, fix)) if terminal.width.is_some() => {
-            Diagnostic::new(Level::Error, problem).line("help", fix)
-        }
-        _ => Diagnostic::new(Level::Error, first),
+        Some((problem, fix)) if terminal.width.is_some() => Diagnostic::error(problem).line("help", fix),
+        _ => Diagnostic::error(first),
     };
-    lines
-        .fold(diagnostic, |diagnostic, line| diagnostic.line("", line.trim()))
-        .render(terminal)
+    diagnostic.lines("", lines.map(str::trim)).render(terminal)
 }
 
 #[cfg(test)]

@@ -80,13 +80,12 @@ impl fmt::Display for FindingsText<'_> {
             let has_note = Code::from_name(code).is_some_and(|code| !code.info().note.is_empty());
             let link =
                 (has_note && group.severity.0 > Severity::Info).then(|| format!("docs/findings.md#{code}"));
-            let mut diagnostic = describe(group, findings).code(code).line("impact", impact);
-            let fix = (!fix.is_empty()).then(|| fix.to_owned());
-            for (label, text) in [("fix", fix), ("accept", accept), ("see", link)] {
-                if let Some(text) = text {
-                    diagnostic = diagnostic.line(label, text);
-                }
-            }
+            let diagnostic = describe(group, findings)
+                .code(code)
+                .line("impact", impact)
+                .lines("fix", (!fix.is_empty()).then_some(fix))
+                .lines("accept", accept)
+                .lines("see", link);
             writeln!(f, "{diagnostic}")?;
         }
         Ok(())

@@ -84,10 +84,15 @@ impl Output {
         if self.json {
             tracing::warn!("{message}");
         } else {
-            let text = Diagnostic::new(Level::Warning, message).render(Terminal::stderr());
+            let text = Diagnostic::warning(message).render(Terminal::stderr());
             drop(io::stderr().write_all(text.as_bytes()));
         }
     }
+}
+
+/// Formats an optional value; `none` if it is absent.
+pub(crate) fn or_none(value: Option<impl Display>) -> String {
+    value.map_or_else(|| "none".to_owned(), |value| value.to_string())
 }
 
 /// Streaming output: one line of text or one JSON object per item.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use itertools::Itertools;
 use kraft_bridge_migration::diff::{Difference, Kind};
 use kraft_bridge_migration::parity::summary::line;
 use kraft_bridge_migration::parity::{
@@ -11,7 +12,8 @@ use kraft_bridge_migration::parity::{
 use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::next::next;
-use crate::output::{Column, Diagnostic, FindingsText, Level, Terminal};
+use crate::output::Column::{Left, Right};
+use crate::output::{Diagnostic, FindingsText, Level, Terminal, or_none};
 use crate::report::age::age;
 
 /// Maximum number of differences printed; the rest are counted.
@@ -96,10 +98,7 @@ fn zookeeper_fields(side: &ZookeeperSide, time: &str) -> [(&'static str, String)
     [
         ("ZooKeeper:", side.source.clone()),
         ("  state:", state),
-        (
-            "  cluster id:",
-            side.cluster_id.as_deref().unwrap_or("none").to_owned(),
-        ),
+        ("  cluster id:", or_none(side.cluster_id.as_ref())),
         ("  digest:", side.digest.clone()),
     ]
 }
@@ -107,82 +106,59 @@ fn zookeeper_fields(side: &ZookeeperSide, time: &str) -> [(&'static str, String)
 fn kraft_fields(side: &KraftSide) -> [(&'static str, String); 4] {
     let records = counted(side.records, "record", "records");
     let mut state = format!("end offset {}, epoch {}, {records}", side.end_offset, side.epoch);
-    state.extend(
-        side.metadata_version
-            .iter()
-            .map(|version| format!(", metadata.version {version}")),
-    );
-    state.extend(
-        side.migration_state
-            .iter()
-            .map(|name| format!(", migration state {name}")),
-    );
+    if let Some(version) = &side.metadata_version {
+        state += &format!(", metadata.version {version}");
+    }
+    if let Some(name) = &side.migration_state {
+        state += &format!(", migration state {name}");
+    }
     [
         ("KRaft:", side.target.clone()),
         ("  state:", state),
-        (
-            "  cluster id:",
-            side.cluster_id.as_deref().unwrap_or("none").to_owned(),
-        ),
+        ("  cluster id:", or_none(side.cluster_id.as_ref())),
         ("  digest:", side.digest.clone()),
     ]
 }
 
 fn write_totals(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     let terminal = Terminal::stdout();
-    let mut headings = [
-        "KIND",
-        "ZK",
-        "KRAFT",
-        "MISSING",
-        "DIFFER",
-        "EXTRA",
-        "EXPLAINED",
-        "IGNORED",
-    ]
-    .map(Column::Right);
-    headings[0] = Column::Left("KIND");
+    let columns = [
+        Left("KIND"),
+        Right("ZK"),
+        Right("KRAFT"),
+        Right("MISSING"),
+        Right("DIFFER"),
+        Right("EXTRA"),
+        Right("EXPLAINED"),
+        Right("IGNORED"),
+    ];
+    let cell = |count: u64| {
+        if count == 0 {
+            "-".to_owned()
+        } else {
+            grouped(count)
+        }
+    };
     let rows = report.totals.iter().map(|(kind, totals)| {
-        let counts = columns(totals);
-        std::array::from_fn(|at| match at.checked_sub(1).map(|at| counts[at]) {
-            None => kind.title().to_owned(),
-            Some(0) => "-".to_owned(),
-            Some(count) => grouped(count),
-        })
+        [
+            kind.title().to_owned(),
+            cell(totals.zookeeper),
+            cell(totals.kraft),
+            cell(totals.missing_in_kraft),
+            cell(totals.different),
+            cell(totals.only_in_kraft),
+            cell(totals.explained),
+            cell(totals.ignored),
+        ]
     });
     if !report.totals.is_empty() {
-        writeln!(f, "{}", terminal.table(headings, rows))?;
+        writeln!(f, "{}", terminal.table(columns, rows))?;
     }
     if !report.excluded.is_empty() {
-        let titles: Vec<_> = report.excluded.iter().copied().map(Kind::title).collect();
-        writeln!(
-            f,
-            "{}",
-            terminal.paragraph(&format!("excluded: {}", titles.join(", ")))
-        )?;
+        let titles = report.excluded.iter().copied().map(Kind::title).join(", ");
+        writeln!(f, "{}", terminal.paragraph(&format!("excluded: {titles}")))?;
     }
     Ok(())
-}
-
-fn columns(totals: &Totals) -> [u64; 7] {
-    let Totals {
-        zookeeper,
-        kraft,
-        missing_in_kraft,
-        only_in_kraft,
-        different,
-        explained,
-        ignored,
-    } = *totals;
-    [
-        zookeeper,
-        kraft,
-        missing_in_kraft,
-        different,
-        only_in_kraft,
-        explained,
-        ignored,
-    ]
 }
 
 /// Writes one diagnostic per kind with unexplained differences.
@@ -195,18 +171,11 @@ fn write_differences(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::
         }
     }
     for kind in kinds {
-        let count = counted(
-            report.totals.get(&kind).map_or(0, Totals::unexplained),
-            "difference",
-            "differences",
-        );
-        let diagnostic = Diagnostic::new(Level::Error, format!("{}: {count}", kind.title()));
+        let count = report.totals.get(&kind).map_or(0, Totals::unexplained);
+        let count = counted(count, "difference", "differences");
+        let diagnostic = Diagnostic::error(format!("{}: {count}", kind.title()));
         let differences = shown.iter().filter(|difference| difference.kind == kind);
-        writeln!(
-            f,
-            "{}",
-            differences.fold(diagnostic, |diagnostic, it| diagnostic.line("at", line(it)))
-        )?;
+        writeln!(f, "{}", diagnostic.lines("at", differences.map(|it| line(it))))?;
     }
     let all: u64 = report.totals.values().map(Totals::unexplained).sum();
     match all.saturating_sub(shown.len() as u64) {
@@ -219,19 +188,12 @@ fn write_differences(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::
 fn write_explained(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     for (rule, differences) in by_rule(&report.explained) {
         if let (Some(rule_use), Some(example)) = (report.rules.get(rule), differences.first()) {
-            let headline = counted(
-                rule_use.differences,
-                "difference is explained",
-                "differences are explained",
-            );
-            let diagnostic = Diagnostic::new(Level::Info, headline).code(rule);
-            writeln!(
-                f,
-                "{}",
-                diagnostic
-                    .line("reason", &rule_use.text)
-                    .line("example", line(example))
-            )?;
+            let count = counted(rule_use.differences, "difference is", "differences are");
+            let diagnostic = Diagnostic::new(Level::Info, format!("{count} explained"))
+                .code(rule)
+                .line("reason", &rule_use.text)
+                .line("example", line(example));
+            writeln!(f, "{diagnostic}")?;
         }
     }
     Ok(())
@@ -250,11 +212,8 @@ pub(super) fn by_rule(differences: &[Difference]) -> BTreeMap<&str, Vec<&Differe
 fn write_ignored(f: &mut fmt::Formatter<'_>, ignored: &[Difference]) -> fmt::Result {
     for (rule, differences) in by_rule(ignored) {
         let count = counted(differences.len(), "difference is", "differences are");
-        writeln!(
-            f,
-            "{}",
-            Diagnostic::new(Level::Info, format!("{count} ignored")).line("rule", rule)
-        )?;
+        let diagnostic = Diagnostic::new(Level::Info, format!("{count} ignored"));
+        writeln!(f, "{}", diagnostic.line("rule", rule))?;
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::LineWriter;
 use super::payload::{Payload, ZnodeLine};
-use crate::cli::capture::SummaryText;
+use crate::cli::capture::summary_text;
 use crate::workflows::source::passphrase;
 
 pub(super) fn dump(
@@ -80,7 +80,7 @@ struct SummaryLine {
 
 impl fmt::Display for SummaryLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        SummaryText(&self.summary).fmt(f)?;
+        f.write_str(&summary_text(&self.summary))?;
         if self.lacks_secrets {
             f.write_str("; secrets were redacted")?;
         }

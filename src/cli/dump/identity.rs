@@ -4,12 +4,14 @@ use std::path::Path;
 use std::{fmt, fs};
 
 use anyhow::Context;
+use itertools::Itertools;
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::quorum_state::{QuorumState, QuorumStateFormat};
 use serde::Serialize;
 
 use super::LineWriter;
+use crate::output::or_none;
 
 pub(super) fn dump_quorum_state(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let name = || path.display().to_string();
@@ -70,8 +72,7 @@ impl fmt::Display for QuorumStateLine {
             write!(f, " in directory {directory}")?;
         }
         if let Some(voters) = &self.current_voters {
-            let voters: Vec<_> = voters.iter().map(NodeId::to_string).collect();
-            write!(f, ", voters [{}]", voters.join(", "))?;
+            write!(f, ", voters [{}]", voters.iter().join(", "))?;
         }
         Ok(())
     }
@@ -97,8 +98,4 @@ impl fmt::Display for MetaPropertiesLine {
             or_none(self.directory_id.as_ref()),
         )
     }
-}
-
-fn or_none(value: Option<&impl ToString>) -> String {
-    value.map_or_else(|| "none".to_owned(), ToString::to_string)
 }

@@ -20,7 +20,7 @@ use serde::Serialize;
 use super::Outcome;
 use super::random_uuid::random_uuid;
 use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths, voter};
-use crate::output::{Diagnostic, Level, Output};
+use crate::output::{Diagnostic, Output};
 
 /// Format a node's log directories, like kafka-storage format.
 ///
@@ -239,18 +239,14 @@ impl Format {
 impl fmt::Display for FormatOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (node, version) = (self.node_id, self.metadata_version);
-        let mut done = Diagnostic::new(
-            Level::Ok,
-            format!("formatted node {node} with metadata.version {version}"),
-        )
-        .line("cluster", &self.cluster_id);
-        for Directory { path, directory_id } in &self.directories {
-            done = done.line(
-                "directory",
-                format!("{} (directory.id {directory_id})", path.display()),
-            );
-        }
-        done.fmt(f)
+        let directories = self
+            .directories
+            .iter()
+            .map(|it| format!("{} (directory.id {})", it.path.display(), it.directory_id));
+        Diagnostic::ok(format!("formatted node {node} with metadata.version {version}"))
+            .line("cluster", &self.cluster_id)
+            .lines("directory", directories)
+            .fmt(f)
     }
 }
 

@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::broker_dir::{LogDir, epoch_end_offset};
 use crate::cli::Outcome;
 use crate::data_check::{Baseline, PartitionBaseline};
-use crate::output::{Diagnostic, FindingsText, Level, Output};
+use crate::output::{Diagnostic, FindingsText, Output};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -86,16 +86,12 @@ impl fmt::Display for CheckOffsetsOutput {
         write!(f, "{}", FindingsText::new(&self.findings))?;
         let (broker, replicas) = (self.node_id, counted(self.replicas, "replica", "replicas"));
         let conclusion = match self.findings.len() {
-            0 => Diagnostic::new(
-                Level::Ok,
-                format!("broker {broker}: no committed record is missing in {replicas}"),
-            ),
-            failed => Diagnostic::new(
-                Level::Error,
-                format!(
-                    "broker {broker}: {failed} of {replicas} failed the check; do not start any broker yet"
-                ),
-            ),
+            0 => Diagnostic::ok(format!(
+                "broker {broker}: no committed record is missing in {replicas}"
+            )),
+            failed => Diagnostic::error(format!(
+                "broker {broker}: {failed} of {replicas} failed the check; do not start any broker yet"
+            )),
         };
         write!(f, "{conclusion}")
     }

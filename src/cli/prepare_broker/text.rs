@@ -8,16 +8,13 @@ use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, 
 use super::{PrepareOutput, UndoOutput};
 use crate::accept::count_blockers;
 use crate::broker_dir::{ASIDE_PREFIX, DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
-use crate::output::{Diagnostic, FindingsText, Level, Terminal};
+use crate::output::{Diagnostic, FindingsText, Terminal};
 
 impl fmt::Display for PrepareOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let terminal = Terminal::stdout();
-        writeln!(
-            f,
-            "{}",
-            terminal.paragraph(&format!("broker {} of cluster {}", self.node_id, self.cluster_id))
-        )?;
+        let heading = format!("broker {} of cluster {}", self.node_id, self.cluster_id);
+        writeln!(f, "{}", terminal.paragraph(&heading))?;
         for directory in &self.plan.directories {
             let replicas = counted(directory.replicas, "replica", "replicas");
             f.write_str(&terminal.paragraph(&format!("{}: {replicas}", directory.path.display())))?;
@@ -26,44 +23,40 @@ impl fmt::Display for PrepareOutput {
             }
             writeln!(f)?;
         }
-        write!(
-            f,
-            "{}{}",
-            FindingsText::new(&self.plan.findings),
-            self.conclusion()
-        )
+        FindingsText::new(&self.plan.findings).fmt(f)?;
+        self.conclusion().fmt(f)
     }
 }
 
 impl PrepareOutput {
     /// Returns the result and the next step.
     fn conclusion(&self) -> Diagnostic {
-        let ok = |headline| Diagnostic::new(Level::Ok, headline);
         let blockers = count_blockers(&self.plan.findings);
-        match () {
-            () if blockers > 0 => {
-                let blockers = counted(blockers, "blocker", "blockers");
-                Diagnostic::new(Level::Error, format!("{blockers}; nothing was changed"))
-                    .line("next", "fix the errors above, then run prepare-broker again")
-            }
-            () if self.dual_write => {
-                ok("the online migration has reached dual write, so --apply is not needed").line(
-                    "next",
-                    "start the broker with this file unless it already uses it",
-                )
-            }
-            () if self.cluster_is_running => ok(
-                "preview of a live cluster; nothing was changed. --apply requires the broker to be \
-                     stopped",
-            ),
-            () if self.plan.is_empty() => ok("nothing to do"),
-            () if self.applied && self.plan.restores_strays => ok("restored the stray directories").line(
+        if blockers > 0 {
+            let blockers = counted(blockers, "blocker", "blockers");
+            Diagnostic::error(format!("{blockers}; nothing was changed"))
+                .line("next", "fix the errors above, then run prepare-broker again")
+        } else if self.dual_write {
+            let next = "start the broker with this file unless it already uses it";
+            Diagnostic::ok("the online migration has reached dual write, so --apply is not needed")
+                .line("next", next)
+        } else if self.cluster_is_running {
+            Diagnostic::ok(
+                "preview of a live cluster; nothing was changed. --apply requires the broker to be stopped",
+            )
+        } else if self.plan.is_empty() {
+            Diagnostic::ok("nothing to do")
+        } else if self.applied && self.plan.restores_strays {
+            Diagnostic::ok("restored the stray directories").line(
                 "next",
                 "leave the controllers unchanged. Before starting any broker, run this command on every \
                  other broker, then run `prepare-broker --check-offsets` on all of them",
-            ),
-            () if self.applied => ok("the broker is prepared for KRaft mode; --undo reverts the changes"),
-            () => ok("no blockers; nothing was changed").line("next", "use --apply to make these changes"),
+            )
+        } else if self.applied {
+            Diagnostic::ok("the broker is prepared for KRaft mode; --undo reverts the changes")
+        } else {
+            Diagnostic::ok("no blockers; nothing was changed")
+                .line("next", "use --apply to make these changes")
         }
     }
 }
@@ -72,26 +65,16 @@ impl fmt::Display for UndoOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for directory in &self.undone.directories {
             let steps = counted(directory.steps.len(), "step", "steps");
-            f.write_str(
-                &Terminal::stdout().paragraph(&format!("{}: {steps} undone", directory.path.display())),
-            )?;
+            let undone = format!("{}: {steps} undone", directory.path.display());
+            f.write_str(&Terminal::stdout().paragraph(&undone))?;
         }
         for kept in &self.undone.kept {
-            let warning = Diagnostic::new(
-                Level::Warning,
-                format!("{} was written by `migrate`", kept.display()),
-            );
-            write!(
-                f,
-                "{}",
-                warning.line(
-                    "fix",
-                    "remove it and the bootstrap.checkpoint next to it before starting the old Kafka"
-                )
-            )?;
+            let warning = Diagnostic::warning(format!("{} was written by `migrate`", kept.display()));
+            let fix = "remove it and the bootstrap.checkpoint next to it before starting the old Kafka";
+            warning.line("fix", fix).fmt(f)?;
         }
         let headline = format!("broker {}: all changes of --apply were reverted", self.node_id);
-        write!(f, "{}", Diagnostic::new(Level::Ok, headline))
+        write!(f, "{}", Diagnostic::ok(headline))
     }
 }
 
@@ -126,49 +109,18 @@ fn steps(directory: &DirectoryPlan) -> Vec<String> {
             FileChange::RemoveDirectory => lines.push(format!("remove {file} after moving its files aside")),
         }
     }
-    let files = |count| counted(count, "file", "files");
-    let replicas = |count| counted(count, "replica", "replicas");
+    let files = |count: u64| (count > 0).then(|| counted(count, "file", "files"));
+    let replicas = |count: u64| (count > 0).then(|| counted(count, "replica", "replicas"));
     let summaries = [
-        (
-            set_aside,
-            format!(
-                "move {} from an earlier start in KRaft mode aside, to {ASIDE_PREFIX}…",
-                files(set_aside)
-            ),
-        ),
-        (
-            discarded,
-            format!(
-                "discard the empty replicas that strays replace ({})",
-                replicas(discarded)
-            ),
-        ),
-        (
-            indexes,
-            format!(
-                "move aside preallocated indexes, which Kafka rebuilds ({})",
-                files(indexes)
-            ),
-        ),
-        (
-            epochs,
-            format!(
-                "move aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 ({})",
-                replicas(epochs)
-            ),
-        ),
-        (
-            ids,
-            format!(
-                "write {PARTITION_METADATA} with the topic id to {}",
-                replicas(ids)
-            ),
-        ),
+        files(set_aside)
+            .map(|n| format!("move {n} from an earlier start in KRaft mode aside, to {ASIDE_PREFIX}…")),
+        replicas(discarded).map(|n| format!("discard the empty replicas that strays replace ({n})")),
+        files(indexes).map(|n| format!("move aside preallocated indexes, which Kafka rebuilds ({n})")),
+        replicas(epochs).map(|n| {
+            format!("move aside {LEADER_EPOCHS} where the last batch has message format v0 or v1 ({n})")
+        }),
+        replicas(ids).map(|n| format!("write {PARTITION_METADATA} with the topic id to {n}")),
     ];
-    lines.extend(
-        summaries
-            .into_iter()
-            .filter_map(|(count, line)| (count > 0).then_some(line)),
-    );
+    lines.extend(summaries.into_iter().flatten());
     lines
 }

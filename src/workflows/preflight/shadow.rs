@@ -1,8 +1,6 @@
 //! Checks controllers in the shadow phase: they keep a copy of the metadata in sync while ZooKeeper is still
 //! the source of truth.
 
-use std::fmt;
-
 use anyhow::{Context, bail};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
@@ -16,7 +14,6 @@ use serde::Serialize;
 
 use super::standbys::wrong_chroots;
 use crate::admin::{QuorumUri, describe_quorum, send_to_leader};
-use crate::output::{Diagnostic, Level};
 use crate::verify::KraftMetadata;
 
 /// Status of the controllers in the shadow phase.
@@ -75,35 +72,6 @@ impl ShadowStatus {
             is_ready,
             waiting_for: problems,
         })
-    }
-
-    /// Writes what the controllers are waiting for, and the next step given the number of `blockers`.
-    pub(crate) fn write_conclusion(&self, f: &mut fmt::Formatter<'_>, blockers: usize) -> fmt::Result {
-        for reason in &self.waiting_for {
-            writeln!(
-                f,
-                "{}",
-                Diagnostic::new(Level::Warning, reason).title("controllers are waiting")
-            )?;
-        }
-        let (level, headline, next) = match (blockers, self.is_ready) {
-            (0, true) => (
-                Level::Ok,
-                "the controllers are waiting only for the brokers",
-                "run verify, then restart the brokers in migration mode",
-            ),
-            (0, false) if self.waiting_for.is_empty() => (
-                Level::Error,
-                "the controllers are still reading ZooKeeper",
-                "run preflight again",
-            ),
-            _ => (
-                Level::Error,
-                "the controllers cannot start the migration",
-                "fix the problems above, then run preflight again",
-            ),
-        };
-        write!(f, "{}", Diagnostic::new(level, headline).line("next", next))
     }
 }
 
