@@ -1,17 +1,19 @@
 //! Commit latency, relative to the disk's sync latency, and commit throughput.
 
+use std::fs::File;
+use std::io::Write;
 use std::path::Path;
 
-use anyhow::ensure;
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::Epoch;
 use kraft_bridge_server::RaftHandle;
 use tokio::task::JoinSet;
 
-use super::disk::DiskProbe;
 use super::nodes::{LocalQuorum, format};
 use super::report::{CommitStats, Percentiles, rate};
 
+/// The data of one write that measures the sync latency of the disk.
+const PAGE: [u8; 4096] = [0x5a; 4096];
 /// A record of typical size for metadata.
 const RECORD: [u8; 100] = [1; 100];
 /// Number of concurrent writers that append single records.
@@ -23,11 +25,14 @@ const BATCH_RECORDS: u32 = 1000;
 pub(crate) async fn measure(dir: &Path, voters: u16, commits: u32) -> anyhow::Result<CommitStats> {
     let quorum = LocalQuorum::start(&format(dir, voters)?).await?;
     let (epoch, appender) = quorum.leader().await?;
-    let mut probe = DiskProbe::create(dir)?;
+    let mut probe = File::create_new(dir.join("pages"))?;
     let (mut latencies, mut disk) = (Vec::new(), Vec::new());
     // Interleave the two measurements, because disk latency varies over time.
     for _ in 0..commits {
-        disk.push(probe.sync_page()?);
+        let clock = Clock::start();
+        probe.write_all(&PAGE)?;
+        probe.sync_data()?;
+        disk.push(clock.elapsed());
         let clock = Clock::start();
         appender
             .append(epoch, [RECORD].into_iter().collect())
@@ -73,12 +78,9 @@ async fn throughput(
             anyhow::Ok(())
         });
     }
-    let mut done = 0;
     while let Some(task) = tasks.join_next().await {
         task??;
-        done += 1;
     }
-    ensure!(done == writers, "a writer task did not finish");
     Ok(rate(
         f64::from(writers) * f64::from(times) * f64::from(records),
         clock.elapsed(),

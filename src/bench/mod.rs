@@ -1,7 +1,6 @@
 //! Benchmarks of a quorum on the local disk, run by `kraft-bridge bench`.
 
 mod commits;
-mod disk;
 mod failover;
 mod nodes;
 mod replay;

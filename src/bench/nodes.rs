@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use itertools::Itertools;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 use kraft_bridge_raft::storage::file_names;
@@ -29,11 +30,10 @@ pub(crate) fn format(dir: &Path, voters: u16) -> anyhow::Result<FormattedQuorum>
     let ports = (0..voters)
         .map(|_| free_port())
         .collect::<anyhow::Result<Vec<_>>>()?;
-    let quorum: Vec<String> = (1..)
+    let quorum = (1..)
         .zip(&ports)
         .map(|(id, port)| format!("{id}@127.0.0.1:{port}"))
-        .collect();
-    let quorum = quorum.join(",");
+        .join(",");
     let (mut configs, mut log_dirs) = (Vec::new(), Vec::new());
     for (id, port) in (1..).zip(&ports) {
         let log_dir = dir.join(format!("node-{id}"));

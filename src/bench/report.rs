@@ -93,19 +93,17 @@ impl Percentiles {
             max: at(100),
         }
     }
-}
 
-/// Returns events per second.
-pub(super) fn rate(events: f64, time: Duration) -> f64 {
-    events / time.as_secs_f64().max(f64::EPSILON)
-}
-
-impl Percentiles {
     /// Returns a table row in milliseconds.
     fn row(self, name: String) -> [String; 4] {
         let millis = |micros| format!("{:.2} ms", to_f64(micros) / 1000.0);
         [name, millis(self.p50), millis(self.p99), millis(self.max)]
     }
+}
+
+/// Returns events per second.
+pub(super) fn rate(events: f64, time: Duration) -> f64 {
+    events / time.as_secs_f64().max(f64::EPSILON)
 }
 
 impl fmt::Display for BenchReport {
@@ -152,14 +150,8 @@ impl fmt::Display for BenchReport {
             ],
         ]);
         let terminal = Terminal::stdout();
-        writeln!(
-            f,
-            "{}",
-            terminal.table(
-                [Left("latency"), Right("p50"), Right("p99"), Right("max")],
-                latencies
-            )
-        )?;
+        let columns = [Left("latency"), Right("p50"), Right("p99"), Right("max")];
+        writeln!(f, "{}", terminal.table(columns, latencies))?;
         f.write_str(&terminal.table([Left("throughput"), Right("rate")], rates))
     }
 }

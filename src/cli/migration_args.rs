@@ -44,11 +44,8 @@ impl MigrationArgs {
             confirmation_token: confirmation,
             ..Default::default()
         };
-        Ok(send_migration_request(
-            &self.quorum.quorum,
-            &self.quorum.config()?,
-            &request,
-        )?)
+        let config = self.quorum.config()?;
+        Ok(send_migration_request(&self.quorum.quorum, &config, &request)?)
     }
 }
 

@@ -105,10 +105,7 @@ impl Outcome {
 
     /// Returns `Done` if there are no blockers.
     fn from_blockers(blockers: &[Blocker]) -> Outcome {
-        match blockers.is_empty() {
-            true => Outcome::Done,
-            false => Outcome::ProblemsFound,
-        }
+        Outcome::from_success(blockers.is_empty())
     }
 }
 
@@ -134,7 +131,7 @@ pub fn main() -> ExitCode {
         Command::RecordOffsets(command) => command.run(&mut out),
         Command::Rehearse(command) => command.run(&mut out),
         Command::Rollback(command) => command.run(&mut out),
-        Command::Serve(command) => command.run(&mut out),
+        Command::Serve(command) => command.run(),
         Command::Status(command) => command.run(&mut out),
         Command::Verify(command) => command.run(&mut out),
         Command::VerifyReport(command) => command.run(&mut out),

@@ -81,32 +81,22 @@ fn is_migrated(cluster: &LegacyCluster, offset: &ConsumerOffset) -> bool {
 
 impl fmt::Display for OffsetsOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for ConsumerOffset {
-            group,
-            topic,
-            partition,
-            offset,
-        } in &self.offsets
-        {
+        for it in &self.offsets {
             if self.several_groups {
-                write!(f, "{},", CsvField(group))?;
+                write!(f, "{},", csv_field(&it.group))?;
             }
-            writeln!(f, "{},{partition},{offset}", CsvField(topic))?;
+            writeln!(f, "{},{},{}", csv_field(&it.topic), it.partition, it.offset)?;
         }
         Ok(())
     }
 }
 
-/// A CSV field, quoted if necessary (RFC 4180).
-struct CsvField<'a>(&'a str);
-
-impl fmt::Display for CsvField<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.contains(['"', ',', '\n', '\r']) {
-            write!(f, "\"{}\"", self.0.replace('"', "\"\""))
-        } else {
-            f.write_str(self.0)
-        }
+/// Returns a CSV field, quoted if necessary (RFC 4180).
+fn csv_field(text: &str) -> String {
+    if text.contains(['"', ',', '\n', '\r']) {
+        format!("\"{}\"", text.replace('"', "\"\""))
+    } else {
+        text.to_owned()
     }
 }
 

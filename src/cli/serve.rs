@@ -10,7 +10,6 @@ use kraft_bridge_migration::online::driver::Overrides;
 use kraft_bridge_protocol::NodeId;
 
 use super::Outcome;
-use crate::output::Output;
 
 /// Run a KRaft controller, as a voter or an observer.
 ///
@@ -46,19 +45,15 @@ pub(crate) struct Serve {
 }
 
 impl Serve {
-    pub(super) fn run(&self, _out: &mut Output) -> anyhow::Result<Outcome> {
+    pub(super) fn run(&self) -> anyhow::Result<Outcome> {
         let config = KafkaConfig::load(&self.config)?;
         config.require_metadata_log_dir()?;
-        let credentials = self
-            .zookeeper_jaas
-            .as_deref()
-            .map(zookeeper_credentials)
-            .transpose()?;
+        let credentials = self.zookeeper_jaas.as_deref().map(zookeeper_credentials);
         let overrides = Overrides {
             decommissioned: self.decommissioned.iter().copied().map(NodeId).collect(),
             allow_mass_delete: self.allow_mass_delete,
         };
-        let migration = OnlineMigrationConfig::from_config(&config, credentials)?;
+        let migration = OnlineMigrationConfig::from_config(&config, credentials.transpose()?)?;
         let migration = migration.map(|migration| OnlineMigrationConfig {
             overrides,
             ..migration

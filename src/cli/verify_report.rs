@@ -90,11 +90,8 @@ impl VerifyReport {
             report: &parsed.report,
         };
         out.print(&output)?;
-        Ok(if is_valid && output.signature != SignatureStatus::NotSigned {
-            Outcome::Done
-        } else {
-            Outcome::ProblemsFound
-        })
+        let is_signed = output.signature != SignatureStatus::NotSigned;
+        Ok(Outcome::from_success(is_valid && is_signed))
     }
 }
 

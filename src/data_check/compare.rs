@@ -93,13 +93,11 @@ impl Observation {
     }
 
     fn notice(&self, path: String, is_ignored: bool) -> Notice {
-        let finding = self.rule.row().0.at(path, &self.problem);
-        let severity = if is_ignored {
-            Severity::Info
-        } else {
-            finding.severity
-        };
-        finding.with_severity(severity).into()
+        let mut finding = self.rule.row().0.at(path, &self.problem);
+        if is_ignored {
+            finding.severity = Severity::Info;
+        }
+        finding.into()
     }
 }
 
@@ -138,40 +136,30 @@ pub(super) fn compare(
     };
     for (key, expected) in &baseline.partitions {
         let mut found = Vec::new();
-        if (PartitionCheck {
+        let partition = PartitionCheck {
             key,
             expected,
             live,
             now,
-        })
-        .run(&mut found)
-        {
+        };
+        if partition.run(&mut found) {
             check.partitions += 1;
-            let offsets = expected
-                .committed_end_offset
-                .0
-                .saturating_sub(expected.log_start_offset.0);
-            check.offsets = check.offsets.saturating_add_signed(offsets.max(0));
+            let (start, end) = (expected.log_start_offset.0, expected.committed_end_offset.0);
+            check.offsets = check
+                .offsets
+                .saturating_add_signed(end.saturating_sub(start).max(0));
         }
         let has = |rules: &[Rule]| u64::from(found.iter().any(|it| rules.contains(&it.rule)));
         check.partitions_trimmed += has(&[Rule::Trimmed]);
         check.partitions_under_replicated += has(&[Rule::BrokerOffline, Rule::LeftIsr, Rule::StillOutOfSync]);
-        add(
-            IgnoreSubject::Messages,
-            PARTITIONS,
-            &format!("{}-{}", key.0, key.1),
-            found,
-        );
+        let name = format!("{}-{}", key.0, key.1);
+        add(IgnoreSubject::Messages, PARTITIONS, &name, found);
     }
     for ((topic, partition), committed) in &baseline.not_migrated {
         let problem =
             format!("a broker served it up to offset {committed}, but --from has no assignment for it");
-        add(
-            IgnoreSubject::Messages,
-            PARTITIONS,
-            &format!("{topic}-{partition}"),
-            vec![Rule::NotMigrated.with(problem)],
-        );
+        let (name, found) = (format!("{topic}-{partition}"), Rule::NotMigrated.with(problem));
+        add(IgnoreSubject::Messages, PARTITIONS, &name, vec![found]);
     }
     for (name, expected) in &baseline.groups {
         let found = match get(&live.groups, name) {
@@ -222,7 +210,7 @@ fn path((one, many): Noun, names: &[String]) -> String {
     }
     let shown = names[..names.len().min(SHOWN)].join(", ");
     let more = if names.len() > SHOWN { ", …" } else { "" };
-    format!("{} ({shown}{more})", counted(names.len() as u64, one, many))
+    format!("{} ({shown}{more})", counted(names.len(), one, many))
 }
 
 #[cfg(test)]

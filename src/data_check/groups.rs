@@ -22,11 +22,7 @@ pub(super) fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Obser
         }
     }
     let observation = |rule: Rule, offsets: &[String], state: &str| {
-        let count = counted(
-            offsets.len() as u64,
-            "committed offset is",
-            "committed offsets are",
-        );
+        let count = counted(offsets.len(), "committed offset is", "committed offsets are");
         Some(rule.with(format!("{count} {state}; {}", offsets.first()?)))
     };
     let missing = observation(Rule::GroupOffsetsMissing, &missing, "missing");

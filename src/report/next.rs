@@ -174,7 +174,7 @@ pub(super) fn next(report: &ParityReport) -> String {
     match (report.verdict, first, report.not_compared.first()) {
         (Verdict::Different, Some(first), _) => for_difference(report, first),
         (Verdict::Inconclusive, _, Some(gap)) => {
-            let gaps = counted(report.not_compared.len() as u64, "item was", "items were");
+            let gaps = counted(report.not_compared.len(), "item was", "items were");
             format!(
                 "{gaps} not compared, so the result is inconclusive; {}",
                 remedy(gap)

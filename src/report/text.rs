@@ -77,7 +77,7 @@ fn settled(report: &ParityReport) -> String {
     if settling.rounds == 0 {
         return String::new();
     }
-    let rounds = counted(u64::from(settling.rounds), "time", "times");
+    let rounds = counted(settling.rounds, "time", "times");
     let settled = counted(settling.settled, "difference", "differences");
     format!("; differences were reread {rounds}, and {settled} settled")
 }

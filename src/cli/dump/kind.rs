@@ -140,17 +140,11 @@ fn directory_error(directory: &Path) -> anyhow::Error {
     if found.is_empty() {
         return anyhow::anyhow!("{path} is a directory with no file that can be dumped; specify a file");
     }
-    let more = found.len().saturating_sub(NAMES_MAX);
-    let others = if more > 0 {
-        format!(" and {more} more")
-    } else {
-        String::new()
-    };
-    found.truncate(NAMES_MAX);
-    anyhow::anyhow!(
-        "{path} is a directory; specify one of its files: {}{others}",
-        found.join(", ")
-    )
+    let mut names = found[..found.len().min(NAMES_MAX)].join(", ");
+    if found.len() > NAMES_MAX {
+        names += &format!(" and {} more", found.len() - NAMES_MAX);
+    }
+    anyhow::anyhow!("{path} is a directory; specify one of its files: {names}")
 }
 
 #[cfg(test)]

@@ -57,23 +57,13 @@ pub(crate) struct Dump {
     passphrase_file: Option<PathBuf>,
 }
 
-/// The input to dump.
-enum Source<'a> {
-    Quorum(&'a str),
-    File(FileKind),
-}
-
 impl Dump {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let uri = self.path.to_str().filter(|text| text.starts_with(SCHEME));
-        let source = match uri {
-            Some(uri) => Source::Quorum(uri),
-            None => Source::File(FileKind::detect(&self.path)?),
-        };
         let mut lines = out.lines();
-        let dumped = match source {
-            Source::Quorum(uri) => self.dump_quorum(uri, &mut lines),
-            Source::File(kind) => self.dump(kind, &mut lines),
+        let dumped = match uri {
+            Some(uri) => self.dump_quorum(uri, &mut lines),
+            None => self.dump_file(&mut lines),
         };
         // Flush the valid part before reporting an error.
         let flushed = lines.flush();
@@ -92,9 +82,9 @@ impl Dump {
         quorum::dump(quorum, &uri, self.follow, lines)
     }
 
-    fn dump(&self, kind: FileKind, lines: &mut LineWriter) -> anyhow::Result<()> {
+    fn dump_file(&self, lines: &mut LineWriter) -> anyhow::Result<()> {
         let path = &self.path;
-        match kind {
+        match FileKind::detect(path)? {
             FileKind::Segment => batches::dump_segment(path, lines),
             FileKind::Snapshot => batches::dump_snapshot(path, lines),
             FileKind::QuorumState => identity::dump_quorum_state(path, lines),

@@ -29,19 +29,18 @@ pub(super) fn dump(
                 printer.flush()?;
                 pause(POLL_INTERVAL);
             }
-            ReadOutcome::StartOver(reason) => bail!("{uri}: {}", explain(reason)),
-        }
-    }
-}
-
-fn explain(reason: RestartReason) -> &'static str {
-    match reason {
-        RestartReason::LogStartAdvanced => {
-            "the leader has replaced the following records with a newer snapshot; run dump again"
-        }
-        RestartReason::Diverged => "the quorum has lost records that were printed above; run dump again",
-        RestartReason::SnapshotGone => {
-            "the snapshot or its leader became unavailable during the read; run dump again"
+            ReadOutcome::StartOver(reason) => {
+                let problem = match reason {
+                    RestartReason::LogStartAdvanced => {
+                        "the leader has replaced the following records with a newer snapshot"
+                    }
+                    RestartReason::Diverged => "the quorum has lost records that were printed above",
+                    RestartReason::SnapshotGone => {
+                        "the snapshot or its leader became unavailable during the read"
+                    }
+                };
+                bail!("{uri}: {problem}; run dump again");
+            }
         }
     }
 }

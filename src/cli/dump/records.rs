@@ -53,14 +53,9 @@ fn redact_config(config: &ConfigRecord) -> ConfigRecord {
         ConfigResource::Broker => redact::is_redacted_broker_config(&config.name, value),
         _ => redact::is_secret_config(&config.name, value),
     };
-    ConfigRecord {
-        value: config.value.clone().map(|value| {
-            if is_secret(&value) {
-                REDACTED.to_owned()
-            } else {
-                value
-            }
-        }),
-        ..config.clone()
+    let mut redacted = config.clone();
+    if config.value.as_ref().is_some_and(is_secret) {
+        redacted.value = Some(REDACTED.to_owned());
     }
+    redacted
 }

@@ -178,11 +178,7 @@ impl PrepareBroker {
             dual_write,
             plan,
         })?;
-        Ok(if blocked {
-            Outcome::ProblemsFound
-        } else {
-            Outcome::Done
-        })
+        Ok(Outcome::from_success(!blocked))
     }
 }
 

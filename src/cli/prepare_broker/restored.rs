@@ -59,11 +59,7 @@ pub(super) fn check(
         output.findings.extend(finding(path, end_offset, expected));
     }
     out.print(&output)?;
-    Ok(if output.findings.is_empty() {
-        Outcome::Done
-    } else {
-        Outcome::ProblemsFound
-    })
+    Ok(Outcome::from_success(output.findings.is_empty()))
 }
 
 fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> Option<Finding> {

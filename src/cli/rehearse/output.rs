@@ -15,7 +15,7 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
 use crate::cli::assessment;
-use crate::output::Terminal;
+use crate::output::{Terminal, or_none};
 
 /// Result of rolling back the in-memory copy.
 pub(super) struct SimulatedRollback {
@@ -122,16 +122,16 @@ fn simulation_blockers(simulation: &SimulatedRollback) -> impl Iterator<Item = B
 
 /// Returns the restarts. KRaft-mode brokers come first, so that no broker is left without a controller.
 fn restarts(response: &OnlineMigrationResponse) -> Vec<Restart> {
-    let in_mode = |mode| {
-        move |broker: &NodeId| Restart {
-            broker: *broker,
-            mode,
-        }
-    };
-    let first = response.kraft_brokers.iter().map(in_mode(BrokerMode::Migration));
-    let then = all_brokers(response).into_iter();
+    let first = response
+        .kraft_brokers
+        .iter()
+        .map(|&id| (id, BrokerMode::Migration));
+    let then = all_brokers(response)
+        .into_iter()
+        .map(|id| (id, BrokerMode::Zookeeper));
     first
-        .chain(then.map(|broker| in_mode(BrokerMode::Zookeeper)(&broker)))
+        .chain(then)
+        .map(|(broker, mode)| Restart { broker, mode })
         .collect()
 }
 
@@ -154,13 +154,7 @@ fn next_steps(response: OnlineMigrationResponse) -> Vec<String> {
 
 impl RehearseOutput {
     fn render(&self, terminal: Terminal) -> String {
-        let list = |names: &[String]| {
-            if names.is_empty() {
-                "none".to_owned()
-            } else {
-                short_list(names)
-            }
-        };
+        let list = |names: &[String]| or_none((!names.is_empty()).then(|| short_list(names)));
         let restarts = |mode| {
             let restarts = self.restarts.iter().filter(|restart| restart.mode == mode);
             format_ids(&restarts.map(|restart| restart.broker).collect::<Vec<_>>())

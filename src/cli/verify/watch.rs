@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use kraft_bridge_migration::parity::{
-    CompareOptions, ConfirmedDifferences, DifferenceKey, Notice, ParitySummary, Verdict, Verification,
+    CompareOptions, DifferenceKey, Notice, ParitySummary, Verdict, Verification,
 };
 use kraft_bridge_migration::znode::{Zxid, rfc3339};
 use kraft_bridge_network::clock::pause;
@@ -123,13 +123,16 @@ impl WatchState {
         if summary.verdict == Verdict::Equal {
             self.last_clean = Some(now());
         }
-        let line = PassLine::new(
-            verification,
-            options,
-            &confirmed,
-            &summary,
-            self.parity_age_seconds(),
-        );
+        let (last_zxid, end_offset) = verification.positions();
+        let line = PassLine {
+            time: rfc3339(options.now),
+            verdict: summary.verdict,
+            last_zxid,
+            end_offset,
+            differences: confirmed.keys.len() as u64,
+            settled: confirmed.settling.settled,
+            parity_age_seconds: self.parity_age_seconds(),
+        };
         // A report traverses all metadata, so print it only when the result changes.
         let current = (confirmed.keys.clone(), summary.not_compared.clone());
         if self.reported.as_ref() != Some(&current) {
@@ -151,70 +154,33 @@ impl WatchState {
     }
 }
 
-impl PassLine {
-    fn new(
-        verification: &Verification<KraftMetadata>,
-        options: &CompareOptions,
-        confirmed: &ConfirmedDifferences,
-        summary: &ParitySummary,
-        parity_age_seconds: Option<u64>,
-    ) -> PassLine {
-        let (last_zxid, end_offset) = verification.positions();
-        PassLine {
-            time: rfc3339(options.now),
-            verdict: summary.verdict,
-            last_zxid,
-            end_offset,
-            differences: confirmed.keys.len() as u64,
-            settled: confirmed.settling.settled,
-            parity_age_seconds,
-        }
-    }
-}
-
 impl fmt::Display for PassLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let PassLine {
-            time,
-            verdict,
-            last_zxid,
-            end_offset,
-            differences,
-            settled,
-            ..
-        } = self;
+        let differences = counted(self.differences, "difference", "differences");
         write!(
             f,
-            "{time}  {verdict}: {} at zxid {last_zxid} and offset {end_offset}",
-            counted(*differences, "difference", "differences")
+            "{}  {}: {differences} at zxid {} and offset {}",
+            self.time, self.verdict, self.last_zxid, self.end_offset
         )?;
-        if *settled > 0 {
-            write!(f, ", {settled} settled")?;
+        if self.settled > 0 {
+            write!(f, ", {} settled", self.settled)?;
         }
-        write!(f, "; {}", Age(self.parity_age_seconds))
+        write!(f, "; {}", age_text(self.parity_age_seconds))
     }
 }
 
 impl fmt::Display for FailedLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "not compared: {}; {}",
-            self.problem,
-            Age(self.parity_age_seconds)
-        )
+        let age = age_text(self.parity_age_seconds);
+        write!(f, "not compared: {}; {age}", self.problem)
     }
 }
 
-/// Age of the last clean result.
-struct Age(Option<u64>);
-
-impl fmt::Display for Age {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Some(seconds) => write!(f, "last clean pass {seconds} s ago"),
-            None => f.write_str("no clean pass yet"),
-        }
+/// Formats the time since the last clean pass.
+fn age_text(seconds: Option<u64>) -> String {
+    match seconds {
+        Some(seconds) => format!("last clean pass {seconds} s ago"),
+        None => "no clean pass yet".to_owned(),
     }
 }
 

@@ -60,7 +60,6 @@ fn controls() -> Markup {
 }
 
 fn shown(report: &ParityReport) -> String {
-    let count = |many: usize| grouped(u64::try_from(many).unwrap_or(u64::MAX));
     let all = report.differences.len();
     match all {
         0 => "No metadata differences need attention.".to_owned(),
@@ -70,8 +69,8 @@ fn shown(report: &ParityReport) -> String {
         ),
         _ => format!(
             "The first {} of {} differences; enable JavaScript to see the rest.",
-            count(SHOWN_MAX),
-            count(all)
+            grouped(SHOWN_MAX as u64),
+            grouped(all as u64)
         ),
     }
 }

@@ -40,7 +40,7 @@ pub(super) fn header(report: &ParityReport) -> Markup {
             p .caption {
                 "Migration phase: " (relation) "."
                 @if report.settling.rounds > 0 {
-                    " Differences were reread " (counted(u64::from(report.settling.rounds), "time", "times")) ", and "
+                    " Differences were reread " (counted(report.settling.rounds, "time", "times")) ", and "
                     (counted(report.settling.settled, "difference", "differences")) " settled."
                 }
             }
