@@ -1,8 +1,7 @@
 //! Offset commits in `__consumer_offsets` that carry their own expiry time.
 //!
 //! Batch headers do not show the version of a commit, so the records at the start of each segment are read,
-//! up to a
-//! fixed number of bytes per partition.
+//! up to a fixed number of bytes per partition.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};

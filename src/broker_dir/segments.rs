@@ -11,9 +11,8 @@
 //! ```
 //!
 //! The cost depends on the number of segments, not on their size: the sample is the start of each segment and
-//! the last
-//! batch of the log, which the offset index locates. A running broker may append to or delete a segment at
-//! any time.
+//! the last batch of the log, which the offset index locates. A running broker may append to or delete a
+//! segment at any time.
 //!
 //! Source: Kafka documentation, "Message Format".
 

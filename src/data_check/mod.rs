@@ -8,10 +8,8 @@
 //! ```
 //!
 //! A high watermark alone proves nothing, because producers refill a partition that was emptied. The check
-//! therefore
-//! requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101). Every
-//! record below
-//! that offset was written before the migration. Record contents are not read.
+//! therefore requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101).
+//! Every record below that offset was written before the migration. Record contents are not read.
 
 mod baseline;
 mod compare;

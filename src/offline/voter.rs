@@ -1,14 +1,12 @@
 //! The `directory.id` of a dynamic voter (KIP-853).
 //!
 //! A voter is identified by its node id and the `directory.id` of its metadata log directory. A controller
-//! whose
-//! `meta.properties` has a different id than its voter record starts as an observer and never joins the
+//! whose `meta.properties` has a different id than its voter record starts as an observer and never joins the
 //! quorum.
 //!
 //! `migrate` may run on another host and with different paths than `prepare-broker`, and in either order.
-//! Both therefore derive
-//! the id from the cluster id and the node id alone, and replace an id that a ZooKeeper-mode broker
-//! generated.
+//! Both therefore derive the id from the cluster id and the node id alone, and replace an id that a
+//! ZooKeeper-mode broker generated.
 
 use std::path::Path;
 

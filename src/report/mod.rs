@@ -1,7 +1,7 @@
 //! Renders a parity report as text, JSON or HTML, and signs it.
 //!
 //! ```text
-//! Report ─▶ ReportDocument ─┬─▶ text   for a terminal
+//! report ─▶ ReportDocument ─┬─▶ text   for a terminal
 //!   ▲             ▲         ├─▶ JSON   for scripts
 //!   │         PrivateKey    └─▶ HTML   one page, with the JSON embedded
 //!   └── ParsedReport ◀── signature check ◀── JSON or HTML

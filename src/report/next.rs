@@ -1,8 +1,8 @@
 //! The next step for each difference, and for the whole report.
 //!
 //! The advice depends on the cluster's state. `migrate` can be repeated only until the first broker has run
-//! in KRaft
-//! mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and KRaft.
+//! in KRaft mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and
+//! KRaft.
 
 use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
 use kraft_bridge_migration::finding::Code;

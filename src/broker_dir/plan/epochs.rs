@@ -14,10 +14,9 @@ use crate::broker_dir::step::FileStep;
 /// Sets the checkpoint aside if the replica's last batch is older than v2.
 ///
 /// Such batches carry no leader epoch, but Kafka 2.1.0 records one on each new leader, so the checkpoints of
-/// identical
-/// replicas disagree. Later releases delete the file while the format is old (KAFKA-7897). Kafka 3.9 and 4
-/// trust it, and
-/// a follower truncates far below the high watermark. Without the file it truncates to its high watermark.
+/// identical replicas disagree. Later releases delete the file while the format is old (KAFKA-7897). Kafka
+/// 3.9 and 4 trust it, and a follower truncates far below the high watermark. Without the file it truncates
+/// to its high watermark.
 pub(super) fn step(directory: &LogDir, replica: &ReplicaDir) -> Option<FileStep> {
     (replica.has_leader_epochs && replica.segments.ends_in_old_format())
         .then(|| aside(directory, format!("{}/{LEADER_EPOCHS}", replica.directory)))
@@ -26,8 +25,7 @@ pub(super) fn step(directory: &LogDir, replica: &ReplicaDir) -> Option<FileStep>
 /// Adds a blocker if the replica has a later leader epoch than the source.
 ///
 /// A broker learns of a leader after ZooKeeper, never before. So the source does not describe these messages:
-/// a replica
-/// that it lists as in sync may lack them, and the next leader would reuse an epoch.
+/// a replica that it lists as in sync may lack them, and the next leader would reuse an epoch.
 pub(super) fn check_source(
     topic: &ExpectedTopic,
     replica: &ReplicaDir,

@@ -60,10 +60,8 @@ fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<Fil
 /// Sets aside preallocated indexes that Kafka would trust, so that it rebuilds them from the segment.
 ///
 /// Kafka does not trim the indexes of a stray when it stops, and recovers no log after a clean shutdown. It
-/// would read the
-/// last time index entry as timestamp 0, and retention would delete the segment. A stray that was renamed by
-/// hand has the
-/// same indexes.
+/// would read the last time index entry as timestamp 0, and retention would delete the segment. A stray that
+/// was renamed by hand has the same indexes.
 pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &ReplicaDir) -> Vec<FileStep> {
     if directory.clean_shutdown.is_none() && replica.name.kind != ReplicaKind::Stray {
         return Vec::new();

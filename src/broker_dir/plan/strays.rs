@@ -7,10 +7,8 @@
 //! ```
 //!
 //! The second rename is the last step, so an interrupted run finds the same stray again. The new cluster's
-//! leader epochs
-//! are higher than the stray's, so its log is a valid prefix. Kafka has overwritten its high watermark with
-//! 0; that
-//! matters only without leader epochs, where a follower truncates to it.
+//! leader epochs are higher than the stray's, so its log is a valid prefix. Kafka has overwritten its high
+//! watermark with 0; that matters only without leader epochs, where a follower truncates to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -2,8 +2,7 @@
 //! shutdown.
 //!
 //! After a start with empty replicas, the new cluster counts all of them as in sync. It may then elect a
-//! restored replica
-//! that had fallen behind, and the complete ones would truncate to match it.
+//! restored replica that had fallen behind, and the complete ones would truncate to match it.
 
 use std::fmt;
 use std::path::PathBuf;

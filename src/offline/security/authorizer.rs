@@ -12,8 +12,7 @@ use super::FileFindings;
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// Returns the evidence that the cluster restricts access; `None` if there is none. An authorizer may keep
-/// its rules outside
-/// ZooKeeper, or have only super users.
+/// its rules outside ZooKeeper, or have only super users.
 pub(crate) fn access_control_evidence(
     cluster: &LegacyCluster,
     old: Option<&ZkBrokerConfig>,

@@ -1,6 +1,5 @@
 //! The `zookeeper.connect` of the standby controllers. Only the active controller reads ZooKeeper, so a wrong
-//! chroot on another one
-//! would otherwise stay unnoticed until that one is elected.
+//! chroot on another one would otherwise stay unnoticed until that one is elected.
 
 use std::collections::BTreeMap;
 
