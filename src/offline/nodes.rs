@@ -139,7 +139,7 @@ pub(crate) fn controllers(
         let voters = configs
             .iter()
             .zip(&nodes)
-            .map(|(config, node)| voter(config, &node.log_dirs));
+            .map(|(config, node)| voter_record(config, &node.log_dirs));
         let voters: Vec<_> = voters.collect::<Result<_, _>>()?;
         for node in &mut nodes {
             node.voters = VoterSet::Dynamic(voters.clone());
@@ -232,7 +232,7 @@ fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeConfigErr
 /// # Errors
 ///
 /// [`ConfigError`] if its controller listeners are invalid.
-pub(crate) fn voter(config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> Result<Voter, ConfigError> {
+pub(crate) fn voter_record(config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> Result<Voter, ConfigError> {
     let directory = log_dirs.iter().find(|(path, _)| *path == config.metadata_log_dir);
     let endpoints = config
         .controller_endpoints()?

@@ -90,7 +90,8 @@ impl ReplayedLog {
 }
 
 impl KraftMetadata {
-    /// Reads the whole log of a live quorum. If `cluster_id` is given, a quorum of another cluster is rejected.
+    /// Reads the whole log of a live quorum. If `cluster_id` is given, a quorum of another cluster is
+    /// rejected.
     ///
     /// # Errors
     ///

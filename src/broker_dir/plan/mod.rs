@@ -48,7 +48,6 @@ impl PreparePlan {
     /// Computes the plan that brings the directories of broker `node` to the `expected` state.
     pub(crate) fn new(expected: &ExpectedState, node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
         let mut findings = Findings::default();
-
         let restorations = Restorations::new(expected, directories, &mut findings);
         let restores_strays = !restorations.is_empty() || directories.iter().any(LogDir::is_restoring);
         let mut metadata_logs = directories

@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use super::Outcome;
 use super::random_uuid::random_uuid;
-use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths, voter};
+use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths, voter_record};
 use crate::output::{Diagnostic, Output};
 
 /// Format a node's log directories, like kafka-storage format.
@@ -207,7 +207,7 @@ impl Format {
 
     fn voters(&self, config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> anyhow::Result<VoterSet> {
         if self.standalone {
-            return Ok(VoterSet::Dynamic(vec![voter(config, log_dirs)?]));
+            return Ok(VoterSet::Dynamic(vec![voter_record(config, log_dirs)?]));
         }
         if self.initial_controllers.is_empty() {
             let voters: Vec<_> = config.quorum.voters.keys().copied().collect();

@@ -67,6 +67,8 @@ fn initial_count(properties: &Properties, key: &str, default: i32) -> Option<i32
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use kraft_bridge_protocol::NodeId;
 
     use super::*;
