@@ -31,7 +31,7 @@
 //! drop(log);
 //!
 //! let log = Log::open(disk, LogConfig::default())?;
-//! assert_eq!(log.end_offset(), Offset(1));
+//! assert_eq!(log.end().offset, Offset(1));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
