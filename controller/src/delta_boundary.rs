@@ -2,23 +2,20 @@
 //! the log.
 //!
 //! A JVM node applies all records that it reads at once as one `MetadataDelta`; after a start that is
-//! everything since its last
-//! snapshot. `ScramDelta` applies a mechanism's changes in hash order. When a removal finds or leaves the
-//! mechanism without users,
-//! it also discards the credentials that the same delta sets after it. The node's own snapshots then omit
-//! them too.
+//! everything since its last snapshot. `ScramDelta` applies a mechanism's changes in hash order. When a
+//! removal finds or leaves the mechanism without users, it also discards the credentials that the same delta
+//! sets after it. The node's own snapshots then omit them too.
 //!
 //! Kafka's loader applies the pending delta whenever a transaction begins. An empty transaction before each
-//! run of removals, and
-//! before each run of upserts, therefore guarantees that no delta contains both. It is part of the log, so it
-//! also protects a
-//! broker that restarts and replays its local copy, which a snapshot served by the controller would not.
+//! run of removals, and before each run of upserts, therefore guarantees that no delta contains both. It is
+//! part of the log, so it also protects a broker that restarts and replays its local copy, which a snapshot
+//! served by the controller would not.
 //!
 //! ```text
 //!  … │ Begin End │ removals … │ Begin End │ upserts … │ …
 //! ```
 //!
-//! Source: KIP-868; the behaviour of brokers 3.9.2 and 4.3.1 (`tests/single_broker_long`).
+//! Source: KIP-868; the behaviour of brokers 3.9.2 and 4.3.1 (`tests/kafka/online/soak/single_broker`).
 
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::{
@@ -66,8 +63,7 @@ impl DeltaKind {
 }
 
 /// Returns the records of a boundary. They must start a batch: Kafka may write a snapshot at the offset
-/// before them, and a snapshot
-/// has to end where a batch ends.
+/// before them, and a snapshot has to end where a batch ends.
 pub(crate) fn records() -> [MetadataRecord; 2] {
     let begin = BeginTransactionRecord {
         name: Some(NAME.to_owned()),

@@ -18,9 +18,8 @@ pub struct RequestTooLargeError {
 }
 
 /// Maximum number of entries in a request from a principal with a permission on the cluster. Entries that
-/// change nothing do not count against
-/// Kafka's record limit: `kafka-reassign-partitions` removes the throttle from every topic at once, and most
-/// have none.
+/// change nothing do not count against Kafka's record limit: `kafka-reassign-partitions` removes the throttle
+/// from every topic at once, and most have none.
 ///
 /// Also the maximum number of entries in a rejection: clients report the error only for the entries that the
 /// response contains.

@@ -140,7 +140,7 @@ impl Log {
 }
 
 /// A snapshot that is being written or fetched. Dropping it leaves the file until the next startup; see
-/// [`Log::discard_snapshot`](super::Log::discard_checkpoint).
+/// [`Log::discard_snapshot`].
 ///
 /// It does not borrow the log, so appends can continue.
 #[derive(Debug)]

@@ -24,8 +24,7 @@ use crate::log::snapshot_stream::{SnapshotStream, for_each_in_complete_batches};
 use crate::storage::batch_reader::{Entry, ReadError, RecordLocation};
 
 impl Observer {
-    /// Handles the response to [`Question::Fetch`](super::Question::Fetch) and calls `each` for every new
-    /// committed record.
+    /// Handles a Fetch response and calls `each` for every new committed record.
     ///
     /// # Errors
     ///
@@ -159,8 +158,7 @@ impl Observer {
         Ok(())
     }
 
-    /// Handles the response to [`Question::FetchSnapshot`](super::Question::FetchSnapshot) and calls `each`
-    /// for every record that it completes.
+    /// Handles a FetchSnapshot response and calls `each` for every record that it completes.
     ///
     /// # Errors
     ///

@@ -145,7 +145,7 @@ pub struct Raft {
     /// The last `quorum-state` written.
     persisted: Option<QuorumState>,
     is_shutting_down: bool,
-    /// True once this node was told to resign. It then delays its candidacy when another leader resigns.
+    /// True after [`Input::Resign`]. This node then delays its candidacy when another leader resigns.
     defers_succession: bool,
 }
 

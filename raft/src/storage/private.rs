@@ -37,8 +37,7 @@ pub(crate) fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, 
 /// Creates a directory with mode 0700. Fails if the path exists.
 ///
 /// Missing parents get the default mode and the owner of their own parent, so that the owner of the nearest
-/// existing
-/// directory can reach the new one.
+/// existing directory can reach the new one.
 ///
 /// # Errors
 ///

@@ -133,8 +133,8 @@ impl Raft {
         }
     }
 
-    /// The record arrives by replication, so the response waits for the commit only if the leader requires
-    /// it.
+    /// Builds the auto-join request. The record arrives by replication, so the response waits for the
+    /// commit only if the leader requires it.
     fn add_request(&self, ack_when_committed: bool) -> AddRaftVoterRequest {
         AddRaftVoterRequest {
             cluster_id: Some(self.config.cluster_id.clone()),
