@@ -20,6 +20,9 @@
 //! be omitted (Kafka's `ignorable`), so callers need not check the version. If early versions are not
 //! flexible, write `(key 36, versions 0..=2, flexible since 2)` or `flexible since never`.
 //!
+//! A request names its response, as in `VoteRequest (key 52, versions 0..=2) -> VoteResponse`, and thereby
+//! implements [`Request`](crate::rpc::Request).
+//!
 //! Source: KIP-482 for the layout; the message schemas in Kafka's jars for the tables.
 
 use std::ops::RangeInclusive;
@@ -257,7 +260,7 @@ macro_rules! messages {
         $(#[$doc:meta])*
         $name:ident (
             $(key $key:literal,)? versions $low:literal..=$high:literal $(, flexible since $flexible:tt)?
-        ) {
+        ) $(-> $response:ident)? {
             $(
                 $(#[$field_doc:meta])*
                 $field:ident: $type:ty $(= $default:expr)?,
@@ -350,6 +353,10 @@ macro_rules! messages {
                 Ok($name { $( $field, )* unknown_tags })
             }
         }
+
+        $( impl $crate::rpc::Request for $name {
+            type Response = $response;
+        } )?
 
         impl $crate::wire::Wire for $name {
             fn write(&self, out: &mut Vec<u8>) {

@@ -5,7 +5,7 @@
 //!
 //! Source: KIP-11, KIP-140; KIP-290 (version 1: prefixed patterns).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 
 /// Code of the `LITERAL` pattern type.
 const LITERAL: i8 = 3;
@@ -14,7 +14,7 @@ crate::messages! {
     /// Lists the ACLs that match a filter.
     ///
     /// Source: `DescribeAclsRequest.json`, Kafka 4.3.
-    DescribeAclsRequest (key 29, versions 1..=3, flexible since 2) {
+    DescribeAclsRequest (key 29, versions 1..=3, flexible since 2) -> DescribeAclsResponse {
         /// Resource type, or 1 for any.
         resource_type_filter: i8, since 0;
         /// Resource name, or `None` for any.
@@ -72,7 +72,7 @@ crate::messages! {
     /// Creates ACLs.
     ///
     /// Source: `CreateAclsRequest.json`, Kafka 3.9 and 4.3.
-    CreateAclsRequest (key 30, versions 0..=3, flexible since 2) {
+    CreateAclsRequest (key 30, versions 0..=3, flexible since 2) -> CreateAclsResponse {
         /// The ACLs to create.
         creations: Vec<AclCreation>, since 0;
     }
@@ -116,7 +116,7 @@ crate::messages! {
     /// Deletes the ACLs that match the filters.
     ///
     /// Source: `DeleteAclsRequest.json`, Kafka 3.9 and 4.3.
-    DeleteAclsRequest (key 31, versions 0..=3, flexible since 2) {
+    DeleteAclsRequest (key 31, versions 0..=3, flexible since 2) -> DeleteAclsResponse {
         /// The filters.
         filters: Vec<AclFilter>, since 0;
     }
@@ -180,16 +180,4 @@ crate::messages! {
         /// Permission type: 2 for deny, 3 for allow.
         permission_type: i8, since 0;
     }
-}
-
-impl Request for DescribeAclsRequest {
-    type Response = DescribeAclsResponse;
-}
-
-impl Request for CreateAclsRequest {
-    type Response = CreateAclsResponse;
-}
-
-impl Request for DeleteAclsRequest {
-    type Response = DeleteAclsResponse;
 }

@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-730.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{BrokerEpoch, NodeId, ProducerId};
 
 crate::messages! {
     /// Requests a block of producer ids.
     ///
     /// Source: `AllocateProducerIdsRequest.json`, Kafka 4.3.
-    AllocateProducerIdsRequest (key 67, versions 0..=0) {
+    AllocateProducerIdsRequest (key 67, versions 0..=0) -> AllocateProducerIdsResponse {
         /// The broker id.
         broker_id: NodeId, since 0;
         /// The broker epoch.
@@ -29,8 +29,4 @@ crate::messages! {
         /// Number of producer ids in the block.
         producer_id_len: i32, since 0;
     }
-}
-
-impl Request for AllocateProducerIdsRequest {
-    type Response = AllocateProducerIdsResponse;
 }

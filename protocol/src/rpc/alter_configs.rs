@@ -2,13 +2,13 @@
 //!
 //! Source: KIP-133; deprecated by KIP-339.
 
-use super::{AlteredResource, Request};
+use super::AlteredResource;
 
 crate::messages! {
     /// Replaces the configs of resources.
     ///
     /// Source: `AlterConfigsRequest.json`, Kafka 4.3.
-    AlterConfigsRequest (key 33, versions 0..=2, flexible since 2) {
+    AlterConfigsRequest (key 33, versions 0..=2, flexible since 2) -> AlterConfigsResponse {
         /// The resources to update.
         resources: Vec<ReplacedResource>, since 0;
         /// Whether to validate the request without applying it.
@@ -42,8 +42,4 @@ crate::messages! {
         /// One result per resource.
         responses: Vec<AlteredResource>, since 0;
     }
-}
-
-impl Request for AlterConfigsRequest {
-    type Response = AlterConfigsResponse;
 }

@@ -6,14 +6,14 @@
 //! Source: KIP-497; KIP-704 (leader recovery), KIP-841 (version 2: topic ids), KIP-903 (version 3: broker
 //! epochs).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
 crate::messages! {
     /// Requests ISR changes.
     ///
     /// Source: `AlterPartitionRequest.json`, Kafka 4.3.
-    AlterPartitionRequest (key 56, versions 2..=3, flexible since 0) {
+    AlterPartitionRequest (key 56, versions 2..=3, flexible since 0) -> AlterPartitionResponse {
         /// Id of the requesting leader.
         broker_id: NodeId, since 2;
         /// The broker epoch.
@@ -91,8 +91,4 @@ crate::messages! {
         /// The partition epoch.
         partition_epoch: PartitionEpoch, since 0;
     }
-}
-
-impl Request for AlterPartitionRequest {
-    type Response = AlterPartitionResponse;
 }

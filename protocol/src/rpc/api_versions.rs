@@ -3,13 +3,13 @@
 //! A request with an unsupported version gets a version 0 response with `UNSUPPORTED_VERSION` and the
 //! supported versions.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 
 crate::messages! {
     /// Requests a node's supported API versions.
     ///
     /// Source: `ApiVersionsRequest.json`, Kafka 4.3.
-    ApiVersionsRequest (key 18, versions 0..=4, flexible since 3) {
+    ApiVersionsRequest (key 18, versions 0..=4, flexible since 3) -> ApiVersionsResponse {
         /// Client software name: letters, digits, `-` and `.`.
         client_software_name: String, since 3;
         /// Client software version, with the same character set.
@@ -77,8 +77,4 @@ impl SupportedFeature {
             ..Default::default()
         }
     }
-}
-
-impl Request for ApiVersionsRequest {
-    type Response = ApiVersionsResponse;
 }

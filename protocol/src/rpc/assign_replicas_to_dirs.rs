@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-858.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{BrokerEpoch, NodeId, PartitionId, Uuid};
 
 crate::messages! {
     /// Assigns replicas to log directories.
     ///
     /// Source: `AssignReplicasToDirsRequest.json`, Kafka 4.3.
-    AssignReplicasToDirsRequest (key 73, versions 0..=0) {
+    AssignReplicasToDirsRequest (key 73, versions 0..=0) -> AssignReplicasToDirsResponse {
         /// The broker id.
         broker_id: NodeId, since 0;
         /// The broker epoch.
@@ -75,8 +75,4 @@ crate::messages! {
         /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
     }
-}
-
-impl Request for AssignReplicasToDirsRequest {
-    type Response = AssignReplicasToDirsResponse;
 }

@@ -3,14 +3,14 @@
 //! Source: KIP-631; KIP-858 (version 1: failed log directories); KIP-1066 (version 2: cordoned log
 //! directories).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{BrokerEpoch, NodeId, Offset, Uuid};
 
 crate::messages! {
     /// A broker's heartbeat to the active controller.
     ///
     /// Source: `BrokerHeartbeatRequest.json`, Kafka 4.3.
-    BrokerHeartbeatRequest (key 63, versions 0..=2) {
+    BrokerHeartbeatRequest (key 63, versions 0..=2) -> BrokerHeartbeatResponse {
         /// The broker id.
         broker_id: NodeId, since 0;
         /// The broker epoch.
@@ -43,8 +43,4 @@ crate::messages! {
         /// Whether the broker should proceed with its shutdown.
         should_shut_down: bool, since 0;
     }
-}
-
-impl Request for BrokerHeartbeatRequest {
-    type Response = BrokerHeartbeatResponse;
 }

@@ -2,13 +2,13 @@
 //!
 //! Source: KIP-546.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 
 crate::messages! {
     /// Changes client quotas.
     ///
     /// Source: `AlterClientQuotasRequest.json`, Kafka 4.3.
-    AlterClientQuotasRequest (key 49, versions 0..=1, flexible since 1) {
+    AlterClientQuotasRequest (key 49, versions 0..=1, flexible since 1) -> AlterClientQuotasResponse {
         /// The changes by entity.
         entries: Vec<QuotaAlteration>, since 0;
         /// Whether to validate the request without applying it.
@@ -60,8 +60,4 @@ crate::messages! {
         /// The quota entity.
         entity: Vec<QuotaEntityName>, since 0;
     }
-}
-
-impl Request for AlterClientQuotasRequest {
-    type Response = AlterClientQuotasResponse;
 }

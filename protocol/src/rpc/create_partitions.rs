@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-195; KIP-599 (version 3: quota).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::NodeId;
 
 crate::messages! {
     /// Adds partitions to topics.
     ///
     /// Source: `CreatePartitionsRequest.json`, Kafka 4.3.
-    CreatePartitionsRequest (key 37, versions 0..=3, flexible since 2) {
+    CreatePartitionsRequest (key 37, versions 0..=3, flexible since 2) -> CreatePartitionsResponse {
         /// The topics.
         topics: Vec<GrowingTopic>, since 0;
         /// Timeout in milliseconds.
@@ -53,8 +53,4 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
     }
-}
-
-impl Request for CreatePartitionsRequest {
-    type Response = CreatePartitionsResponse;
 }

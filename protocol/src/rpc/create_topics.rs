@@ -5,14 +5,14 @@
 
 use std::borrow::Cow;
 
-use super::{ConfigSource, ErrorCode, Request};
+use super::{ConfigSource, ErrorCode};
 use crate::{NodeId, PartitionId, Uuid};
 
 crate::messages! {
     /// Creates topics.
     ///
     /// Source: `CreateTopicsRequest.json`, Kafka 3.9 and 4.3.
-    CreateTopicsRequest (key 19, versions 0..=7, flexible since 5) {
+    CreateTopicsRequest (key 19, versions 0..=7, flexible since 5) -> CreateTopicsResponse {
         /// The topics.
         topics: Vec<CreatableTopic>, since 0;
         /// Timeout in milliseconds.
@@ -94,8 +94,4 @@ crate::messages! {
         /// Whether the config is sensitive.
         is_sensitive: bool, since 0;
     }
-}
-
-impl Request for CreateTopicsRequest {
-    type Response = CreateTopicsResponse;
 }

@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-48; KIP-373 (version 3: tokens for other users).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::Timestamp;
 use crate::wire::Blob;
 
@@ -10,7 +10,7 @@ crate::messages! {
     /// Creates a delegation token.
     ///
     /// Source: `CreateDelegationTokenRequest.json`, Kafka 3.9 and 4.3.
-    CreateDelegationTokenRequest (key 38, versions 0..=3, flexible since 2) {
+    CreateDelegationTokenRequest (key 38, versions 0..=3, flexible since 2) -> CreateDelegationTokenResponse {
         /// The owner's principal type; `None` or empty if the requester is the owner.
         owner_principal_type: Option<String>, since 3;
         /// The owner's principal name.
@@ -60,7 +60,7 @@ crate::messages! {
     /// Renews a delegation token.
     ///
     /// Source: `RenewDelegationTokenRequest.json`, Kafka 3.9 and 4.3.
-    RenewDelegationTokenRequest (key 39, versions 0..=2, flexible since 2) {
+    RenewDelegationTokenRequest (key 39, versions 0..=2, flexible since 2) -> RenewDelegationTokenResponse {
         /// The HMAC that identifies the token.
         hmac: Blob, since 0;
         /// Renewal period in milliseconds from now, or -1 for the cluster's maximum.
@@ -82,7 +82,7 @@ crate::messages! {
     /// Expires a delegation token.
     ///
     /// Source: `ExpireDelegationTokenRequest.json`, Kafka 3.9 and 4.3.
-    ExpireDelegationTokenRequest (key 40, versions 0..=2, flexible since 2) {
+    ExpireDelegationTokenRequest (key 40, versions 0..=2, flexible since 2) -> ExpireDelegationTokenResponse {
         /// The HMAC that identifies the token.
         hmac: Blob, since 0;
         /// Time until expiry in milliseconds; negative to expire the token immediately.
@@ -100,16 +100,4 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
     }
-}
-
-impl Request for CreateDelegationTokenRequest {
-    type Response = CreateDelegationTokenResponse;
-}
-
-impl Request for RenewDelegationTokenRequest {
-    type Response = RenewDelegationTokenResponse;
-}
-
-impl Request for ExpireDelegationTokenRequest {
-    type Response = ExpireDelegationTokenResponse;
 }

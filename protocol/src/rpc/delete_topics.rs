@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-4; KIP-599 (version 5: quota, messages); KIP-516 (version 6: topic ids).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::Uuid;
 
 crate::messages! {
     /// Deletes topics.
     ///
     /// Source: `DeleteTopicsRequest.json`, Kafka 3.9 and 4.3.
-    DeleteTopicsRequest (key 20, versions 0..=6, flexible since 4) {
+    DeleteTopicsRequest (key 20, versions 0..=6, flexible since 4) -> DeleteTopicsResponse {
         /// The topics, by name or id.
         topics: Vec<DeletableTopic>, since 6;
         /// The topics, by name.
@@ -47,8 +47,4 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 5 or dropped;
     }
-}
-
-impl Request for DeleteTopicsRequest {
-    type Response = DeleteTopicsResponse;
 }

@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-700; KIP-919 (version 1: controller endpoints); KIP-1073 (version 2: fenced brokers).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::NodeId;
 
 /// The [`DescribeClusterRequest::endpoint_type`] that selects brokers.
@@ -14,7 +14,7 @@ crate::messages! {
     /// Lists the nodes of the cluster.
     ///
     /// Source: `DescribeClusterRequest.json`, Kafka 4.3.
-    DescribeClusterRequest (key 60, versions 0..=2) {
+    DescribeClusterRequest (key 60, versions 0..=2) -> DescribeClusterResponse {
         /// Whether to include the client's authorized operations.
         include_cluster_authorized_operations: bool, since 0;
         /// The endpoint type to describe. A raw code, because unknown values get a specific error response.
@@ -58,8 +58,4 @@ crate::messages! {
         /// Whether the node is a fenced broker.
         is_fenced: bool, since 2;
     }
-}
-
-impl Request for DescribeClusterRequest {
-    type Response = DescribeClusterResponse;
 }

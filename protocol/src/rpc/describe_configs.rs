@@ -2,13 +2,13 @@
 //!
 //! Source: KIP-133; KIP-226 (version 1: config sources), KIP-569 (version 3: types and documentation).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 
 crate::messages! {
     /// Lists the configs of resources.
     ///
     /// Source: `DescribeConfigsRequest.json`, Kafka 4.3.
-    DescribeConfigsRequest (key 32, versions 1..=4, flexible since 4) {
+    DescribeConfigsRequest (key 32, versions 1..=4, flexible since 4) -> DescribeConfigsResponse {
         /// The resources to describe.
         resources: Vec<DescribableResource>, since 0;
         /// Whether to include each config's value from every source.
@@ -130,8 +130,4 @@ crate::codes! {
         /// A sensitive string.
         Password = 9,
     }
-}
-
-impl Request for DescribeConfigsRequest {
-    type Response = DescribeConfigsResponse;
 }

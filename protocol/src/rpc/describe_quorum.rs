@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-595; KIP-836 (version 1: timestamps); KIP-853 (version 2: directories, nodes, messages).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::control::VoterEndpoint;
 use crate::{Epoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 
@@ -10,7 +10,7 @@ crate::messages! {
     /// Requests the quorum status from the leader.
     ///
     /// Source: `DescribeQuorumRequest.json`, Kafka 4.3.
-    DescribeQuorumRequest (key 55, versions 0..=2) {
+    DescribeQuorumRequest (key 55, versions 0..=2) -> DescribeQuorumResponse {
         /// The topics to describe; only the metadata log is valid.
         topics: Vec<DescribeQuorumTopic>, since 0;
     }
@@ -92,8 +92,4 @@ crate::messages! {
         /// The voter's listeners.
         listeners: Vec<VoterEndpoint>, since 0;
     }
-}
-
-impl Request for DescribeQuorumRequest {
-    type Response = DescribeQuorumResponse;
 }

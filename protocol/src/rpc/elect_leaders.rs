@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-183; KIP-460 (version 1: unclean elections).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::PartitionId;
 
 crate::messages! {
     /// Requests leader elections.
     ///
     /// Source: `ElectLeadersRequest.json`, Kafka 4.3.
-    ElectLeadersRequest (key 43, versions 0..=2, flexible since 2) {
+    ElectLeadersRequest (key 43, versions 0..=2, flexible since 2) -> ElectLeadersResponse {
         /// Election type: 0 for preferred, 1 for unclean (partitions without a leader).
         election_type: i8, since 1;
         /// The partitions, or `None` for all that need an election.
@@ -55,8 +55,4 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
     }
-}
-
-impl Request for ElectLeadersRequest {
-    type Response = ElectLeadersResponse;
 }

@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-590.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::messages::Message;
 use crate::wire::{Blob, Reader, Wire, WireError};
 
@@ -10,7 +10,7 @@ crate::messages! {
     /// Wraps a forwarded request.
     ///
     /// Source: `EnvelopeRequest.json`, Kafka 4.3.
-    EnvelopeRequest (key 58, versions 0..=0) {
+    EnvelopeRequest (key 58, versions 0..=0) -> EnvelopeResponse {
         /// The embedded request header and body, without the length prefix.
         request_data: Blob, since 0;
         /// The client principal, serialized by the broker's principal builder.
@@ -58,8 +58,4 @@ impl ForwardedPrincipal {
         reader.finish()?;
         Ok(principal)
     }
-}
-
-impl Request for EnvelopeRequest {
-    type Response = EnvelopeResponse;
 }

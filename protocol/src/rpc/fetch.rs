@@ -2,7 +2,7 @@
 //!
 //! Versions below 13 use topic names instead of ids and cannot fetch the metadata log.
 
-use super::{ErrorCode, LeaderIdAndEpoch, Request, SnapshotId};
+use super::{ErrorCode, LeaderIdAndEpoch, SnapshotId};
 use crate::wire::LogBytes;
 use crate::{Epoch, NodeId, Offset, PartitionId, ProducerId, Uuid};
 
@@ -10,7 +10,7 @@ crate::messages! {
     /// Requests records.
     ///
     /// Source: `FetchRequest.json`, Kafka 4.3.
-    FetchRequest (key 1, versions 13..=18, flexible since 12) {
+    FetchRequest (key 1, versions 13..=18, flexible since 12) -> FetchResponse {
         /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 13, tag 0;
         /// The replica id, or `None` for a consumer. Replicas also set `replica_state`; each version sends
@@ -159,10 +159,6 @@ crate::messages! {
         /// Rack.
         rack: Option<String>, since 0;
     }
-}
-
-impl Request for FetchRequest {
-    type Response = FetchResponse;
 }
 
 impl FetchRequest {

@@ -1,6 +1,6 @@
 //! FetchSnapshot: downloads a metadata snapshot in chunks (KIP-630).
 
-use super::{ErrorCode, LeaderEndpoint, LeaderIdAndEpoch, Request, SnapshotId};
+use super::{ErrorCode, LeaderEndpoint, LeaderIdAndEpoch, SnapshotId};
 use crate::wire::LogBytes;
 use crate::{Epoch, NodeId, PartitionId, Uuid};
 
@@ -8,7 +8,7 @@ crate::messages! {
     /// Requests a chunk of a snapshot.
     ///
     /// Source: `FetchSnapshotRequest.json`, Kafka 4.3.
-    FetchSnapshotRequest (key 59, versions 0..=1) {
+    FetchSnapshotRequest (key 59, versions 0..=1) -> FetchSnapshotResponse {
         /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0, tag 0;
         /// The replica id, or `None` if the requester is not a replica.
@@ -84,8 +84,4 @@ crate::messages! {
         /// The chunk, which need not be aligned to batch boundaries.
         unaligned_records: LogBytes, since 0;
     }
-}
-
-impl Request for FetchSnapshotRequest {
-    type Response = FetchSnapshotResponse;
 }

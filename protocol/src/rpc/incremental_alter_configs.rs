@@ -2,13 +2,14 @@
 //!
 //! Source: KIP-339.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 
 crate::messages! {
     /// Changes individual configs of resources.
     ///
     /// Source: `IncrementalAlterConfigsRequest.json`, Kafka 4.3.
-    IncrementalAlterConfigsRequest (key 44, versions 0..=1, flexible since 1) {
+    IncrementalAlterConfigsRequest (key 44, versions 0..=1, flexible since 1)
+        -> IncrementalAlterConfigsResponse {
         /// The resources to update.
         resources: Vec<AlterableResource>, since 0;
         /// Whether to validate the request without applying it.
@@ -58,8 +59,4 @@ crate::messages! {
         /// Resource name.
         resource_name: String, since 0;
     }
-}
-
-impl Request for IncrementalAlterConfigsRequest {
-    type Response = IncrementalAlterConfigsResponse;
 }

@@ -4,7 +4,7 @@
 //!
 //! Source: KIP-516 (topic ids, type), KIP-704 (leader recovery), KIP-866 (version 7). Removed in Kafka 4.0.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::wire::Packed;
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
@@ -24,7 +24,7 @@ crate::messages! {
     /// Updates the state of the partitions that a broker hosts.
     ///
     /// Source: `LeaderAndIsrRequest.json`, Kafka 3.9.
-    LeaderAndIsrRequest (key 4, versions 7..=7) {
+    LeaderAndIsrRequest (key 4, versions 7..=7) -> LeaderAndIsrResponse {
         /// The controller id.
         controller_id: NodeId, since 7;
         /// Whether the sender is a KRaft controller.
@@ -112,8 +112,4 @@ crate::messages! {
         /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 7;
     }
-}
-
-impl Request for LeaderAndIsrRequest {
-    type Response = LeaderAndIsrResponse;
 }

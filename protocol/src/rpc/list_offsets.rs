@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-79; KIP-207 (`OFFSET_NOT_AVAILABLE`). Version 7 is supported by every broker from 3.0 on.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
 /// Value of [`ListOffsetsPartition::timestamp`] that requests the high watermark.
@@ -14,7 +14,7 @@ crate::messages! {
     /// Requests one offset of each partition.
     ///
     /// Source: `ListOffsetsRequest.json`, Kafka 4.3.
-    ListOffsetsRequest (key 2, versions 7..=7) {
+    ListOffsetsRequest (key 2, versions 7..=7) -> ListOffsetsResponse {
         /// Requesting broker; `None` for a client.
         replica_id: Option<NodeId>, since 0;
         /// 0 to read up to the high watermark, 1 up to the last stable offset.
@@ -72,8 +72,4 @@ crate::messages! {
         /// Leader epoch at that offset.
         leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;
     }
-}
-
-impl Request for ListOffsetsRequest {
-    type Response = ListOffsetsResponse;
 }

@@ -2,14 +2,14 @@
 //!
 //! Source: the protocol guide. Version 12 is supported by every KRaft broker from 3.1 on.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{LeaderEpoch, NodeId, PartitionId, Uuid};
 
 crate::messages! {
     /// Requests the brokers and some topics.
     ///
     /// Source: `MetadataRequest.json`, Kafka 4.3.
-    MetadataRequest (key 3, versions 12..=12) {
+    MetadataRequest (key 3, versions 12..=12) -> MetadataResponse {
         /// Topics to describe; `None` for all.
         topics: Option<Vec<MetadataRequestTopic>>, since 0;
         /// Whether the broker may create a requested topic that does not exist.
@@ -87,8 +87,4 @@ crate::messages! {
         /// Replicas on fenced brokers or failed log directories.
         offline_replicas: Vec<NodeId>, since 0;
     }
-}
-
-impl Request for MetadataRequest {
-    type Response = MetadataResponse;
 }

@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-709 (version 8: several groups in one request), supported by every broker from 3.0 on.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{LeaderEpoch, Offset, PartitionId};
 
 crate::messages! {
     /// Requests committed offsets.
     ///
     /// Source: `OffsetFetchRequest.json`, Kafka 4.3.
-    OffsetFetchRequest (key 9, versions 8..=8) {
+    OffsetFetchRequest (key 9, versions 8..=8) -> OffsetFetchResponse {
         /// Requested groups.
         groups: Vec<OffsetFetchRequestGroup>, since 0;
         /// Whether an offset with an open transaction is an error.
@@ -73,8 +73,4 @@ crate::messages! {
         /// Error for this partition.
         error_code: ErrorCode = ErrorCode::None, since 0;
     }
-}
-
-impl Request for OffsetFetchRequest {
-    type Response = OffsetFetchResponse;
 }

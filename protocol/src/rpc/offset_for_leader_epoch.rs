@@ -3,14 +3,14 @@
 //!
 //! Source: KIP-101, KIP-279, KIP-320.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{LeaderEpoch, NodeId, Offset, PartitionId};
 
 crate::messages! {
     /// Requests the end of one leader epoch of each partition.
     ///
     /// Source: `OffsetForLeaderEpochRequest.json`, Kafka 4.3.
-    OffsetForLeaderEpochRequest (key 23, versions 4..=4) {
+    OffsetForLeaderEpochRequest (key 23, versions 4..=4) -> OffsetForLeaderEpochResponse {
         /// Requesting broker; `None` for a client.
         replica_id: Option<NodeId>, since 0;
         /// Requested partitions, by topic.
@@ -64,8 +64,4 @@ crate::messages! {
         /// First offset of the next epoch; −1 if the requested epoch is above the leader's.
         end_offset: Offset = Offset(-1), since 0;
     }
-}
-
-impl Request for OffsetForLeaderEpochRequest {
-    type Response = OffsetForLeaderEpochResponse;
 }

@@ -5,7 +5,7 @@
 //! new fields as tagged fields whose default preserves the previous behavior. Any other change requires a new
 //! version.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{NodeId, Offset};
 
 crate::codes! {
@@ -40,7 +40,7 @@ crate::messages! {
     /// Requests the migration status from the active controller.
     ///
     /// The API key is the largest that fits in a signed byte, far from the keys that Kafka assigns.
-    OnlineMigrationRequest (key 127, versions 0..=0) {
+    OnlineMigrationRequest (key 127, versions 0..=0) -> OnlineMigrationResponse {
         /// The action to perform first, if there are no blockers.
         action: MigrationAction = MigrationAction::Describe, since 0;
         /// The confirmation token from the active controller, required to finalize.
@@ -95,8 +95,4 @@ crate::messages! {
         /// The brokers that cause the problem, if any.
         brokers: Vec<NodeId>, since 0;
     }
-}
-
-impl Request for OnlineMigrationRequest {
-    type Response = OnlineMigrationResponse;
 }

@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-455; KIP-860 (version 1: option to forbid replication factor changes).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{NodeId, PartitionId};
 
 crate::messages! {
     /// Starts or cancels partition reassignments.
     ///
     /// Source: `AlterPartitionReassignmentsRequest.json`, Kafka 4.3.
-    AlterPartitionReassignmentsRequest (key 45, versions 0..=1, flexible since 0) {
+    AlterPartitionReassignmentsRequest (key 45, versions 0..=1) -> AlterPartitionReassignmentsResponse {
         /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
         /// Whether a reassignment may change the replication factor.
@@ -71,7 +71,7 @@ crate::messages! {
     /// Lists ongoing reassignments.
     ///
     /// Source: `ListPartitionReassignmentsRequest.json`, Kafka 4.3.
-    ListPartitionReassignmentsRequest (key 46, versions 0..=0, flexible since 0) {
+    ListPartitionReassignmentsRequest (key 46, versions 0..=0) -> ListPartitionReassignmentsResponse {
         /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
         /// The partitions to list, or `None` for all.
@@ -119,12 +119,4 @@ crate::messages! {
         /// The replicas being removed.
         removing_replicas: Vec<NodeId>, since 0;
     }
-}
-
-impl Request for AlterPartitionReassignmentsRequest {
-    type Response = AlterPartitionReassignmentsResponse;
-}
-
-impl Request for ListPartitionReassignmentsRequest {
-    type Response = ListPartitionReassignmentsResponse;
 }

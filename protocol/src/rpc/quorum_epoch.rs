@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-595; KIP-853 (version 1: flexible, directory ids and endpoints).
 
-use super::{ErrorCode, LeaderEndpoint, Request};
+use super::{ErrorCode, LeaderEndpoint};
 use crate::control::VoterEndpoint;
 use crate::{Epoch, NodeId, PartitionId, Uuid};
 
@@ -10,7 +10,7 @@ crate::messages! {
     /// Announces a new leader to a voter.
     ///
     /// Source: `BeginQuorumEpochRequest.json`, Kafka 4.3.
-    BeginQuorumEpochRequest (key 53, versions 0..=1, flexible since 1) {
+    BeginQuorumEpochRequest (key 53, versions 0..=1, flexible since 1) -> BeginQuorumEpochResponse {
         /// The leader's cluster id. The voter rejects a mismatch.
         cluster_id: Option<String>, since 0;
         /// The id of the receiving voter, or `None` if not specified.
@@ -56,7 +56,7 @@ crate::messages! {
     /// Announces the leader's resignation and its preferred successors to a voter.
     ///
     /// Source: `EndQuorumEpochRequest.json`, Kafka 4.3.
-    EndQuorumEpochRequest (key 54, versions 0..=1, flexible since 1) {
+    EndQuorumEpochRequest (key 54, versions 0..=1, flexible since 1) -> EndQuorumEpochResponse {
         /// The leader's cluster id. The voter rejects a mismatch.
         cluster_id: Option<String>, since 0;
         /// The topics; only the metadata log is valid.
@@ -126,12 +126,4 @@ crate::messages! {
         /// The voter's epoch.
         leader_epoch: Epoch, since 0;
     }
-}
-
-impl Request for BeginQuorumEpochRequest {
-    type Response = BeginQuorumEpochResponse;
-}
-
-impl Request for EndQuorumEpochRequest {
-    type Response = EndQuorumEpochResponse;
 }

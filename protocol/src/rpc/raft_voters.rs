@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-853; KIP-1186 (AddRaftVoter version 1: respond before the change is committed).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::control::{KRaftVersionRange, VoterEndpoint};
 use crate::{Epoch, NodeId, Uuid};
 
@@ -10,7 +10,7 @@ crate::messages! {
     /// Promotes an observer to voter.
     ///
     /// Source: `AddRaftVoterRequest.json`, Kafka 4.3.
-    AddRaftVoterRequest (key 80, versions 0..=1) {
+    AddRaftVoterRequest (key 80, versions 0..=1) -> AddRaftVoterResponse {
         /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0;
         /// Timeout in milliseconds.
@@ -40,7 +40,7 @@ crate::messages! {
     /// Removes a voter from the voter set.
     ///
     /// Source: `RemoveRaftVoterRequest.json`, Kafka 4.3.
-    RemoveRaftVoterRequest (key 81, versions 0..=0) {
+    RemoveRaftVoterRequest (key 81, versions 0..=0) -> RemoveRaftVoterResponse {
         /// The requester's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0;
         /// The voter id.
@@ -64,7 +64,7 @@ crate::messages! {
     /// Updates a voter's endpoints and supported `kraft.version` range.
     ///
     /// Source: `UpdateRaftVoterRequest.json`, Kafka 4.3.
-    UpdateRaftVoterRequest (key 82, versions 0..=0) {
+    UpdateRaftVoterRequest (key 82, versions 0..=0) -> UpdateRaftVoterResponse {
         /// The voter's cluster id. The leader rejects a mismatch.
         cluster_id: Option<String>, since 0;
         /// The leader epoch known to the voter, or −1 if unknown.
@@ -102,16 +102,4 @@ crate::messages! {
         /// The leader's port.
         port: i32, since 0;
     }
-}
-
-impl Request for AddRaftVoterRequest {
-    type Response = AddRaftVoterResponse;
-}
-
-impl Request for RemoveRaftVoterRequest {
-    type Response = RemoveRaftVoterResponse;
-}
-
-impl Request for UpdateRaftVoterRequest {
-    type Response = UpdateRaftVoterResponse;
 }

@@ -5,14 +5,14 @@
 //! directories); KIP-966 (version 3: the epoch before a clean shutdown); KAFKA-17492 (version 4: features
 //! with minimum level 0); KIP-919 (ControllerRegistration).
 
-use super::{ErrorCode, Request, SupportedFeature};
+use super::{ErrorCode, SupportedFeature};
 use crate::{BrokerEpoch, NodeId, Uuid};
 
 crate::messages! {
     /// Registers a broker.
     ///
     /// Source: `BrokerRegistrationRequest.json`, Kafka 4.3.
-    BrokerRegistrationRequest (key 62, versions 0..=4) {
+    BrokerRegistrationRequest (key 62, versions 0..=4) -> BrokerRegistrationResponse {
         /// The broker id.
         broker_id: NodeId, since 0;
         /// The broker's cluster id.
@@ -60,7 +60,7 @@ crate::messages! {
     /// Registers a controller with the active controller.
     ///
     /// Source: `ControllerRegistrationRequest.json`, Kafka 4.3.
-    ControllerRegistrationRequest (key 70, versions 0..=0) {
+    ControllerRegistrationRequest (key 70, versions 0..=0) -> ControllerRegistrationResponse {
         /// The controller id.
         controller_id: NodeId, since 0;
         /// The incarnation id of the controller process.
@@ -88,7 +88,7 @@ crate::messages! {
     /// Unregisters a broker.
     ///
     /// Source: `UnregisterBrokerRequest.json`, Kafka 4.3.
-    UnregisterBrokerRequest (key 64, versions 0..=0) {
+    UnregisterBrokerRequest (key 64, versions 0..=0) -> UnregisterBrokerResponse {
         /// The broker id.
         broker_id: NodeId, since 0;
     }
@@ -104,16 +104,4 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
     }
-}
-
-impl Request for BrokerRegistrationRequest {
-    type Response = BrokerRegistrationResponse;
-}
-
-impl Request for ControllerRegistrationRequest {
-    type Response = ControllerRegistrationResponse;
-}
-
-impl Request for UnregisterBrokerRequest {
-    type Response = UnregisterBrokerResponse;
 }

@@ -1,13 +1,13 @@
 //! SaslHandshake and SaslAuthenticate: SASL mechanism negotiation and authentication.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::wire::Blob;
 
 crate::messages! {
     /// Selects the SASL mechanism.
     ///
     /// Source: `SaslHandshakeRequest.json`, Kafka 4.3. Its versions are frozen for old clients (KAFKA-9577).
-    SaslHandshakeRequest (key 17, versions 0..=1, flexible since never) {
+    SaslHandshakeRequest (key 17, versions 0..=1, flexible since never) -> SaslHandshakeResponse {
         /// The mechanism.
         mechanism: String, since 0;
     }
@@ -25,7 +25,7 @@ crate::messages! {
     /// Carries one SASL message from the client.
     ///
     /// Source: `SaslAuthenticateRequest.json`, Kafka 4.3.
-    SaslAuthenticateRequest (key 36, versions 0..=2, flexible since 2) {
+    SaslAuthenticateRequest (key 36, versions 0..=2, flexible since 2) -> SaslAuthenticateResponse {
         /// The mechanism-specific SASL message.
         auth_bytes: Blob, since 0;
     }
@@ -43,12 +43,4 @@ crate::messages! {
         /// Milliseconds until the client must re-authenticate, or 0 for no limit.
         session_lifetime_ms: i64, since 1;
     }
-}
-
-impl Request for SaslHandshakeRequest {
-    type Response = SaslHandshakeResponse;
-}
-
-impl Request for SaslAuthenticateRequest {
-    type Response = SaslAuthenticateResponse;
 }

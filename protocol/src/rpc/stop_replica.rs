@@ -4,7 +4,7 @@
 //!
 //! Source: KIP-570 (per-partition leader epoch), KIP-866 (version 4). Removed in Kafka 4.0.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionId};
 
 /// Sentinel leader epoch for a deleted topic. It overrides any epoch that the broker has.
@@ -14,7 +14,7 @@ crate::messages! {
     /// Stops replicas on a broker.
     ///
     /// Source: `StopReplicaRequest.json`, Kafka 3.9.
-    StopReplicaRequest (key 5, versions 4..=4) {
+    StopReplicaRequest (key 5, versions 4..=4) -> StopReplicaResponse {
         /// The controller id.
         controller_id: NodeId, since 4;
         /// Whether the sender is a KRaft controller.
@@ -64,8 +64,4 @@ crate::messages! {
         /// The partition-level error code.
         error_code: ErrorCode = ErrorCode::None, since 4;
     }
-}
-
-impl Request for StopReplicaRequest {
-    type Response = StopReplicaResponse;
 }

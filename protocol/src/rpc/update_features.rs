@@ -2,13 +2,13 @@
 //!
 //! Source: KIP-584; KIP-778 (version 1: upgrade types, validate-only); KIP-1022 (version 2: atomic updates).
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 
 crate::messages! {
     /// Changes feature levels.
     ///
     /// Source: `UpdateFeaturesRequest.json`, Kafka 4.3.
-    UpdateFeaturesRequest (key 57, versions 0..=2) {
+    UpdateFeaturesRequest (key 57, versions 0..=2) -> UpdateFeaturesResponse {
         /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
         /// The changes.
@@ -53,8 +53,4 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
     }
-}
-
-impl Request for UpdateFeaturesRequest {
-    type Response = UpdateFeaturesResponse;
 }

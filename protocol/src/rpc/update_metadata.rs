@@ -4,7 +4,7 @@
 //!
 //! Source: KIP-516 (topic ids), KIP-866 (version 8). Removed in Kafka 4.0.
 
-use super::{ControlRequestType, ErrorCode, Request};
+use super::{ControlRequestType, ErrorCode};
 use crate::wire::{Packed, Reader, Wire, WireError, WireErrorKind};
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
@@ -56,7 +56,7 @@ crate::messages! {
     /// Updates a broker's view of partitions and live brokers.
     ///
     /// Source: `UpdateMetadataRequest.json`, Kafka 3.9.
-    UpdateMetadataRequest (key 6, versions 8..=8) {
+    UpdateMetadataRequest (key 6, versions 8..=8) -> UpdateMetadataResponse {
         /// The controller id.
         controller_id: NodeId, since 8;
         /// Whether the sender is a KRaft controller.
@@ -132,8 +132,4 @@ crate::messages! {
         /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 8;
     }
-}
-
-impl Request for UpdateMetadataRequest {
-    type Response = UpdateMetadataResponse;
 }

@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-554.
 
-use super::{ErrorCode, Request};
+use super::ErrorCode;
 use crate::wire::Blob;
 
 crate::messages! {
     /// Deletes and sets SCRAM credentials.
     ///
     /// Source: `AlterUserScramCredentialsRequest.json`, Kafka 4.3.
-    AlterUserScramCredentialsRequest (key 51, versions 0..=0) {
+    AlterUserScramCredentialsRequest (key 51, versions 0..=0) -> AlterUserScramCredentialsResponse {
         /// The credentials to delete.
         deletions: Vec<ScramDeletion>, since 0;
         /// The credentials to insert or update.
@@ -58,8 +58,4 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
     }
-}
-
-impl Request for AlterUserScramCredentialsRequest {
-    type Response = AlterUserScramCredentialsResponse;
 }

@@ -2,14 +2,14 @@
 //!
 //! Source: KIP-595; KIP-853 (version 1: directory ids and endpoints); KIP-996 (version 2: pre-vote).
 
-use super::{ErrorCode, LeaderEndpoint, Request};
+use super::{ErrorCode, LeaderEndpoint};
 use crate::{Epoch, NodeId, Offset, PartitionId, Uuid};
 
 crate::messages! {
     /// Requests a vote or pre-vote.
     ///
     /// Source: `VoteRequest.json`, Kafka 4.3.
-    VoteRequest (key 52, versions 0..=2) {
+    VoteRequest (key 52, versions 0..=2) -> VoteResponse {
         /// The requester's cluster id. The voter rejects a mismatch.
         cluster_id: Option<String>, since 0;
         /// The id of the receiving voter, or `None` if not specified.
@@ -80,8 +80,4 @@ crate::messages! {
         /// Whether the vote was granted.
         vote_granted: bool, since 0;
     }
-}
-
-impl Request for VoteRequest {
-    type Response = VoteResponse;
 }
