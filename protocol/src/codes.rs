@@ -41,9 +41,7 @@ macro_rules! codes {
                 field: &'static str,
             ) -> Result<Self, $crate::wire::WireError> {
                 let code = <$int as $crate::wire::Wire>::read(reader, field)?;
-                $name::from_code(code).ok_or_else(|| {
-                    reader.error($crate::wire::WireErrorKind::OutOfRange { field, value: i64::from(code) })
-                })
+                $name::from_code(code).ok_or_else(|| reader.out_of_range(field, code))
             }
         }
     )*};

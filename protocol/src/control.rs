@@ -6,7 +6,7 @@
 //! Source: KIP-595 (leader change), KIP-630 (snapshot header and footer), KIP-853 (version and voters).
 
 use crate::messages::Message;
-use crate::wire::{Reader, WireError, WireErrorKind};
+use crate::wire::{Reader, WireError};
 use crate::{NodeId, Timestamp, Uuid};
 
 crate::messages! {
@@ -134,13 +134,7 @@ impl ControlRecord {
             4 => ControlRecord::SnapshotFooter(Message::decode(0, &mut reader)?),
             5 => ControlRecord::KRaftVersion(Message::decode(0, &mut reader)?),
             6 => ControlRecord::Voters(Message::decode(0, &mut reader)?),
-            other => {
-                let problem = WireErrorKind::OutOfRange {
-                    field: "control record type",
-                    value: i64::from(other),
-                };
-                return Err(key.error(problem));
-            }
+            other => return Err(key.out_of_range("control record type", other)),
         };
         reader.finish()?;
         Ok(record)

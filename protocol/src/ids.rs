@@ -52,10 +52,7 @@ impl crate::wire::Wire for Option<NodeId> {
         match i32::read(reader, field)? {
             -1 => Ok(None),
             id if id >= 0 => Ok(Some(NodeId(id))),
-            id => Err(reader.error(crate::wire::WireErrorKind::OutOfRange {
-                field,
-                value: i64::from(id),
-            })),
+            id => Err(reader.out_of_range(field, id)),
         }
     }
 }

@@ -35,7 +35,7 @@ pub use configs::*;
 pub use controllers::*;
 pub use features::*;
 use kraft_bridge_protocol::messages::{EncodeError, Message};
-use kraft_bridge_protocol::wire::{Reader, WireError, WireErrorKind, write_unsigned_varint};
+use kraft_bridge_protocol::wire::{Reader, WireError, write_unsigned_varint};
 pub use migration_state::*;
 pub use producer_ids::*;
 pub use quotas::*;
@@ -95,10 +95,7 @@ macro_rules! records {
             fn decode_body(key: u32, version: i16, reader: &mut Reader<'_>) -> Result<Self, WireError> {
                 match key {
                     $( $record::KEY => $record::decode(version, reader).map(MetadataRecord::$kind), )*
-                    _ => Err(reader.error(WireErrorKind::OutOfRange {
-                        field: "record type",
-                        value: i64::from(key),
-                    })),
+                    _ => Err(reader.out_of_range("record type", key)),
                 }
             }
         }
@@ -164,20 +161,11 @@ impl MetadataRecord {
         let mut reader = Reader::new(bytes);
         let frame = reader.unsigned_varint()?;
         if frame != FRAME_VERSION {
-            let problem = WireErrorKind::OutOfRange {
-                field: "frame version",
-                value: i64::from(frame),
-            };
-            return Err(reader.error(problem));
+            return Err(reader.out_of_range("frame version", frame));
         }
         let key = reader.unsigned_varint()?;
         let version = reader.unsigned_varint()?;
-        let version = i16::try_from(version).map_err(|_| {
-            reader.error(WireErrorKind::OutOfRange {
-                field: "record version",
-                value: i64::from(version),
-            })
-        })?;
+        let version = i16::try_from(version).map_err(|_| reader.out_of_range("record version", version))?;
         let record = MetadataRecord::decode_body(key, version, &mut reader)?;
         reader.finish()?;
         Ok((record, version))

@@ -12,7 +12,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::messages::EncodeError;
-use crate::wire::{Reader, WireError, WireErrorKind};
+use crate::wire::{Reader, WireError};
 
 /// An API that controllers advertise, or that only controllers send to ZooKeeper-mode brokers.
 #[derive(Debug)]
@@ -133,7 +133,7 @@ macro_rules! apis {
                 let version = header.api_version;
                 let request = match u32::try_from(header.api_key) {
                     $( Ok($request::KEY) => AnyRequest::$name($request::decode(version, reader)?), )*
-                    _ => return Err(unknown(header.api_key, reader)),
+                    _ => return Err(reader.out_of_range("api_key", header.api_key)),
                 };
                 reader.finish()?;
                 Ok(request)
@@ -170,7 +170,7 @@ macro_rules! apis {
             pub fn decode(api_key: i16, version: i16, reader: &mut Reader<'_>) -> Result<AnyResponse, WireError> {
                 let response = match u32::try_from(api_key) {
                     $( Ok($request::KEY) => AnyResponse::$name(Message::decode(version, reader)?), )*
-                    _ => return Err(unknown(api_key, reader)),
+                    _ => return Err(reader.out_of_range("api_key", api_key)),
                 };
                 reader.finish()?;
                 Ok(response)
@@ -213,13 +213,6 @@ macro_rules! apis {
     (@error $function:ident, $request:ident, $body:ident, $code:ident, $message:ident) => {
         error_response::$function($body, $code, $message)
     };
-}
-
-fn unknown(api_key: i16, reader: &Reader<'_>) -> WireError {
-    reader.error(WireErrorKind::OutOfRange {
-        field: "api_key",
-        value: i64::from(api_key),
-    })
 }
 
 // `fwd` is `Api::is_forwardable`. The error response is `code` (a top-level error code), `code_and_message`,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::{Api, ApiVersionsRequest, Request};
 use crate::messages::{EncodeError, Message, read_tags};
-use crate::wire::{Reader, Wire, WireError, WireErrorKind, WireFormat};
+use crate::wire::{Reader, Wire, WireError, WireFormat};
 
 /// The format of a header's fields, excluding its tagged section.
 const NOT_FLEXIBLE: WireFormat = WireFormat {
@@ -44,10 +44,7 @@ impl RequestHeader {
             client_id: Wire::read_in(NOT_FLEXIBLE, reader, "client_id")?,
         };
         let Some(api) = Api::from_key(header.api_key) else {
-            return Err(reader.error(WireErrorKind::OutOfRange {
-                field: "api_key",
-                value: i64::from(header.api_key),
-            }));
+            return Err(reader.out_of_range("api_key", header.api_key));
         };
         if header.api_version >= api.flexible_since {
             read_tags(reader, |_, _| Ok(false))?;

@@ -5,7 +5,7 @@
 //! Source: KIP-516 (topic ids), KIP-866 (version 8). Removed in Kafka 4.0.
 
 use super::{ControlRequestType, ErrorCode};
-use crate::wire::{Packed, Reader, Wire, WireError, WireErrorKind};
+use crate::wire::{Packed, Reader, Wire, WireError};
 use crate::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
 
 /// A partition's leader, as sent to ZooKeeper-mode brokers.
@@ -44,10 +44,7 @@ impl Wire for LeaderOrDeleted {
             NO_LEADER => Ok(LeaderOrDeleted::NoLeader),
             DELETED => Ok(LeaderOrDeleted::Deleted),
             id if id >= 0 => Ok(LeaderOrDeleted::Broker(NodeId(id))),
-            id => Err(reader.error(WireErrorKind::OutOfRange {
-                field,
-                value: i64::from(id),
-            })),
+            id => Err(reader.out_of_range(field, id)),
         }
     }
 }

@@ -201,6 +201,12 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Creates a [`WireErrorKind::OutOfRange`] error at the current position.
+    pub fn out_of_range(&self, field: &'static str, value: impl Into<i64>) -> WireError {
+        let value = value.into();
+        self.error(WireErrorKind::OutOfRange { field, value })
+    }
+
     /// Consumes and returns the next `length` bytes.
     ///
     /// # Errors

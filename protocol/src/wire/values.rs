@@ -65,12 +65,9 @@ fn read_length(
     };
     match length {
         -1 => Ok(None),
-        length => u32::try_from(length).map(Some).map_err(|_| {
-            reader.error(WireErrorKind::OutOfRange {
-                field,
-                value: i64::from(length),
-            })
-        }),
+        length => u32::try_from(length)
+            .map(Some)
+            .map_err(|_| reader.out_of_range(field, length)),
     }
 }
 
