@@ -11,6 +11,7 @@ use crate::messages::EncodeError;
 /// millions of elements that are sent to many brokers. Clones share the bytes.
 ///
 /// Elements are always encoded at their highest version.
+#[derive(Clone, Default, PartialEq)]
 pub struct Packed<T> {
     count: u32,
     bytes: Arc<Vec<u8>>,
@@ -86,32 +87,6 @@ impl<T: Wire> Wire for Packed<T> {
         assert!(form.flexible, "only flexible messages have packed arrays");
         self.write(out);
         Ok(())
-    }
-}
-
-impl<T> Clone for Packed<T> {
-    fn clone(&self) -> Packed<T> {
-        Packed {
-            count: self.count,
-            bytes: Arc::clone(&self.bytes),
-            marker: PhantomData,
-        }
-    }
-}
-
-impl<T> Default for Packed<T> {
-    fn default() -> Packed<T> {
-        Packed {
-            count: 0,
-            bytes: Arc::default(),
-            marker: PhantomData,
-        }
-    }
-}
-
-impl<T> PartialEq for Packed<T> {
-    fn eq(&self, other: &Packed<T>) -> bool {
-        self.count == other.count && self.bytes == other.bytes
     }
 }
 
