@@ -142,28 +142,8 @@ impl MetadataVersion {
             ],
             R::Partition(_) | R::PartitionChange(_) => &[Self::DIRECTORIES, Self::ELIGIBLE_LEADER_REPLICAS],
             R::BrokerRegistrationChange(change) => return lowest_version(change),
-            R::UnregisterBroker(_)
-            | R::Topic(_)
-            | R::Config(_)
-            | R::FenceBroker(_)
-            | R::UnfenceBroker(_)
-            | R::RemoveTopic(_)
-            | R::DelegationToken(_)
-            | R::UserScramCredential(_)
-            | R::FeatureLevel(_)
-            | R::ClientQuota(_)
-            | R::ProducerIds(_)
-            | R::AccessControlEntry(_)
-            | R::RemoveAccessControlEntry(_)
-            | R::NoOp(_)
-            | R::ZkMigrationState(_)
-            | R::RemoveUserScramCredential(_)
-            | R::BeginTransaction(_)
-            | R::EndTransaction(_)
-            | R::AbortTransaction(_)
-            | R::RemoveDelegationToken(_)
-            | R::RegisterController(_)
-            | R::ClearElr(_) => &[],
+            // A test fails if a record with several versions is missing above.
+            _ => &[],
         };
         introduced.iter().map(|since| i16::from(self >= *since)).sum()
     }
