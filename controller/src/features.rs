@@ -267,22 +267,14 @@ pub(crate) fn normalize_min_insync_replicas(draft: &mut Draft<'_>) {
         .filter(|(_, configs)| configs.contains_key(MIN_INSYNC_REPLICAS))
         .map(|(name, _)| name.to_owned())
         .partition(String::is_empty);
+    let record =
+        |broker: &str, value| ConfigRecord::new(ConfigResource::Broker, broker, MIN_INSYNC_REPLICAS, value);
     if defaults.is_empty() {
         let value = draft.settings.inherited.get(MIN_INSYNC_REPLICAS);
         let value = value.map_or("1", String::as_str).to_owned();
-        draft.push(min_insync_replicas(String::new(), Some(value)));
+        draft.push(record("", Some(value)));
     }
     for broker in overrides {
-        draft.push(min_insync_replicas(broker, None));
-    }
-}
-
-fn min_insync_replicas(resource_name: String, value: Option<String>) -> ConfigRecord {
-    ConfigRecord {
-        resource_type: ConfigResource::Broker,
-        resource_name,
-        name: MIN_INSYNC_REPLICAS.to_owned(),
-        value,
-        ..Default::default()
+        draft.push(record(&broker, None));
     }
 }

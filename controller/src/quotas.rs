@@ -77,7 +77,9 @@ pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -
     for (entity, plan) in plans {
         let error = fits.clone().and(plan).map(|(entity, changes)| {
             if !request.validate_only {
-                write(draft, &entity, changes);
+                for (key, value) in changes {
+                    draft.push(ClientQuotas::record(&entity, &key, value));
+                }
             }
         });
         let error = error.err();
@@ -214,22 +216,5 @@ fn check(key: &str, value: f64, kind: Option<ValueType>) -> Result<(), String> {
             Err(format!("{key} cannot be a fractional value."))
         }
         ValueType::Int | ValueType::Long | ValueType::Any => Ok(()),
-    }
-}
-
-fn write(draft: &mut Draft<'_>, entity: &QuotaEntity, changes: Changes) {
-    for (key, value) in changes {
-        let parts = entity.iter().map(|(entity_type, entity_name)| QuotaEntityPart {
-            entity_type: entity_type.clone(),
-            entity_name: entity_name.clone(),
-            ..Default::default()
-        });
-        draft.push(ClientQuotaRecord {
-            entity: parts.collect(),
-            key,
-            value: value.unwrap_or_default(),
-            remove: value.is_none(),
-            ..Default::default()
-        });
     }
 }

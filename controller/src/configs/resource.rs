@@ -296,13 +296,7 @@ fn write(draft: &mut Draft<'_>, kind: ConfigResource, resource: &str, changes: C
     let mut touches_elr = false;
     for (name, value) in changes {
         touches_elr |= name == MIN_INSYNC_REPLICAS;
-        draft.push(ConfigRecord {
-            resource_type: kind,
-            resource_name: resource.to_owned(),
-            name,
-            value,
-            ..Default::default()
-        });
+        draft.push(ConfigRecord::new(kind, resource, &name, value));
     }
     if touches_elr && draft.is_elr_enabled() {
         let topic = match kind {

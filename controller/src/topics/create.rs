@@ -336,13 +336,8 @@ fn write(draft: &mut Draft<'_>, topic: &CreatableTopic, topic_id: Uuid, plan: Pl
         ..Default::default()
     });
     for (name, value) in plan.configs {
-        draft.push(ConfigRecord {
-            resource_type: ConfigResource::Topic,
-            resource_name: topic.name.clone(),
-            name,
-            value: Some(value),
-            ..Default::default()
-        });
+        let config = ConfigRecord::new(ConfigResource::Topic, &topic.name, &name, Some(value));
+        draft.push(config);
     }
     if plan.clears_elr {
         draft.push(ClearElrRecord {

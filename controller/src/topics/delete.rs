@@ -157,17 +157,8 @@ fn delete_one(
         return Ok((name, id));
     }
     let overrides = draft.image.configs.get(ConfigResource::Topic, &name);
-    configs.extend(
-        overrides
-            .into_iter()
-            .flat_map(BTreeMap::keys)
-            .map(|key| ConfigRecord {
-                resource_type: ConfigResource::Topic,
-                resource_name: name.clone(),
-                name: key.clone(),
-                ..Default::default()
-            }),
-    );
+    let keys = overrides.into_iter().flat_map(BTreeMap::keys);
+    configs.extend(keys.map(|key| ConfigRecord::new(ConfigResource::Topic, &name, key, None)));
     draft.push(RemoveTopicRecord {
         topic_id: id,
         ..Default::default()

@@ -44,14 +44,7 @@ impl Configs {
         self.0.iter().flat_map(|(resource_type, resources)| {
             resources.iter().flat_map(|(resource, configs)| {
                 configs.iter().map(|(name, value)| {
-                    ConfigRecord {
-                        resource_type: *resource_type,
-                        resource_name: resource.clone(),
-                        name: name.clone(),
-                        value: Some(value.clone()),
-                        ..Default::default()
-                    }
-                    .into()
+                    ConfigRecord::new(*resource_type, resource, name, Some(value.clone())).into()
                 })
             })
         })

@@ -118,7 +118,9 @@ impl MetadataImage {
             MetadataRecord::RemoveUserScramCredential(record) => {
                 self.scram.remove(&record.name, record.mechanism)
             }
-            MetadataRecord::DelegationToken(record) => tokens::set(Arc::make_mut(&mut self.tokens), record),
+            MetadataRecord::DelegationToken(record) => {
+                Arc::make_mut(&mut self.tokens).insert(record.token_id.clone(), record);
+            }
             MetadataRecord::RemoveDelegationToken(record) => {
                 Arc::make_mut(&mut self.tokens).remove(&record.token_id);
             }

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{MetadataImage, ReplayError, Topic, quotas};
+use super::{ClientQuotas, MetadataImage, ReplayError, Topic};
 use crate::records::{
-    ClientQuotaRecord, ConfigRecord, ConfigResource, MetadataRecord, ProducerIdsRecord,
-    RemoveAccessControlEntryRecord, RemoveDelegationTokenRecord, RemoveTopicRecord,
-    RemoveUserScramCredentialRecord, TopicRecord,
+    ConfigRecord, ConfigResource, MetadataRecord, ProducerIdsRecord, RemoveAccessControlEntryRecord,
+    RemoveDelegationTokenRecord, RemoveTopicRecord, RemoveUserScramCredentialRecord, TopicRecord,
 };
 
 /// A part of an image that can be updated independently.
@@ -177,15 +176,7 @@ impl PartialImage {
         let entities: BTreeSet<_> = before.keys().chain(desired.keys()).collect();
         for entity in entities {
             let changes = changes(before.get(entity), desired.get(entity)).into_iter();
-            records.extend(changes.map(|(key, value)| {
-                MetadataRecord::from(ClientQuotaRecord {
-                    entity: quotas::parts(entity),
-                    key: key.clone(),
-                    value: value.copied().unwrap_or_default(),
-                    remove: value.is_none(),
-                    ..Default::default()
-                })
-            }));
+            records.extend(changes.map(|(key, value)| ClientQuotas::record(entity, key, value.copied())));
         }
     }
 
@@ -234,14 +225,7 @@ fn configs<'a>(
 ) -> impl Iterator<Item = MetadataRecord> + 'a {
     let changes = changes(before, desired).into_iter();
     changes.map(move |(name, value)| {
-        ConfigRecord {
-            resource_type,
-            resource_name: resource_name.to_owned(),
-            name: name.clone(),
-            value: value.cloned(),
-            ..Default::default()
-        }
-        .into()
+        ConfigRecord::new(resource_type, resource_name, name, value.cloned()).into()
     })
 }
 

@@ -17,17 +17,26 @@ pub struct ClientQuotas(
 );
 
 impl ClientQuotas {
+    /// Returns the record that sets a quota, or removes it if `value` is `None`.
+    pub fn record(entity: &QuotaEntity, key: &str, value: Option<f64>) -> MetadataRecord {
+        let parts = entity.iter().map(|(entity_type, entity_name)| QuotaEntityPart {
+            entity_type: entity_type.clone(),
+            entity_name: entity_name.clone(),
+            ..Default::default()
+        });
+        MetadataRecord::from(ClientQuotaRecord {
+            entity: parts.collect(),
+            key: key.to_owned(),
+            value: value.unwrap_or_default(),
+            remove: value.is_none(),
+            ..Default::default()
+        })
+    }
+
     pub(super) fn records(&self) -> impl Iterator<Item = MetadataRecord> {
         self.0.iter().flat_map(|(entity, quotas)| {
-            quotas.iter().map(|(key, value)| {
-                ClientQuotaRecord {
-                    entity: parts(entity),
-                    key: key.clone(),
-                    value: *value,
-                    ..Default::default()
-                }
-                .into()
-            })
+            let quotas = quotas.iter();
+            quotas.map(|(key, value)| ClientQuotas::record(entity, key, Some(*value)))
         })
     }
 
@@ -49,16 +58,6 @@ impl ClientQuotas {
         }
         Ok(())
     }
-}
-
-/// Converts an entity to its record representation.
-pub(super) fn parts(entity: &QuotaEntity) -> Vec<QuotaEntityPart> {
-    let part = |(entity_type, entity_name): (&String, &Option<String>)| QuotaEntityPart {
-        entity_type: entity_type.clone(),
-        entity_name: entity_name.clone(),
-        ..Default::default()
-    };
-    entity.iter().map(part).collect()
 }
 
 /// Builds an entity from its parts, whose order in the record is irrelevant.

@@ -29,3 +29,21 @@ messages! {
         value: Option<String>, since 0;
     }
 }
+
+impl ConfigRecord {
+    /// Creates a record that sets a config, or removes it if `value` is `None`.
+    pub fn new(
+        resource_type: ConfigResource,
+        resource_name: &str,
+        name: &str,
+        value: Option<String>,
+    ) -> Self {
+        ConfigRecord {
+            resource_type,
+            resource_name: resource_name.to_owned(),
+            name: name.to_owned(),
+            value,
+            ..Default::default()
+        }
+    }
+}
