@@ -23,13 +23,8 @@ pub(crate) fn remove_unregistered(draft: &mut Draft<'_>, broker: NodeId) {
     remove_from(draft, broker, |partition| is_in_isr_or_elr(partition, broker));
 }
 
-fn remove_from(draft: &mut Draft<'_>, broker: NodeId, predicate: impl Fn(&Partition) -> bool) {
-    for (topic_id, partition_id, election) in find_partitions(draft, predicate) {
-        let change = PartitionChangeBuilder::new(draft, topic_id, partition_id, election);
-        if let Some(record) = change.and_then(|change| change.without(broker).build()) {
-            draft.push(record);
-        }
-    }
+pub(super) fn remove_from(draft: &mut Draft<'_>, broker: NodeId, predicate: impl Fn(&Partition) -> bool) {
+    update(draft, predicate, |change| change.without(broker));
 }
 
 /// Returns true if the broker is in the partition's ISR or ELR.
@@ -57,12 +52,7 @@ pub(crate) fn remove_from_elrs(draft: &mut Draft<'_>, broker: NodeId) {
 }
 
 fn remove_unclean_from(draft: &mut Draft<'_>, broker: NodeId, predicate: impl Fn(&Partition) -> bool) {
-    for (topic_id, partition_id, election) in find_partitions(draft, predicate) {
-        let change = PartitionChangeBuilder::new(draft, topic_id, partition_id, election);
-        if let Some(record) = change.and_then(|change| change.without_unclean(broker).build()) {
-            draft.push(record);
-        }
-    }
+    update(draft, predicate, |change| change.without_unclean(broker));
 }
 
 /// Clears the ELRs of a topic, or of all topics if the name is empty, because a change of
@@ -105,9 +95,18 @@ pub(crate) fn elect_where_needed(draft: &mut Draft<'_>) {
 
 /// Runs pending elections and completes reassignments for the matching partitions.
 fn reevaluate(draft: &mut Draft<'_>, predicate: impl Fn(&Partition) -> bool) {
+    update(draft, predicate, |change| change);
+}
+
+/// Applies `edit` to each matching partition, and appends a record for each one that changes.
+fn update(
+    draft: &mut Draft<'_>,
+    predicate: impl Fn(&Partition) -> bool,
+    edit: impl Fn(PartitionChangeBuilder<'_>) -> PartitionChangeBuilder<'_>,
+) {
     for (topic_id, partition_id, election) in find_partitions(draft, predicate) {
         let change = PartitionChangeBuilder::new(draft, topic_id, partition_id, election);
-        if let Some(record) = change.and_then(PartitionChangeBuilder::build) {
+        if let Some(record) = change.and_then(|change| edit(change).build()) {
             draft.push(record);
         }
     }
@@ -146,23 +145,20 @@ pub(crate) fn leads_any(draft: &Draft<'_>, broker: NodeId) -> bool {
 }
 
 /// Returns the matching partitions, each with its topic's election type.
-pub(super) fn find_partitions(
+fn find_partitions(
     draft: &Draft<'_>,
     predicate: impl Fn(&Partition) -> bool,
 ) -> Vec<(Uuid, PartitionId, Election)> {
     let mut found = Vec::new();
     for (name, topic) in draft.image.topics.iter() {
-        let before = found.len();
-        let matching = topic
-            .partitions
-            .iter()
-            .filter(|(_, partition)| predicate(partition));
-        found.extend(matching.map(|(index, _)| (topic.id, *index, Election::Online)));
-        if found.len() > before && draft.election(name) == Election::Unclean {
-            let added = &mut found[before..];
-            added
-                .iter_mut()
-                .for_each(|(_, _, election)| *election = Election::Unclean);
+        let partitions = topic.partitions.iter();
+        let mut matching = partitions
+            .filter(|(_, partition)| predicate(partition))
+            .peekable();
+        // The config lookup is too slow to repeat for every topic in the cluster.
+        if matching.peek().is_some() {
+            let election = draft.election(name);
+            found.extend(matching.map(|(index, _)| (topic.id, *index, election)));
         }
     }
     found

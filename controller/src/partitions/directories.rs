@@ -126,10 +126,5 @@ pub(crate) fn take_offline(draft: &mut Draft<'_>, broker: NodeId, failed: &[Uuid
             .any(|(_, directory)| failed.contains(directory))
             && (partition.isr.contains(&broker) || partition.leader == Some(broker))
     };
-    for (topic_id, partition_id, election) in super::bulk::find_partitions(draft, affected) {
-        let change = PartitionChangeBuilder::new(draft, topic_id, partition_id, election);
-        if let Some(record) = change.and_then(|change| change.without(broker).build()) {
-            draft.push(record);
-        }
-    }
+    super::bulk::remove_from(draft, broker, affected);
 }

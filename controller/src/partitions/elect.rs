@@ -185,16 +185,12 @@ fn run_elections(
     election: Election,
     is_due: impl Fn(&Draft<'_>, &str, &Partition) -> bool,
 ) -> bool {
-    let due: Vec<(Uuid, PartitionId)> = draft
-        .image
-        .topics
-        .iter()
-        .flat_map(|(name, topic)| {
-            let partitions = topic.partitions.iter();
-            let due = partitions.filter(|(_, partition)| is_due(draft, name, partition));
-            due.map(|(index, _)| (topic.id, *index)).collect::<Vec<_>>()
-        })
-        .collect();
+    let mut due: Vec<(Uuid, PartitionId)> = Vec::new();
+    for (name, topic) in draft.image.topics.iter() {
+        let partitions = topic.partitions.iter();
+        let partitions = partitions.filter(|(_, partition)| is_due(draft, name, partition));
+        due.extend(partitions.map(|(index, _)| (topic.id, *index)));
+    }
     let mut changed = 0;
     for (topic_id, index) in due {
         if changed == ELECTIONS_PER_RUN_MAX {
