@@ -15,10 +15,10 @@ pub(crate) const DUPLICATE_RESOURCE: &str = "Duplicate resource.";
 pub(crate) type Deduplicated<'a, T> = (&'a T, Result<(), ApiError>);
 
 /// Returns the first occurrence of each entry, with an error if it is repeated. Runs in O(n log n).
-pub(crate) fn distinct<'a, T, K: Ord>(
+pub(crate) fn distinct<'a, T, K: Ord, M: Into<String>>(
     entries: &'a [T],
     key: impl Fn(&'a T) -> K,
-    message: impl Fn(&T) -> &'static str,
+    message: impl Fn(&T) -> M,
 ) -> Vec<Deduplicated<'a, T>> {
     let mut indexes: BTreeMap<K, usize> = BTreeMap::new();
     let mut distinct: Vec<Deduplicated<'a, T>> = Vec::with_capacity(entries.len());

@@ -14,6 +14,7 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use crate::decision::ApiError;
+use crate::distinct::distinct;
 use crate::draft::{Draft, Size};
 use crate::migration::INVALID_ZNODE_NAME;
 
@@ -52,22 +53,11 @@ type Plan<'a> = (&'a [QuotaEntityName], Result<(QuotaEntity, Changes), ApiError>
 
 /// Handles AlterClientQuotas, with one result per entity.
 pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -> AlterClientQuotasResponse {
-    let mut plans: Vec<Plan<'_>> = Vec::new();
-    let mut seen: BTreeMap<QuotaEntity, usize> = BTreeMap::new();
-    for entry in &request.entries {
-        let plan = plan(entry, draft);
-        let entity_key = to_entity(&entry.entity);
-        // A duplicated entity gets a single error result.
-        match seen.get(&entity_key) {
-            Some(index) => {
-                plans[*index].1 = Err(ApiError::new(ErrorCode::InvalidRequest, duplicate(&entity_key)));
-            }
-            None => {
-                seen.insert(entity_key, plans.len());
-                plans.push((&entry.entity, plan));
-            }
-        }
-    }
+    let key = |entry: &QuotaAlteration| to_entity(&entry.entity);
+    let plans: Vec<Plan<'_>> = distinct(&request.entries, key, |entry| duplicate(&key(entry)))
+        .into_iter()
+        .map(|(entry, unique)| (&entry.entity[..], unique.and_then(|()| plan(entry, draft))))
+        .collect();
     let sizes = plans
         .iter()
         .flat_map(|(_, plan)| plan)
