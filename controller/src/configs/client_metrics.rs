@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::rpc::ErrorCode;
 
-use super::value::parse;
+use super::value::{list_elements, parse};
 use crate::decision::ApiError;
 
 const METRICS: &str = "metrics";
@@ -58,11 +58,7 @@ fn check_interval(value: &str) -> Result<(), ApiError> {
 
 /// Validates a comma-separated list of `selector=expression` patterns.
 fn check_patterns(value: &str) -> Result<(), ApiError> {
-    let patterns = value
-        .split(',')
-        .map(str::trim)
-        .filter(|pattern| !pattern.is_empty());
-    for pattern in patterns {
+    for pattern in list_elements(value) {
         let is_valid = match pattern.split('=').collect::<Vec<_>>()[..] {
             [selector, expression] => {
                 SELECTORS.contains(&selector.trim())

@@ -24,7 +24,7 @@ use kraft_bridge_protocol::rpc::{
 
 use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, strip_listener_prefix};
 use super::effective::{ConfigLayers, inherited, inherited_from, with_fallbacks};
-use super::resource::{check_not_empty, check_topic_exists};
+use super::resource::{check_not_empty, check_permission, check_topic_exists};
 use super::topic::topic_configs;
 use crate::decision::ApiError;
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
@@ -93,18 +93,7 @@ impl ConfigDescriber<'_> {
     ) -> Result<Vec<DescribedConfig>, ApiError> {
         let kind = ConfigResource::from_code(resource.resource_type);
         let name = resource.resource_name.as_str();
-        let (acl_type, acl_name, error) = match kind {
-            Some(ConfigResource::Topic) => (ResourceType::Topic, name, ErrorCode::TopicAuthorizationFailed),
-            Some(ConfigResource::Group) => (ResourceType::Group, name, ErrorCode::GroupAuthorizationFailed),
-            _ => (
-                ResourceType::Cluster,
-                CLUSTER_NAME,
-                ErrorCode::ClusterAuthorizationFailed,
-            ),
-        };
-        if !requester.authorize(AclOperation::DescribeConfigs, acl_type, acl_name) {
-            return Err(error.into());
-        }
+        check_permission(requester, AclOperation::DescribeConfigs, kind, name)?;
         match kind {
             Some(ConfigResource::Topic) => {
                 topics::check_name(name)?;

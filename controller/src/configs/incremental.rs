@@ -10,6 +10,7 @@ use kraft_bridge_protocol::rpc::{
 };
 
 use super::resource::{Changes, alter_resources};
+use super::value::list_elements;
 use super::{broker, topic};
 use crate::decision::ApiError;
 use crate::draft::Draft;
@@ -95,23 +96,10 @@ fn edit_list(
             format!("Can't {operation} to key {name} because its type is not LIST."),
         ));
     };
-    let current = draft
-        .image
-        .configs
-        .get(kind, resource)
-        .and_then(|configs| configs.get(name));
-    let current = current.map_or(default, String::as_str);
-    let elements = |list: &str| -> Vec<String> {
-        let elements = list
-            .split(',')
-            .map(str::trim)
-            .filter(|element| !element.is_empty());
-        elements.map(str::to_owned).collect()
-    };
-    let (mut list, operands) = (
-        elements(current),
-        elements(config.value.as_deref().unwrap_or_default()),
-    );
+    let configs = draft.image.configs.get(kind, resource);
+    let current = configs.and_then(|configs| configs.get(name));
+    let mut list: Vec<&str> = list_elements(current.map_or(default, String::as_str)).collect();
+    let operands: Vec<&str> = list_elements(config.value.as_deref().unwrap_or_default()).collect();
     if config.config_operation == SUBTRACT {
         list.retain(|element| !operands.contains(element));
     } else {

@@ -15,7 +15,7 @@ use kraft_bridge_protocol::rpc::{AlteredResource, ErrorCode};
 use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 
 use super::effective::MIN_INSYNC_REPLICAS;
-use super::value::VALUE_TOO_LONG;
+use super::value::{VALUE_TOO_LONG, list_elements};
 use super::zk_compat::check_zk_compatible;
 use super::{check_client_metrics, check_group, check_topic_change};
 use crate::decision::ApiError;
@@ -100,18 +100,7 @@ fn authorize(requester: &dyn Requester, resource_type: i8, name: &str) -> Result
             format!("Unknown resource type {resource_type}."),
         )
     })?;
-    let (resource_type, resource, error) = match kind {
-        ConfigResource::Topic => (ResourceType::Topic, name, ErrorCode::TopicAuthorizationFailed),
-        ConfigResource::Group => (ResourceType::Group, name, ErrorCode::GroupAuthorizationFailed),
-        ConfigResource::Broker | ConfigResource::BrokerLogger | ConfigResource::ClientMetrics => (
-            ResourceType::Cluster,
-            CLUSTER_NAME,
-            ErrorCode::ClusterAuthorizationFailed,
-        ),
-    };
-    if !requester.authorize(AclOperation::AlterConfigs, resource_type, resource) {
-        return Err(error.into());
-    }
+    check_permission(requester, AclOperation::AlterConfigs, Some(kind), name)?;
     if kind == ConfigResource::BrokerLogger {
         return Err(ApiError::new(
             ErrorCode::InvalidRequest,
@@ -119,6 +108,26 @@ fn authorize(requester: &dyn Requester, resource_type: i8, name: &str) -> Result
         ));
     }
     Ok(kind)
+}
+
+/// Authorizes `operation` on a topic or group, and on the cluster for any other resource.
+pub(super) fn check_permission(
+    requester: &dyn Requester,
+    operation: AclOperation,
+    kind: Option<ConfigResource>,
+    name: &str,
+) -> Result<(), ErrorCode> {
+    let (resource_type, name, error) = match kind {
+        Some(ConfigResource::Topic) => (ResourceType::Topic, name, ErrorCode::TopicAuthorizationFailed),
+        Some(ConfigResource::Group) => (ResourceType::Group, name, ErrorCode::GroupAuthorizationFailed),
+        _ => (
+            ResourceType::Cluster,
+            CLUSTER_NAME,
+            ErrorCode::ClusterAuthorizationFailed,
+        ),
+    };
+    let is_allowed = requester.authorize(operation, resource_type, name);
+    is_allowed.then_some(()).ok_or(error)
 }
 
 /// Validates changes in Kafka's order: the resource name, the resulting configs, then the resource's
@@ -261,12 +270,8 @@ fn check_cordoned(
     }
     let configs = draft.image.configs.get(ConfigResource::Broker, name);
     let current = configs.and_then(|configs| configs.get(CORDONED_LOG_DIRS));
-    let [current, requested] = [current, requested.as_ref()].map(|list| {
-        let directories = list.map_or("", String::as_str).split(',').map(str::trim);
-        directories
-            .filter(|directory| !directory.is_empty())
-            .collect::<BTreeSet<_>>()
-    });
+    let [current, requested] = [current, requested.as_ref()]
+        .map(|list| list_elements(list.map_or("", String::as_str)).collect::<BTreeSet<_>>());
     match requester.is_forwarded() || requested.is_subset(&current) {
         true => Ok(()),
         false => reject(

@@ -35,6 +35,8 @@ use Releases::{All, Before, Since};
 const ANY_LONG: RangeInclusive<i64> = i64::MIN..=i64::MAX;
 const NOT_NEGATIVE: RangeInclusive<i64> = 0..=i64::MAX;
 const POSITIVE: RangeInclusive<i64> = 1..=i64::MAX;
+/// `Long.MAX_VALUE`, as a default value.
+const NO_LIMIT: &str = "9223372036854775807";
 const COMPRESSIONS: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
 /// A config's name, validator, releases and default value.
@@ -49,19 +51,14 @@ const TOPIC_CONFIGS: &[Row] = &[
     ("compression.zstd.level", Int(-131_072..=22), All, "3"),
     ("delete.retention.ms", Long(NOT_NEGATIVE), All, "86400000"),
     ("file.delete.delay.ms", Long(NOT_NEGATIVE), All, "60000"),
-    ("flush.messages", Long(POSITIVE), All, "9223372036854775807"),
-    ("flush.ms", Long(NOT_NEGATIVE), All, "9223372036854775807"),
+    ("flush.messages", Long(POSITIVE), All, NO_LIMIT),
+    ("flush.ms", Long(NOT_NEGATIVE), All, NO_LIMIT),
     ("follower.replication.throttled.replicas", Replicas, All, ""),
     ("index.interval.bytes", Int(0..=i32::MAX), All, "4096"),
     ("leader.replication.throttled.replicas", Replicas, All, ""),
     ("local.retention.bytes", Long(-2..=i64::MAX), All, "-2"),
     ("local.retention.ms", Long(-2..=i64::MAX), All, "-2"),
-    (
-        "max.compaction.lag.ms",
-        Long(POSITIVE),
-        All,
-        "9223372036854775807",
-    ),
+    ("max.compaction.lag.ms", Long(POSITIVE), All, NO_LIMIT),
     ("max.message.bytes", Int(0..=i32::MAX), All, "1048588"),
     ("message.downconversion.enable", Boolean, Before(V4_0), "true"),
     ("message.format.version", MessageFormat, Before(V4_0), "3.0-IV1"),
@@ -69,7 +66,7 @@ const TOPIC_CONFIGS: &[Row] = &[
         "message.timestamp.after.max.ms",
         Long(NOT_NEGATIVE),
         Before(V4_0),
-        "9223372036854775807",
+        NO_LIMIT,
     ),
     (
         "message.timestamp.after.max.ms",
@@ -81,13 +78,13 @@ const TOPIC_CONFIGS: &[Row] = &[
         "message.timestamp.before.max.ms",
         Long(NOT_NEGATIVE),
         All,
-        "9223372036854775807",
+        NO_LIMIT,
     ),
     (
         "message.timestamp.difference.max.ms",
         Long(NOT_NEGATIVE),
         Before(V4_0),
-        "9223372036854775807",
+        NO_LIMIT,
     ),
     (
         "message.timestamp.type",
@@ -219,14 +216,17 @@ fn rows(release: Release) -> impl Iterator<Item = &'static Row> {
 }
 
 fn check_value(name: &str, value: &str, release: Release) -> Result<(), ApiError> {
-    let invalid = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
     let Some(kind) = kind(name, release) else {
-        return invalid(format!("Unknown topic config name: {name}"));
+        return Err(ApiError::new(
+            ErrorCode::InvalidConfig,
+            format!("Unknown topic config name: {name}"),
+        ));
     };
     if value.chars().count() > VALUE_MAX {
-        return invalid(VALUE_TOO_LONG.to_owned());
+        return Err(ApiError::new(ErrorCode::InvalidConfig, VALUE_TOO_LONG));
     }
-    kind.check(name, value, release).or_else(invalid)
+    kind.check(name, value, release)
+        .map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
 /// Validates constraints between configs, using their effective values.
