@@ -15,10 +15,10 @@ use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, CreateAclsRequest, CreateAclsResponse, CreatedAcl, DeleteAclsRequest,
     DeleteAclsResponse, DeletedAcl, DescribeAclsRequest, DescribeAclsResponse, DescribedAcl,
-    DescribedAclResource, ErrorCode, FilteredAcls,
+    DescribedAclResource, FilteredAcls,
 };
 
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
 use crate::migration::INVALID_ZNODE_NAME;
 
@@ -106,39 +106,39 @@ fn unused_id(image: &MetadataImage, random: &mut fastrand::Rng) -> Uuid {
 
 /// Validates an ACL and converts it to a record without an id.
 fn plan(creation: &AclCreation, can_roll_back: bool) -> Result<AccessControlEntryRecord, ApiError> {
-    let invalid = |message: String| ApiError::new(ErrorCode::InvalidRequest, message);
     let resource_type = ResourceType::from_code(creation.resource_type)
-        .ok_or_else(|| invalid(format!("Invalid resourceType {}", creation.resource_type)))?;
+        .ok_or_else(|| invalid_request(format!("Invalid resourceType {}", creation.resource_type)))?;
     if resource_type == ResourceType::Cluster && creation.resource_name != CLUSTER_NAME {
-        return Err(invalid(format!(
+        return Err(invalid_request(format!(
             "The only valid name for the CLUSTER resource is {CLUSTER_NAME}"
         )));
     }
     if creation.resource_name.is_empty() {
-        return Err(invalid("Invalid empty resource name".to_owned()));
+        return Err(invalid_request("Invalid empty resource name"));
     }
     // Such an ACL makes Apache Kafka brokers fail every request that it could apply to.
     if !creation.principal.contains(':') {
-        return Err(invalid(format!(
+        return Err(invalid_request(format!(
             "Could not parse principal from `{}` (no colon is present separating the principal type from \
              the principal name)",
             creation.principal
         )));
     }
     if can_roll_back && !is_znode_name(&creation.resource_name) {
-        return Err(invalid(INVALID_ZNODE_NAME.to_owned()));
+        return Err(invalid_request(INVALID_ZNODE_NAME));
     }
     Ok(AccessControlEntryRecord {
         resource_type,
         resource_name: creation.resource_name.clone(),
-        pattern_type: PatternType::from_code(creation.resource_pattern_type)
-            .ok_or_else(|| invalid(format!("Invalid patternType {}", creation.resource_pattern_type)))?,
+        pattern_type: PatternType::from_code(creation.resource_pattern_type).ok_or_else(|| {
+            invalid_request(format!("Invalid patternType {}", creation.resource_pattern_type))
+        })?,
         principal: creation.principal.clone(),
         host: creation.host.clone(),
         operation: AclOperation::from_code(creation.operation)
-            .ok_or_else(|| invalid(format!("Invalid operation {}", creation.operation)))?,
+            .ok_or_else(|| invalid_request(format!("Invalid operation {}", creation.operation)))?,
         permission_type: AclPermission::from_code(creation.permission_type)
-            .ok_or_else(|| invalid(format!("Invalid permissionType {}", creation.permission_type)))?,
+            .ok_or_else(|| invalid_request(format!("Invalid permissionType {}", creation.permission_type)))?,
         ..Default::default()
     })
 }
@@ -179,7 +179,7 @@ pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> Dele
 /// Returns the ids of the ACLs that each filter matches, or an error for the whole request if there are too
 /// many.
 fn find(acls: &Acls, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Uuid>, ApiError>>, ApiError> {
-    let too_many = |message: String| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    let too_many = |message: String| Err(invalid_request(message));
     let (mut found, mut unique_ids, mut matches) = (Vec::new(), BTreeSet::new(), 0);
     for filter in filters {
         let ids = Filter::new(filter).map(|filter| filter.select(acls).iter().map(|acl| acl.id).collect());
@@ -286,7 +286,7 @@ enum Pattern {
 
 impl<'a> Filter<'a> {
     fn new(filter: &'a AclFilter) -> Result<Filter<'a>, ApiError> {
-        let unknown = |field: &str| ApiError::new(ErrorCode::InvalidRequest, format!("Unknown {field}."));
+        let unknown = |field: &str| invalid_request(format!("Unknown {field}."));
         let pattern = match filter.pattern_type_filter {
             ANY => Pattern::Any,
             MATCH => Pattern::Match,

@@ -38,3 +38,13 @@ impl From<ErrorCode> for ApiError {
         ApiError { code, message: None }
     }
 }
+
+/// Creates an `INVALID_REQUEST` error.
+pub(crate) fn invalid_request(message: impl Into<String>) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, message)
+}
+
+/// Creates an `INVALID_CONFIG` error.
+pub(crate) fn invalid_config(message: impl Into<String>) -> ApiError {
+    ApiError::new(ErrorCode::InvalidConfig, message)
+}

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_protocol::rpc::ErrorCode;
-
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 
 /// Kafka's error message for a topic that a request contains twice.
 pub(crate) const DUPLICATE_TOPIC: &str = "Duplicate topic name.";
@@ -28,7 +26,7 @@ pub(crate) fn distinct<'a, T, K: Ord, M: Into<String>>(
         if index == next {
             distinct.push((entry, Ok(())));
         } else {
-            distinct[index].1 = Err(ApiError::new(ErrorCode::InvalidRequest, message(entry)));
+            distinct[index].1 = Err(invalid_request(message(entry)));
         }
     }
     distinct

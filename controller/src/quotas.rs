@@ -6,14 +6,13 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use kraft_bridge_metadata::image::{ClientQuotas, QuotaEntity};
-use kraft_bridge_metadata::records::{ClientQuotaRecord, QuotaEntityPart};
 use kraft_bridge_metadata::zookeeper::is_dot_segment;
 use kraft_bridge_protocol::rpc::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlteredQuota, ErrorCode, QuotaAlteration,
     QuotaEntityName,
 };
 
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 use crate::distinct::distinct;
 use crate::draft::{Draft, Size};
 use crate::migration::INVALID_ZNODE_NAME;
@@ -112,13 +111,12 @@ fn size(entity: &QuotaEntity, changes: &Changes) -> Size {
 }
 
 fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Changes), ApiError> {
-    let invalid = |message: String| ApiError::new(ErrorCode::InvalidRequest, message);
     let entity = to_entity(&entry.entity);
     let mut changes = Changes::new();
     for change in &entry.ops {
         let value = (!change.remove).then_some(change.value);
         if changes.insert(change.key.clone(), value).is_some() {
-            return Err(invalid(format!(
+            return Err(invalid_request(format!(
                 "{}: duplicate quota key {}",
                 duplicate(&entity),
                 change.key
@@ -126,11 +124,11 @@ fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Chan
         }
     }
     if entity.len() < entry.entity.len() {
-        return Err(invalid(
-            "the entity contains the same entity type more than once".to_owned(),
+        return Err(invalid_request(
+            "the entity contains the same entity type more than once",
         ));
     }
-    let quotas = quota_keys(&entity, &draft.image.client_quotas).map_err(invalid)?;
+    let quotas = quota_keys(&entity, &draft.image.client_quotas).map_err(invalid_request)?;
     let is_invalid_znode =
         draft.can_roll_back() && entity.values().flatten().any(|name| is_dot_segment(name));
     let mut reasons = Vec::new();
@@ -138,7 +136,7 @@ fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Chan
         // Removing an unset quota succeeds, even if the key is unknown.
         let Some(value) = *value else { continue };
         if is_invalid_znode {
-            return Err(invalid(INVALID_ZNODE_NAME.to_owned()));
+            return Err(invalid_request(INVALID_ZNODE_NAME));
         }
         let kind = quotas
             .iter()
@@ -148,7 +146,7 @@ fn plan(entry: &QuotaAlteration, draft: &Draft<'_>) -> Result<(QuotaEntity, Chan
     }
     // Kafka reports an arbitrary one of them.
     if !reasons.is_empty() {
-        return Err(invalid(reasons.join("; ")));
+        return Err(invalid_request(reasons.join("; ")));
     }
     let current = draft.image.client_quotas.0.get(&entity);
     changes.retain(|key, value| current.and_then(|quotas| quotas.get(key).copied()) != *value);

@@ -4,10 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_protocol::rpc::ErrorCode;
-
 use super::value::{list_elements, parse};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config, invalid_request};
 
 const METRICS: &str = "metrics";
 const INTERVAL: &str = "interval.ms";
@@ -32,10 +30,9 @@ pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result
             INTERVAL => check_interval(value)?,
             MATCH => check_patterns(value)?,
             _ => {
-                return Err(ApiError::new(
-                    ErrorCode::InvalidRequest,
-                    format!("Unknown client metrics configuration: {name}"),
-                ));
+                return Err(invalid_request(format!(
+                    "Unknown client metrics configuration: {name}"
+                )));
             }
         }
     }
@@ -43,16 +40,12 @@ pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result
 }
 
 fn check_interval(value: &str) -> Result<(), ApiError> {
-    let interval =
-        parse(INTERVAL, value, "INT").map_err(|reason| ApiError::new(ErrorCode::InvalidConfig, reason))?;
+    let interval = parse(INTERVAL, value, "INT").map_err(invalid_config)?;
     match INTERVALS.contains(&interval) {
         true => Ok(()),
-        false => Err(ApiError::new(
-            ErrorCode::InvalidRequest,
-            format!(
-                "Invalid value {interval} for {INTERVAL}, interval must be between 100 and 3600000 (1 hour)"
-            ),
-        )),
+        false => Err(invalid_request(format!(
+            "Invalid value {interval} for {INTERVAL}, interval must be between 100 and 3600000 (1 hour)"
+        ))),
     }
 }
 
@@ -68,10 +61,9 @@ fn check_patterns(value: &str) -> Result<(), ApiError> {
             _ => false,
         };
         if !is_valid {
-            return Err(ApiError::new(
-                ErrorCode::InvalidConfig,
-                format!("Illegal client matching pattern: {pattern}"),
-            ));
+            return Err(invalid_config(format!(
+                "Illegal client matching pattern: {pattern}"
+            )));
         }
     }
     Ok(())
@@ -102,6 +94,8 @@ fn may_compile(expression: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_protocol::rpc::ErrorCode;
+
     use super::*;
 
     fn check_match(value: &str) -> Result<(), ApiError> {

@@ -11,10 +11,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_metadata::records::{AclOperation, ConfigResource, ResourceType};
+use kraft_bridge_metadata::records::{AclOperation, ConfigResource};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
@@ -26,7 +25,7 @@ use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, stri
 use super::effective::{ConfigLayers, inherited, inherited_from, with_fallbacks};
 use super::resource::{check_not_empty, check_permission, check_topic_exists};
 use super::topic::topic_configs;
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::topics;
 
@@ -111,18 +110,14 @@ impl ConfigDescriber<'_> {
             Some(ConfigResource::Broker) if name.is_empty() => Ok(self.cluster_defaults()),
             // Compare as strings: accepting `01` would bypass the duplicate check.
             Some(ConfigResource::Broker) if name == self.node_id.to_string() => Ok(self.local_node()),
-            Some(ConfigResource::Broker) => Err(ApiError::new(
-                ErrorCode::InvalidRequest,
-                match name.parse::<i32>() {
-                    Ok(_) => format!(
-                        "Unexpected broker id, expected {} or empty string, but received {name}",
-                        self.node_id
-                    ),
-                    Err(_) => format!("Broker id must be an integer, but it is: {name}"),
-                },
-            )),
-            Some(ConfigResource::BrokerLogger) | None => Err(ApiError::new(
-                ErrorCode::InvalidRequest,
+            Some(ConfigResource::Broker) => Err(invalid_request(match name.parse::<i32>() {
+                Ok(_) => format!(
+                    "Unexpected broker id, expected {} or empty string, but received {name}",
+                    self.node_id
+                ),
+                Err(_) => format!("Broker id must be an integer, but it is: {name}"),
+            })),
+            Some(ConfigResource::BrokerLogger) | None => Err(invalid_request(
                 "this controller does not support this resource type",
             )),
         }

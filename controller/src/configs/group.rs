@@ -5,11 +5,10 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
-use kraft_bridge_protocol::rpc::ErrorCode;
 
 use super::broker::broker_configs;
 use super::value::{self, check_range, parse};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::draft::Draft;
 
 enum Kind {
@@ -76,17 +75,14 @@ fn limit_key(name: &str, bound: &str) -> String {
 /// Validates a group's configs.
 pub(crate) fn check_group(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
     if draft.metadata_version() < MetadataVersion::KAFKA_4 {
-        return Err(ApiError::new(
-            ErrorCode::InvalidRequest,
-            "group configs require Kafka 4.0 or later",
-        ));
+        return Err(invalid_request("group configs require Kafka 4.0 or later"));
     }
     let limits = &draft.settings.group_limits;
     configs
         .iter()
         .try_for_each(|(name, value)| check(limits, name, value))
         .and_then(|()| check_timeouts(limits, configs))
-        .map_err(|reason| ApiError::new(ErrorCode::InvalidConfig, reason))
+        .map_err(invalid_config)
 }
 
 /// Checks that each session timeout is greater than its heartbeat interval.

@@ -5,14 +5,13 @@
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::rpc::{
-    AlterableConfig, AlterableResource, ErrorCode, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
+    AlterableConfig, AlterableResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 
 use super::resource::{Changes, alter_resources};
 use super::value::list_elements;
 use super::{broker, topic};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::draft::Draft;
 
 /// Handles IncrementalAlterConfigs, with one result per resource.
@@ -49,17 +48,11 @@ fn changes(
             DELETE => None,
             APPEND | SUBTRACT => Some(edit_list(draft, kind, &resource.resource_name, config)?),
             other => {
-                return Err(ApiError::new(
-                    ErrorCode::InvalidRequest,
-                    format!("unknown config operation {other}"),
-                ));
+                return Err(invalid_request(format!("unknown config operation {other}")));
             }
         };
         if changes.insert(config.name.clone(), change).is_some() {
-            return Err(ApiError::new(
-                ErrorCode::InvalidRequest,
-                format!("duplicate config key {}", config.name),
-            ));
+            return Err(invalid_request(format!("duplicate config key {}", config.name)));
         }
     }
     Ok(changes)
@@ -91,10 +84,9 @@ fn edit_list(
         } else {
             "APPEND"
         };
-        return Err(ApiError::new(
-            ErrorCode::InvalidConfig,
-            format!("Can't {operation} to key {name} because its type is not LIST."),
-        ));
+        return Err(invalid_config(format!(
+            "Can't {operation} to key {name} because its type is not LIST."
+        )));
     };
     let configs = draft.image.configs.get(kind, resource);
     let current = configs.and_then(|configs| configs.get(name));

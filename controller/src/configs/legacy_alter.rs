@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResponse, ErrorCode, ReplacedResource};
+use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResponse, ReplacedResource};
 
 use super::resource::{Changes, alter_resources};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config};
 use crate::draft::Draft;
 
 /// Handles AlterConfigs, with one result per resource.
@@ -43,12 +43,10 @@ fn changes(
     let current = current.into_iter().flat_map(BTreeMap::keys);
     let mut changes: Changes = current.map(|key| (key.clone(), None)).collect();
     for config in &resource.configs {
-        let value = config.value.clone().ok_or_else(|| {
-            ApiError::new(
-                ErrorCode::InvalidConfig,
-                format!("Null value not supported for: {}", config.name),
-            )
-        })?;
+        let value = config
+            .value
+            .clone()
+            .ok_or_else(|| invalid_config(format!("Null value not supported for: {}", config.name)))?;
         changes.insert(config.name.clone(), Some(value));
     }
     Ok(changes)

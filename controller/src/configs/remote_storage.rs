@@ -5,11 +5,10 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_protocol::rpc::ErrorCode;
 
 use super::topic::{number, value};
 use super::value::{invalid_value, parse_boolean};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config};
 use crate::draft::Draft;
 
 const ENABLE: &str = "remote.storage.enable";
@@ -23,7 +22,7 @@ fn is_on(value: Option<&String>) -> bool {
 }
 
 fn invalid(message: &str) -> Result<(), ApiError> {
-    Err(ApiError::new(ErrorCode::InvalidConfig, message))
+    Err(invalid_config(message))
 }
 
 /// Validates a topic's tiered storage configs.

@@ -18,7 +18,7 @@ use super::effective::MIN_INSYNC_REPLICAS;
 use super::value::{VALUE_TOO_LONG, list_elements};
 use super::zk_compat::check_zk_compatible;
 use super::{check_client_metrics, check_group, check_topic_change};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::draft::{Draft, Size};
 use crate::{partitions, topics};
@@ -102,8 +102,7 @@ fn authorize(requester: &dyn Requester, resource_type: i8, name: &str) -> Result
     })?;
     check_permission(requester, AclOperation::AlterConfigs, Some(kind), name)?;
     if kind == ConfigResource::BrokerLogger {
-        return Err(ApiError::new(
-            ErrorCode::InvalidRequest,
+        return Err(invalid_request(
             "controller log levels cannot be changed at runtime; set RUST_LOG and restart the controller",
         ));
     }
@@ -167,14 +166,14 @@ fn check_changes(
 fn check_lengths(changes: &Changes) -> Result<(), ApiError> {
     let is_too_long = |value: &String| value.len() > STRING_BYTES_MAX;
     match changes.values().flatten().any(is_too_long) {
-        true => Err(ApiError::new(ErrorCode::InvalidConfig, VALUE_TOO_LONG)),
+        true => Err(invalid_config(VALUE_TOO_LONG)),
         false => Ok(()),
     }
 }
 
 pub(super) fn check_not_empty(name: &str, message: &str) -> Result<(), ApiError> {
     match name.is_empty() {
-        true => Err(ApiError::new(ErrorCode::InvalidRequest, message)),
+        true => Err(invalid_request(message)),
         false => Ok(()),
     }
 }
@@ -198,7 +197,7 @@ fn check_broker(draft: &Draft<'_>, name: &str) -> Result<(), ApiError> {
     if name.is_empty() {
         return Ok(());
     }
-    let invalid = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    let invalid = |message| Err(invalid_request(message));
     let id = match name.parse() {
         Ok(id @ 0..) => NodeId(id),
         Ok(_) => return invalid("Invalid negative broker ID."),
@@ -238,12 +237,10 @@ fn check_min_insync_replicas(draft: &Draft<'_>, name: &str, changes: &Changes) -
         .get(MIN_INSYNC_REPLICAS)
         .filter(|_| draft.is_elr_enabled())
     {
-        Some(_) if !name.is_empty() => Err(ApiError::new(
-            ErrorCode::InvalidConfig,
+        Some(_) if !name.is_empty() => Err(invalid_config(
             "Broker-level min.insync.replicas cannot be altered while ELR is enabled.",
         )),
-        Some(None) => Err(ApiError::new(
-            ErrorCode::InvalidConfig,
+        Some(None) => Err(invalid_config(
             "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.",
         )),
         _ => Ok(()),
@@ -261,7 +258,7 @@ fn check_cordoned(
     let Some(requested) = changes.get(CORDONED_LOG_DIRS) else {
         return Ok(());
     };
-    let reject = |message: &str| Err(ApiError::new(ErrorCode::InvalidConfig, message));
+    let reject = |message: &str| Err(invalid_config(message));
     if requested.is_some() && draft.metadata_version() < MetadataVersion::CORDONED_DIRECTORIES {
         return reject(
             "The cordoned.log.dirs configuration value cannot be set because it requires metadata.version \

@@ -9,12 +9,12 @@ use std::ops::RangeInclusive;
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
-use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType, ErrorCode};
+use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType};
 
 use super::effective::inherited;
 use super::remote_storage;
 use super::value::{Kind, VALUE_TOO_LONG};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config};
 use crate::draft::Draft;
 
 /// Maximum length of a value, in characters.
@@ -121,12 +121,9 @@ pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>)
     for (name, value) in configs {
         check_value(name, value, release)?;
         if !is_accepted_by_brokers(name, value, newest) {
-            return Err(ApiError::new(
-                ErrorCode::InvalidConfig,
-                format!(
-                    "Invalid value {value} for configuration {name}: Kafka 4 brokers would fail to start"
-                ),
-            ));
+            return Err(invalid_config(format!(
+                "Invalid value {value} for configuration {name}: Kafka 4 brokers would fail to start"
+            )));
         }
     }
     check_combination(draft, configs)
@@ -217,16 +214,12 @@ fn rows(release: Release) -> impl Iterator<Item = &'static Row> {
 
 fn check_value(name: &str, value: &str, release: Release) -> Result<(), ApiError> {
     let Some(kind) = kind(name, release) else {
-        return Err(ApiError::new(
-            ErrorCode::InvalidConfig,
-            format!("Unknown topic config name: {name}"),
-        ));
+        return Err(invalid_config(format!("Unknown topic config name: {name}")));
     };
     if value.chars().count() > VALUE_MAX {
-        return Err(ApiError::new(ErrorCode::InvalidConfig, VALUE_TOO_LONG));
+        return Err(invalid_config(VALUE_TOO_LONG));
     }
-    kind.check(name, value, release)
-        .map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
+    kind.check(name, value, release).map_err(invalid_config)
 }
 
 /// Validates constraints between configs, using their effective values.
@@ -235,12 +228,9 @@ fn check_combination(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> R
     if let (Some(min), Some(max)) = (lag("min.compaction.lag.ms"), lag("max.compaction.lag.ms"))
         && min > max
     {
-        return Err(ApiError::new(
-            ErrorCode::InvalidConfig,
-            format!(
-                "conflict topic config setting min.compaction.lag.ms ({min}) > max.compaction.lag.ms ({max})"
-            ),
-        ));
+        return Err(invalid_config(format!(
+            "conflict topic config setting min.compaction.lag.ms ({min}) > max.compaction.lag.ms ({max})"
+        )));
     }
     remote_storage::check(draft, configs)
 }

@@ -1,10 +1,8 @@
 //! Broker configs that cannot be set while the migration can still be rolled back.
 
-use kraft_bridge_protocol::rpc::ErrorCode;
-
 use super::broker::is_password;
 use super::resource::Changes;
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config};
 use crate::draft::Draft;
 
 /// Listener configs. A ZooKeeper-mode broker applies them at once, but reports them to the controllers only
@@ -34,10 +32,7 @@ pub(super) fn check_zk_compatible(draft: &Draft<'_>, changes: &Changes) -> Resul
             }
             _ => continue,
         };
-        return Err(ApiError::new(
-            ErrorCode::InvalidConfig,
-            format!("{name} {problem}"),
-        ));
+        return Err(invalid_config(format!("{name} {problem}")));
     }
     Ok(())
 }

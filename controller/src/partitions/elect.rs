@@ -10,7 +10,7 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{PartitionId, Uuid};
 
 use super::{Election, PartitionChangeBuilder};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
 
 /// Maximum number of changes in one periodic run, so that requests are not delayed.
@@ -26,7 +26,7 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
         UNCLEAN => Election::Unclean,
         other => {
             let message = format!("Unknown election type {other}");
-            return rejected(request, &ApiError::new(ErrorCode::InvalidRequest, message));
+            return rejected(request, &invalid_request(message));
         }
     };
     let requested: Vec<(String, Vec<PartitionId>)> = match &request.topic_partitions {

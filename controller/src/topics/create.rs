@@ -21,7 +21,7 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, Partit
 use super::names;
 use super::placement::ReplicaPlacer;
 use crate::configs::{MIN_INSYNC_REPLICAS, check_topic};
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::distinct::{DUPLICATE_TOPIC, distinct};
 use crate::draft::{BATCH_RECORDS_MAX, Draft, Size};
 use crate::mutation_quota::MutationQuota;
@@ -182,10 +182,10 @@ fn configs(topic: &CreatableTopic) -> Result<BTreeMap<String, String>, ApiError>
     if nulls.is_empty() {
         return Ok(configs);
     }
-    Err(ApiError::new(
-        ErrorCode::InvalidConfig,
-        format!("Null value not supported for topic configs: {}", nulls.join(",")),
-    ))
+    Err(invalid_config(format!(
+        "Null value not supported for topic configs: {}",
+        nulls.join(",")
+    )))
 }
 
 /// Assigns replicas automatically.
@@ -230,10 +230,9 @@ fn assigned(draft: &Draft<'_>, topic: &CreatableTopic) -> Result<Vec<NodeIds>, A
         ("numPartitions", topic.num_partitions),
     ];
     if let Some((name, _)) = counts.into_iter().find(|(_, count)| *count != -1) {
-        return Err(ApiError::new(
-            ErrorCode::InvalidRequest,
-            format!("A manual partition assignment was specified, but {name} was not set to -1."),
-        ));
+        return Err(invalid_request(format!(
+            "A manual partition assignment was specified, but {name} was not set to -1."
+        )));
     }
     let reject = |reason: String| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, reason));
     let factor = topic.assignments[0].broker_ids.len();

@@ -15,7 +15,7 @@ use kraft_bridge_protocol::rpc::{
     DeletableTopic, DeleteTopicsRequest, DeleteTopicsResponse, DeletedTopic, ErrorCode,
 };
 
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 use crate::distinct::{DUPLICATE_TOPIC, Deduplicated, distinct};
 use crate::draft::Draft;
 use crate::mutation_quota::MutationQuota;
@@ -84,8 +84,7 @@ fn reject_name_and_id(
         };
         if let Some(id) = id.filter(|id| ids.contains(id) && by_name.is_some_and(can_delete)) {
             duplicates.insert(id);
-            *unique = Err(ApiError::new(
-                ErrorCode::InvalidRequest,
+            *unique = Err(invalid_request(
                 "The provided topic name maps to an ID that was already supplied.",
             ));
         }
@@ -126,7 +125,7 @@ fn delete_one(
         });
     }
     unique?;
-    let reject = |message: &str| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    let reject = |message: &str| Err(invalid_request(message));
     let (name, id) = match (&topic.name, topic.topic_id) {
         (Some(_), id) if id != Uuid::ZERO => {
             return reject("You may not specify both topic name and topic id.");

@@ -5,7 +5,7 @@
 use kraft_bridge_metadata::image::Topics;
 use kraft_bridge_protocol::rpc::{ErrorCode, METADATA_TOPIC};
 
-use crate::decision::ApiError;
+use crate::decision::{ApiError, invalid_request};
 
 /// Maximum name length in characters. Directory and file names are derived from it.
 const LENGTH_MAX: usize = 249;
@@ -13,10 +13,9 @@ const LENGTH_MAX: usize = 249;
 /// Checks that a topic with this name can be created.
 pub(super) fn check(topics: &Topics, name: &str) -> Result<(), ApiError> {
     if name == METADATA_TOPIC {
-        return Err(ApiError::new(
-            ErrorCode::InvalidRequest,
-            format!("Creation of internal topic {METADATA_TOPIC} is prohibited."),
-        ));
+        return Err(invalid_request(format!(
+            "Creation of internal topic {METADATA_TOPIC} is prohibited."
+        )));
     }
     if topics.get(name).is_some() {
         return Err(ApiError::new(
