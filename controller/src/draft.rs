@@ -7,10 +7,10 @@ use std::iter::Sum;
 use kraft_bridge_metadata::image::{MetadataImage, ReplayError};
 use kraft_bridge_metadata::records::{MetadataRecord, ZkMigrationState};
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
-use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::ErrorCode;
+use kraft_bridge_protocol::{NodeId, Offset};
 
 use crate::decision::ApiError;
 use crate::delta_boundary::{self, DeltaKind};
@@ -152,6 +152,12 @@ impl<'a> Draft<'a> {
     /// Returns the release whose config definitions apply at the current metadata version.
     pub(crate) fn release(&self) -> Release {
         self.metadata_version().first_release()
+    }
+
+    /// Returns true if the broker is registered, unfenced and not in controlled shutdown.
+    pub(crate) fn is_active(&self, broker: NodeId) -> bool {
+        let registration = self.image.brokers.get(&broker);
+        registration.is_some_and(|broker| !broker.fenced && !broker.in_controlled_shutdown)
     }
 
     /// Returns true if the cluster tracks eligible leader replicas (KIP-966).

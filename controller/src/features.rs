@@ -6,9 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use kraft_bridge_metadata::image::{METADATA_VERSION, supported_levels};
-use kraft_bridge_metadata::records::{
-    ConfigRecord, ConfigResource, FeatureLevelRecord, MetadataRecord, ZkMigrationState,
-};
+use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, FeatureLevelRecord, MetadataRecord};
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
@@ -18,7 +16,7 @@ use kraft_bridge_protocol::rpc::{
 use crate::configs::MIN_INSYNC_REPLICAS;
 use crate::decision::ApiError;
 use crate::draft::Draft;
-use crate::partitions;
+use crate::{migration, partitions};
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -227,11 +225,7 @@ fn check_supported(
 fn check_metadata_version(draft: &Draft<'_>, update: &FeatureUpdate) -> Result<(), String> {
     let (current, requested) = (finalized_level(draft, METADATA_VERSION), update.max_version_level);
     let invalid = |reason: &str| Err(format!("Invalid metadata.version {requested}. {reason}"));
-    let is_migrating = matches!(
-        draft.image.features.migration_state,
-        Some(ZkMigrationState::PreMigration | ZkMigrationState::Migration)
-    );
-    if is_migrating {
+    if migration::is_in_progress(draft.image) {
         return invalid("Unable to modify metadata.version while a ZK migration is in progress.");
     }
     if MetadataVersion(requested) < MetadataVersion::MINIMUM {

@@ -45,7 +45,8 @@ impl Bucket {
     }
 }
 
-/// The mutation quota for one request.
+/// The mutation quota for one request. The default is unlimited.
+#[derive(Default)]
 pub(crate) struct MutationQuota<'a> {
     bucket: Option<&'a mut Bucket>,
     /// True if mutations over the quota are rejected. Clients older than KIP-599 are only throttled.
@@ -68,13 +69,7 @@ impl MutationQuotas {
             AnyRequest::CreateTopics(_) => 6,
             AnyRequest::DeleteTopics(_) => 5,
             AnyRequest::CreatePartitions(_) => 3,
-            _ => {
-                return MutationQuota {
-                    bucket: None,
-                    is_strict: false,
-                    is_throttled: false,
-                };
-            }
+            _ => return MutationQuota::default(),
         };
         let principal = requester.principal();
         let user = principal.split_once(':').map_or(principal, |(_, name)| name);

@@ -25,10 +25,8 @@ pub(crate) fn unfence(draft: &mut Draft<'_>, broker: NodeId) {
 
 fn set_fenced(draft: &mut Draft<'_>, id: NodeId, fenced: bool) {
     let epoch = draft.image.brokers[&id].broker_epoch;
-    let record = match (
-        draft.metadata_version() >= MetadataVersion::REGISTRATION_CHANGES,
-        fenced,
-    ) {
+    let has_change_record = draft.metadata_version() >= MetadataVersion::REGISTRATION_CHANGES;
+    let record = match (has_change_record, fenced) {
         (true, _) => MetadataRecord::from(BrokerRegistrationChangeRecord {
             broker_id: id,
             broker_epoch: epoch,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::image::{BrokerRegistration, METADATA_VERSION};
 use kraft_bridge_metadata::records::{ListenerRecord, RegisterBrokerRecord};
-use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode, SupportedFeature,
 };
@@ -92,7 +92,7 @@ fn handle_restart(
 ) {
     let (id, log_dirs) = (request.broker_id, &request.log_dirs);
     let clean_shutdown = previous.filter(|previous| previous.broker_epoch == request.previous_broker_epoch);
-    if draft.image.features.levels.contains_key(ELR_FEATURE) {
+    if draft.is_elr_enabled() {
         match previous {
             Some(_) if clean_shutdown.is_some() => {
                 partitions::remove_from_lost_dirs(draft, id, &|directory| {

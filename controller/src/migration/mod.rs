@@ -217,6 +217,11 @@ fn is_pre_migration(image: &MetadataImage) -> bool {
         && image.features.metadata_version() <= Some(*MIGRATION_VERSIONS.end())
 }
 
+/// Returns true if a migration has started, and is neither finalized nor completely rolled back.
+pub(crate) fn is_in_progress(image: &MetadataImage) -> bool {
+    [ZkMigrationState::PreMigration, ZkMigrationState::Migration].contains(&state(image))
+}
+
 /// Returns true if ZooKeeper is the source of truth: before the copy, or once a rollback starts.
 pub fn is_zk_authoritative(image: &MetadataImage) -> bool {
     is_pre_migration(image) || image.features.is_rolling_back()
@@ -235,14 +240,10 @@ pub(crate) fn is_always_allowed(request: &AnyRequest) -> bool {
 
 /// Checks that the migration state allows a broker to register in its mode.
 pub(crate) fn check_broker(draft: &Draft<'_>, request: &BrokerRegistrationRequest) -> Result<(), ErrorCode> {
-    let is_in_progress = matches!(
-        state(draft.image),
-        ZkMigrationState::PreMigration | ZkMigrationState::Migration
-    );
     let may_register = match request.is_migrating_zk_broker {
         true => {
             draft.settings.migration_enabled
-                && is_in_progress
+                && is_in_progress(draft.image)
                 && draft.metadata_version() >= MetadataVersion::ZOOKEEPER_BROKERS
         }
         false => !is_pre_migration(draft.image),

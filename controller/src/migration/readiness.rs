@@ -128,10 +128,7 @@ fn check_broker(image: &MetadataImage, id: NodeId, is_in_zookeeper: bool) -> Opt
     match broker.filter(|broker| broker.is_migrating_zk_broker) {
         None if is_in_zookeeper => Some(ReadinessError::BrokerNotMigrating {
             broker: id,
-            level: image
-                .features
-                .metadata_version()
-                .unwrap_or(MetadataVersion::INITIAL),
+            level: image.metadata_version(),
         }),
         None => Some(ReadinessError::BrokerMissing(id)),
         Some(broker) if broker.fenced => Some(ReadinessError::BrokerFenced(id)),

@@ -14,7 +14,7 @@ use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::batch::BatchBuilder;
 
-use super::{Mode, brokers_in_mode, join_ids, state, state_record};
+use super::{Mode, brokers_in_mode, is_in_progress, join_ids, state, state_record};
 use crate::controller::Controller;
 use crate::draft::Draft;
 
@@ -63,10 +63,7 @@ fn begin_rollback(draft: &mut Draft<'_>) -> Result<(), RollbackError> {
         return Ok(());
     }
     let (state, kraft_brokers) = (state(draft.image), brokers_in_mode(draft.image, Mode::Kraft));
-    if !matches!(
-        state,
-        ZkMigrationState::PreMigration | ZkMigrationState::Migration
-    ) {
+    if !is_in_progress(draft.image) {
         return Err(RollbackError::State(state));
     }
     if !kraft_brokers.is_empty() {

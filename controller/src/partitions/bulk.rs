@@ -116,18 +116,13 @@ fn update(
 /// Migrated partitions may reflect an older set of live brokers, and their leaders do not resend unchanged
 /// ISRs.
 pub(crate) fn reconcile(draft: &mut Draft<'_>) {
-    let brokers = &draft.image.brokers;
-    let is_inactive = |id: &NodeId| {
-        let broker = brokers.get(id);
-        broker.is_none_or(|broker| broker.fenced || broker.in_controlled_shutdown)
-    };
     let topics = draft.image.topics.iter();
     let partitions = topics.flat_map(|(_, topic)| topic.partitions.values());
     let in_sync = partitions.flat_map(|partition| partition.isr.iter().copied());
-    let inactive: BTreeSet<NodeId> = in_sync.filter(is_inactive).collect();
+    let inactive: BTreeSet<NodeId> = in_sync.filter(|id| !draft.is_active(*id)).collect();
     let mut inactive: Vec<NodeId> = inactive.into_iter().collect();
     // The last broker removed stays in the ISR, so remove registered ones last: they may return.
-    inactive.sort_by_key(|id| brokers.contains_key(id));
+    inactive.sort_by_key(|id| draft.image.brokers.contains_key(id));
     for id in inactive {
         remove_from_isrs(draft, id);
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::image::{BrokerRegistration, Partition};
 use kraft_bridge_metadata::records::{LeaderRecovery, NewLeader, NewRecovery, PartitionChangeRecord};
-use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion};
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::{NodeId, NodeIds, PartitionId, Uuid};
 
 use super::default_directory;
@@ -64,8 +64,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     ) -> Option<PartitionChangeBuilder<'a>> {
         let topic = draft.image.topics.get_by_id(topic_id)?;
         let current = topic.partitions.get(&partition_id)?;
-        let elr = draft.image.features.levels.contains_key(ELR_FEATURE);
-        let min_isr = elr.then(|| {
+        let min_isr = draft.is_elr_enabled().then(|| {
             let first = topic.partitions.values().next().unwrap_or(current);
             draft.min_insync_replicas(&topic.name).min(first.replicas.len())
         });

@@ -295,7 +295,7 @@ pub(crate) fn check_new_replicas(
              consistent with previous partitions, which have {factor} replica(s).",
             replicas.len()
         )
-    } else if active_replicas(draft, replicas).next().is_none() {
+    } else if !replicas.iter().any(|id| draft.is_active(*id)) {
         format!(
             "All brokers specified in the manual partition assignment for partition {index} are fenced or in \
              controlled shutdown."
@@ -304,18 +304,6 @@ pub(crate) fn check_new_replicas(
         return Ok(());
     };
     Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, reason))
-}
-
-/// Returns the replicas that are unfenced and not in controlled shutdown.
-pub(crate) fn active_replicas<'a>(
-    draft: &'a Draft<'_>,
-    replicas: &'a [NodeId],
-) -> impl Iterator<Item = NodeId> + 'a {
-    let is_active = |id: &NodeId| {
-        let broker = draft.image.brokers.get(id);
-        broker.is_some_and(|broker| !broker.fenced && !broker.in_controlled_shutdown)
-    };
-    replicas.iter().copied().filter(is_active)
 }
 
 /// Generates an unused topic id. It has no leading dash, which tools would parse as an option.
@@ -364,7 +352,8 @@ pub(crate) fn new_partition(
     partition_id: PartitionId,
     replicas: NodeIds,
 ) -> PartitionRecord {
-    let isr: NodeIds = active_replicas(draft, &replicas).collect();
+    let mut isr = replicas.clone();
+    isr.retain(|id| draft.is_active(*id));
     let mut directories = Vec::new();
     if draft.metadata_version() >= MetadataVersion::DIRECTORIES {
         let directory_for = |id: &NodeId| partitions::default_directory(draft.image.brokers.get(id));

@@ -30,6 +30,7 @@ pub(crate) struct ReplicaPlacer {
 }
 
 /// The brokers of a rack. Active brokers are assigned first.
+#[derive(Default)]
 struct Rack {
     active: Vec<NodeId>,
     fenced: Vec<NodeId>,
@@ -43,10 +44,7 @@ impl ReplicaPlacer {
     ) -> ReplicaPlacer {
         let mut racks: BTreeMap<Option<&str>, Rack> = BTreeMap::new();
         for broker in brokers.filter(|broker| accepts_replicas(broker)) {
-            let rack = racks.entry(broker.rack.as_deref()).or_insert_with(|| Rack {
-                active: Vec::new(),
-                fenced: Vec::new(),
-            });
+            let rack = racks.entry(broker.rack.as_deref()).or_default();
             let list = if broker.fenced {
                 &mut rack.fenced
             } else {
