@@ -6,7 +6,9 @@ use kraft_bridge_protocol::batch::{Batch, BatchError};
 
 use super::DiskFile;
 use crate::storage::atomic_file::FileError;
-use crate::storage::batch_reader::{Entry, ReadError, RecordLocation, SnapshotValidator, for_each_in_batch};
+use crate::storage::batch_reader::{
+    Entry, ReadError, RecordLocation, SnapshotValidator, corrupt_batch, for_each_in_batch,
+};
 
 /// Number of bytes read from a file at a time.
 const CHUNK_BYTES: usize = 1024 * 1024;
@@ -143,12 +145,4 @@ pub(crate) fn for_each_in_complete_batches<E: From<ReadError>>(
         consumed += length;
     }
     Ok(consumed)
-}
-
-fn corrupt_batch(source: &Path, position: u64, error: BatchError) -> ReadError {
-    ReadError::Batch {
-        path: source.to_owned(),
-        position,
-        error,
-    }
 }

@@ -52,6 +52,15 @@ pub enum ReadError {
     },
 }
 
+/// Creates the error for the batch at byte `position` of `source`.
+pub(crate) fn corrupt_batch(source: &Path, position: u64, error: BatchError) -> ReadError {
+    ReadError::Batch {
+        path: source.to_owned(),
+        position,
+        error,
+    }
+}
+
 /// A control or data record.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Entry<'a> {
@@ -130,45 +139,33 @@ impl BatchFile {
             return Ok(None);
         }
         let position = self.position;
-        let corrupt = |path: &Path, error| ReadError::Batch {
-            path: path.to_owned(),
-            position,
-            error,
-        };
-        self.fill(LENGTH_OVERHEAD)
-            .map_err(|error| error.into_read_error(&self.path, position))?;
+        self.fill(0, LENGTH_OVERHEAD)?;
         let prefix = self
             .buffer
             .first_chunk()
             .expect("the buffer was just filled with the length prefix");
-        let length = batch_length(prefix).map_err(|error| corrupt(&self.path, error))?;
-        self.fill(length)
-            .map_err(|error| error.into_read_error(&self.path, position))?;
+        let length = batch_length(prefix).map_err(|error| corrupt_batch(&self.path, position, error))?;
+        self.fill(LENGTH_OVERHEAD, length)?;
         self.position += length as u64;
         self.remaining -= length as u64;
         let decoded = Batch::decode(&self.buffer);
-        let (batch, _) = decoded.map_err(|error| corrupt(&self.path, error))?;
+        let (batch, _) = decoded.map_err(|error| corrupt_batch(&self.path, position, error))?;
         Ok(Some((position, batch)))
     }
 
-    /// Fills the buffer with the first `length` bytes of the current batch.
-    fn fill(&mut self, length: usize) -> Result<(), FillError> {
-        // The length prefix is already buffered when the rest of the batch is read.
-        let buffered = if length == LENGTH_OVERHEAD {
-            0
-        } else {
-            LENGTH_OVERHEAD
-        };
-        if length as u64 > self.remaining {
-            return Err(FillError::Truncated {
-                needed: length as u64,
-                left: self.remaining,
-            });
+    /// Reads the bytes `from..end` of the current batch into the buffer.
+    fn fill(&mut self, from: usize, end: usize) -> Result<(), ReadError> {
+        let (needed, left) = (end as u64, self.remaining);
+        if needed > left {
+            let error = BatchError::Truncated { needed, left };
+            return Err(corrupt_batch(&self.path, self.position, error));
         }
-        self.buffer.resize(length, 0);
-        self.input
-            .read_exact(&mut self.buffer[buffered..])
-            .map_err(FillError::Io)
+        self.buffer.resize(end, 0);
+        let read = self.input.read_exact(&mut self.buffer[from..]);
+        read.map_err(|source| ReadError::Io {
+            path: self.path.clone(),
+            source,
+        })
     }
 
     /// Calls `each` for every record up to the end of the file, in order.
@@ -224,11 +221,7 @@ pub(crate) fn for_each_in_batch<E: From<ReadError>>(
         crc: batch.crc,
     };
     for record in batch.records() {
-        let record = record.map_err(|error| ReadError::Batch {
-            path: source.to_owned(),
-            position,
-            error,
-        })?;
+        let record = record.map_err(|error| corrupt_batch(source, position, error))?;
         let location = RecordLocation {
             position,
             offset: record.offset,
@@ -311,25 +304,6 @@ impl SnapshotValidator {
             path: self.source.clone(),
             position,
             problem,
-        }
-    }
-}
-
-enum FillError {
-    Io(io::Error),
-    Truncated { needed: u64, left: u64 },
-}
-
-impl FillError {
-    fn into_read_error(self, path: &Path, position: u64) -> ReadError {
-        let path = path.to_owned();
-        match self {
-            FillError::Io(source) => ReadError::Io { path, source },
-            FillError::Truncated { needed, left } => ReadError::Batch {
-                path,
-                position,
-                error: BatchError::Truncated { needed, left },
-            },
         }
     }
 }
