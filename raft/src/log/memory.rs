@@ -175,20 +175,14 @@ impl MemoryDisk {
             CrashOutcome::Nothing | CrashOutcome::Content => &state.durable_names,
             _ => &state.names,
         };
-        let contents = state
-            .files
-            .iter()
-            .map(|(id, content)| (*id, content.after_crash(outcome)));
-        let files = contents.map(|(id, bytes)| {
-            let (current, durable, unsynced) = (bytes.clone(), bytes, Vec::new());
-            (
-                id,
-                Content {
-                    current,
-                    durable,
-                    unsynced,
-                },
-            )
+        let files = state.files.iter().map(|(id, content)| {
+            let durable = content.after_crash(outcome);
+            let content = Content {
+                current: durable.clone(),
+                durable,
+                unsynced: Vec::new(),
+            };
+            (*id, content)
         });
         let recovered = State {
             names: names.clone(),

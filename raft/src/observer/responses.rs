@@ -17,11 +17,13 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::{
-    Endpoint, FetchFailure, Observer, ObserverError, ReadPhase, RestartReason, log_source, snapshot_source,
-};
+use super::servers::retriable;
+use super::{Endpoint, Observer, ObserverError, ReadPhase, RestartReason, log_source, snapshot_source};
 use crate::log::snapshot_stream::{SnapshotStream, for_each_in_complete_batches};
 use crate::storage::batch_reader::{Entry, ReadError, RecordLocation};
+
+/// Error message for a response without an entry for the metadata log.
+const NO_PARTITION: &str = "the response does not contain the metadata partition";
 
 impl Observer {
     /// Handles a Fetch response and calls `each` for every new committed record.
@@ -44,9 +46,7 @@ impl Observer {
             .iter()
             .find(|topic| topic.topic_id == METADATA_TOPIC_ID);
         let Some(partition) = topic.and_then(|topic| topic.partitions.first()) else {
-            return Err(
-                invalid_response(server, "the response does not contain the metadata partition").into(),
-            );
+            return Err(invalid_response(server, NO_PARTITION).into());
         };
         let endpoints: Vec<_> = response
             .node_endpoints
@@ -175,9 +175,7 @@ impl Observer {
         }
         let topic = response.topics.first();
         let Some(partition) = topic.and_then(|topic| topic.partitions.first()) else {
-            return Err(
-                invalid_response(server, "the response does not contain the metadata partition").into(),
-            );
+            return Err(invalid_response(server, NO_PARTITION).into());
         };
         let endpoints: Vec<_> = response
             .node_endpoints
@@ -318,13 +316,6 @@ fn endpoint(node: NodeId, host: &str, port: i32) -> Option<(NodeId, Endpoint)> {
     let port = u16::try_from(port).ok().filter(|port| *port > 0)?;
     let host = host.to_owned();
     (!host.is_empty()).then_some((node, Endpoint { host, port }))
-}
-
-fn retriable(reason: String) -> FetchFailure {
-    FetchFailure {
-        reason,
-        is_permanent: false,
-    }
 }
 
 fn invalid_response(server: &Endpoint, problem: impl Into<String>) -> ObserverError {

@@ -105,17 +105,13 @@ impl LeaderDiscovery {
     }
 
     fn no_leader(&self, waited: Duration) -> ObserverError {
-        let list = |servers: &mut dyn Iterator<Item = String>| servers.collect::<Vec<_>>();
+        let servers: Vec<String> = self.bootstrap.iter().map(Endpoint::to_string).collect();
+        let failures = self.failures.iter();
+        let reasons = failures.map(|(server, failure)| format!("{server} {}", failure.reason));
         ObserverError::NoLeader {
-            servers: list(&mut self.bootstrap.iter().map(Endpoint::to_string)).join(","),
+            servers: servers.join(","),
             waited,
-            reasons: list(
-                &mut self
-                    .failures
-                    .iter()
-                    .map(|(server, failure)| format!("{server} {}", failure.reason)),
-            )
-            .join("; "),
+            reasons: reasons.collect::<Vec<_>>().join("; "),
         }
     }
 
@@ -172,16 +168,17 @@ impl LeaderDiscovery {
             None => format!("knows no leader in epoch {}", self.epoch),
             Some(leader) => format!("reports node {leader} as the leader of epoch {}", self.epoch),
         };
-        self.record_failure(
-            now,
-            server,
-            FetchFailure {
-                reason,
-                is_permanent: false,
-            },
-        );
+        self.record_failure(now, server, retriable(reason));
         if is_redirect {
             self.leader = endpoint;
         }
+    }
+}
+
+/// Creates a failure after which the same server may be tried again.
+pub(super) fn retriable(reason: String) -> FetchFailure {
+    FetchFailure {
+        reason,
+        is_permanent: false,
     }
 }

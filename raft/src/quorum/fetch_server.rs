@@ -52,9 +52,7 @@ impl Raft {
             id,
             directory: requested.replica_directory_id,
         });
-        let bytes_max = usize::try_from(request.max_bytes)
-            .unwrap_or(0)
-            .min(BATCH_BYTES_MAX);
+        let bytes_max = response_bytes_max(request.max_bytes);
         let validated = self.validate_fetch(request, requested, replica, bytes_max);
         if validated.is_ok()
             && let (Some(replica), Role::Leader(leader)) = (replica, &mut self.role)
@@ -313,18 +311,13 @@ impl Raft {
         }
         let requested = SnapshotTopic::only_metadata_log(&request.topics);
         let validated = self.validate_fetch_snapshot(request.replica_id, requested);
+        let accepted = requested.filter(|_| validated.is_ok());
         let partition = SnapshotPartitionResponse {
             error_code: validated.err().unwrap_or(ErrorCode::None),
             // An error response must not contain a valid snapshot id.
-            snapshot_id: validated
-                .ok()
-                .and(requested)
-                .map_or_else(SnapshotId::default, |requested| requested.snapshot_id.clone()),
+            snapshot_id: accepted.map_or_else(SnapshotId::default, |requested| requested.snapshot_id.clone()),
             current_leader: self.advertised_leader_and_epoch(listener),
-            position: validated
-                .ok()
-                .and(requested)
-                .map_or(0, |requested| requested.position),
+            position: accepted.map_or(0, |requested| requested.position),
             ..Default::default()
         };
         let response = FetchSnapshotResponse {
@@ -342,9 +335,7 @@ impl Raft {
             });
             self.is_snapshot_suspect |= is_first_chunk && self.snapshot_sent_to.remove(&replica.id);
         }
-        let bytes_max = usize::try_from(request.max_bytes)
-            .unwrap_or(0)
-            .min(BATCH_BYTES_MAX);
+        let bytes_max = response_bytes_max(request.max_bytes);
         let replica = replica.map(|replica| replica.id);
         let reply = RaftResponse::FetchSnapshot {
             response,
@@ -391,4 +382,9 @@ fn replica_log_end(requested: &FetchPartition) -> OffsetAndEpoch {
 /// Returns the maximum wait time of a fetch.
 fn max_wait(request: &FetchRequest) -> Duration {
     Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0))
+}
+
+/// Returns the size limit of a response: the requested one, capped at that of a batch.
+fn response_bytes_max(requested: i32) -> usize {
+    usize::try_from(requested).unwrap_or(0).min(BATCH_BYTES_MAX)
 }

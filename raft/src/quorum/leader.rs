@@ -195,13 +195,9 @@ impl Raft {
 
     pub(super) fn leader_deadline(&self, leader: &Leader) -> Duration {
         let delayed = leader.delayed_fetches.iter().map(|delayed| delayed.deadline);
-        let timers = [leader.announce_deadline, leader.check_quorum_deadline];
+        let timers = leader.announce_deadline.min(leader.check_quorum_deadline);
         let change = leader.change.as_ref().map(|change| change.deadline);
-        delayed
-            .chain(timers)
-            .chain(change)
-            .min()
-            .expect("the iterator is not empty")
+        delayed.chain(change).fold(timers, Duration::min)
     }
 
     pub(super) fn expire_leader(&mut self) {

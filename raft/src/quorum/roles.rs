@@ -179,11 +179,7 @@ impl Follower {
     /// Returns the time at which the follower starts an election or gives up on the leader.
     pub(super) fn deadline(&self) -> Duration {
         let election = self.leader_lost.as_ref().map(|lost| lost.election_deadline);
-        election
-            .into_iter()
-            .chain([self.fetch_deadline])
-            .min()
-            .expect("the iterator is not empty")
+        election.map_or(self.fetch_deadline, |election| election.min(self.fetch_deadline))
     }
 }
 

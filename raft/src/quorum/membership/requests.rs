@@ -117,16 +117,15 @@ impl Raft {
         joiner: ReplicaKey,
         response: &AnyResponse,
     ) -> ResponseOutcome {
-        let outcome = match response {
-            AnyResponse::ApiVersions(versions) if versions.error_code == ErrorCode::None => {
-                self.append_new_voter(joiner, versions);
-                return ResponseOutcome::Done;
-            }
-            _ => ResponseOutcome::Failed,
-        };
+        if let AnyResponse::ApiVersions(versions) = response
+            && versions.error_code == ErrorCode::None
+        {
+            self.append_new_voter(joiner, versions);
+            return ResponseOutcome::Done;
+        }
         let message = format!("node {} returned an error for ApiVersions", joiner.id);
         self.fail_adding(joiner, VoterChangeError::retriable(message));
-        outcome
+        ResponseOutcome::Failed
     }
 
     pub(in crate::quorum) fn handle_versions_failure(&mut self, joiner: ReplicaKey, failure: RequestFailure) {
