@@ -126,7 +126,7 @@ impl ClientConfig {
     /// # Errors
     ///
     /// [`ConfigError`] with the file, the key and the fix.
-    pub(crate) fn load(path: &Path) -> Result<ClientConfig, ConfigError> {
+    pub fn load(path: &Path) -> Result<ClientConfig, ConfigError> {
         ClientConfig::decode(&Properties::load(path)?)
     }
 

@@ -59,7 +59,7 @@ pub use controller_listener::{
 };
 pub use error::ConfigError;
 pub use inter_broker::InterBrokerListener;
-pub use jaas::{DigestCredentials, zookeeper_credentials};
+pub use jaas::{DigestCredentials, JaasError, zookeeper_credentials};
 pub use kafka::{KafkaConfig, log_dirs};
 pub use listeners::protocol_for_listener_name;
 pub(crate) use listeners::{ControllerEndpoint, Listeners};

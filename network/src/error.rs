@@ -101,7 +101,7 @@ pub enum ConnectionError {
 
 impl ConnectionError {
     /// Returns whether nothing was sent, in which case the connection is still usable.
-    pub(super) fn was_not_sent(&self) -> bool {
+    pub fn was_not_sent(&self) -> bool {
         matches!(self, Self::NoCommonVersion { .. } | Self::Request(_))
     }
 

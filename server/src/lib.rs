@@ -46,12 +46,12 @@ use std::io;
 use std::net::SocketAddr;
 
 pub use controller_server::ControllerServer;
-pub(crate) use error::ServeError;
+pub use error::ServeError;
 use http::HttpServer;
 pub use http::html::HtmlPage;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-pub use raft::driver::RaftHandle;
+pub use raft::driver::{CommitError, RaftHandle};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
