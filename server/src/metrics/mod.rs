@@ -10,9 +10,9 @@
 //!
 //! Source: KIP-631 (controller metrics) and KIP-595 (quorum metrics).
 
-#[cfg(test)]
-mod reference;
 mod registry;
+#[cfg(test)]
+mod tests;
 mod times;
 
 pub(crate) use registry::{Metrics, QuorumMetrics};

@@ -1,8 +1,8 @@
 //! Classifies configuration keys as supported, ignored or unsupported.
 
-#[cfg(test)]
-mod reference;
 mod table;
+#[cfg(test)]
+mod tests;
 
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 use kraft_bridge_controller::{group_limit_keys, inherited_keys};
@@ -77,60 +77,5 @@ fn unprefixed(key: &str) -> &str {
     match key.split_once('.') {
         Some((name, key)) if is_mechanism(name) => key,
         _ => key,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use super::*;
-
-    fn properties(text: &str) -> Properties {
-        Properties::decode(Path::new("controller.properties"), text.as_bytes()).unwrap()
-    }
-
-    #[test]
-    fn policy_class_is_rejected() {
-        for key in POLICY_KEYS {
-            let error = check_policies(&properties(&format!("{key}=x.Y")))
-                .unwrap_err()
-                .to_string();
-            assert!(error.contains(key) && error.contains("remove the key"), "{error}");
-        }
-        assert!(check_policies(&properties("node.id=1")).is_ok());
-    }
-
-    #[test]
-    fn combined_mode_is_rejected() {
-        let check = |roles: &str, listeners: &str| {
-            let file = format!(
-                "node.id=1\nprocess.roles={roles}\ncontroller.listener.names=CONTROLLER\n\
-                 controller.quorum.voters=1@c1:9093\nlisteners={listeners}"
-            );
-            check_roles(&KafkaConfig::decode(properties(&file)).unwrap())
-        };
-        assert!(check("controller", "CONTROLLER://c1:9093").is_ok());
-        let both = check("broker,controller", "CONTROLLER://c1:9093,PLAINTEXT://c1:9092");
-        let error = both.unwrap_err().to_string();
-        assert!(
-            error.contains("process.roles=broker,controller: combined mode is not supported"),
-            "{error}"
-        );
-    }
-
-    #[test]
-    fn ignored_keys_are_listed() {
-        let file = "node.id=1\nssl.protocol=TLSv1.3\nlistener.name.c.ssl.protocol=TLSv1.3\nnum.io.threads=8\nlog.dri=/x\n\
-                    log.retention.hours=9\nmin.insync.replicas=2\ngroup.share.max.session.timeout.ms=90000\n\
-                    max.connections.per.ip=9\nmax.connections.per.ip.overrides=10.0.0.1:0\n\
-                    listener.name.c.scram-sha-512.sasl.jaas.config=x\nlistener.name.c.max.connection.creation.rate=9";
-        let expected = [
-            "listener.name.c.max.connection.creation.rate",
-            "log.dri",
-            "max.connections.per.ip.overrides",
-            "num.io.threads",
-        ];
-        assert_eq!(ignored_keys(&properties(file)), expected);
     }
 }

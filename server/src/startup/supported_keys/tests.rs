@@ -1,4 +1,5 @@
-//! Generates `docs/configuration.md`, and checks it against the code that reads the keys.
+//! Tests the classification of keys. Also generates `docs/configuration.md`, and checks it against the code
+//! that reads the keys.
 
 use std::fs;
 use std::path::Path;
@@ -129,4 +130,52 @@ fn every_key_in_the_code_is_documented() {
     });
 
     assert_eq!(keys, [""; 0], "add these keys to table.rs or reference.md");
+}
+
+fn properties(text: &str) -> Properties {
+    Properties::decode(Path::new("controller.properties"), text.as_bytes()).unwrap()
+}
+
+#[test]
+fn policy_class_is_rejected() {
+    for key in POLICY_KEYS {
+        let error = check_policies(&properties(&format!("{key}=x.Y")))
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains(key) && error.contains("remove the key"), "{error}");
+    }
+    assert!(check_policies(&properties("node.id=1")).is_ok());
+}
+
+#[test]
+fn combined_mode_is_rejected() {
+    let check = |roles: &str, listeners: &str| {
+        let file = format!(
+            "node.id=1\nprocess.roles={roles}\ncontroller.listener.names=CONTROLLER\n\
+             controller.quorum.voters=1@c1:9093\nlisteners={listeners}"
+        );
+        check_roles(&KafkaConfig::decode(properties(&file)).unwrap())
+    };
+    assert!(check("controller", "CONTROLLER://c1:9093").is_ok());
+    let both = check("broker,controller", "CONTROLLER://c1:9093,PLAINTEXT://c1:9092");
+    let error = both.unwrap_err().to_string();
+    assert!(
+        error.contains("process.roles=broker,controller: combined mode is not supported"),
+        "{error}"
+    );
+}
+
+#[test]
+fn ignored_keys_are_listed() {
+    let file = "node.id=1\nssl.protocol=TLSv1.3\nlistener.name.c.ssl.protocol=TLSv1.3\nnum.io.threads=8\nlog.dri=/x\n\
+                log.retention.hours=9\nmin.insync.replicas=2\ngroup.share.max.session.timeout.ms=90000\n\
+                max.connections.per.ip=9\nmax.connections.per.ip.overrides=10.0.0.1:0\n\
+                listener.name.c.scram-sha-512.sasl.jaas.config=x\nlistener.name.c.max.connection.creation.rate=9";
+    let expected = [
+        "listener.name.c.max.connection.creation.rate",
+        "log.dri",
+        "max.connections.per.ip.overrides",
+        "num.io.threads",
+    ];
+    assert_eq!(ignored_keys(&properties(file)), expected);
 }
