@@ -111,7 +111,7 @@ impl ControllerServer {
     /// [`ServeError`] if the shutdown was not clean.
     pub async fn stop(self) -> Result<(), ServeError> {
         // If the node has already stopped, its result is returned below.
-        drop(self.raft.0.send(RaftEvent::ShutDown).await);
+        self.raft.send(RaftEvent::ShutDown).await;
         Ok(self.driver_exit.await.map_err(|_| ServeError::ThreadPanicked)??)
     }
 

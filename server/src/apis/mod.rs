@@ -29,7 +29,7 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
 pub(crate) use listeners::start;
 use parking_lot::RwLockReadGuard;
-use tokio::sync::{Mutex, oneshot, watch};
+use tokio::sync::{Mutex, watch};
 
 use crate::controller::event_loop::{ControllerHandle, ControllerReply};
 use crate::controller::registration::{KRAFT_VERSION, supported_features};
@@ -206,10 +206,10 @@ impl ControllerApis {
         context: &RequestContext,
         request: AnyRequest,
     ) -> Option<AnyResponse> {
-        let (reply, receiver) = oneshot::channel();
-        let event = RaftEvent::Request(context.listener.clone(), request, reply);
-        self.raft.0.send(event).await.ok()?;
-        receiver.await.ok()
+        let listener = context.listener.clone();
+        self.raft
+            .call(|reply| RaftEvent::Request(listener, request, reply))
+            .await
     }
 
     /// Handles a request that a broker forwarded on behalf of a client. If this node is not the active

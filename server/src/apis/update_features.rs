@@ -18,7 +18,6 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use kraft_bridge_raft::quorum::UpgradeError;
-use tokio::sync::oneshot;
 
 use super::ControllerApis;
 use crate::controller::event_loop::ControllerReply;
@@ -108,15 +107,13 @@ impl ControllerApis {
         version: i16,
         validate_only: bool,
     ) -> Option<Result<(), UpgradeError>> {
-        let (reply, outcome) = oneshot::channel();
-        let event = RaftEvent::UpgradeKRaftVersion {
+        let event = |reply| RaftEvent::UpgradeKRaftVersion {
             epoch,
             version,
             validate_only,
             reply,
         };
-        self.raft.0.send(event).await.ok()?;
-        let end: Offset = match outcome.await.ok()? {
+        let end: Offset = match self.raft.call(event).await? {
             Ok((_, end)) => end,
             Err(error) => return Some(Err(error)),
         };

@@ -12,13 +12,12 @@ use kraft_bridge_metadata::image::ROLLBACK_FEATURE;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_network::client::PeerPool;
-use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ControllerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::quorum::KRAFT_VERSIONS;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::event_loop::{ControllerHandle, ControllerReply};
@@ -109,18 +108,14 @@ impl RegistrationTask {
     }
 
     async fn send_to_leader(&self, leader: NodeId, request: AnyRequest) -> Option<AnyResponse> {
-        let endpoint = self.endpoint(leader).await?;
+        let endpoint = self
+            .raft
+            .call(|reply| RaftEvent::FindVoter(leader, reply))
+            .await??;
         let result = self.peers.send(&endpoint, request).await;
         result
             .inspect_err(|error| tracing::debug!(%leader, %error, "Controller registration failed; retrying"))
             .ok()
-    }
-
-    /// Returns a voter's endpoint.
-    async fn endpoint(&self, voter: NodeId) -> Option<Endpoint> {
-        let (reply, endpoint) = oneshot::channel();
-        self.raft.0.send(RaftEvent::FindVoter(voter, reply)).await.ok()?;
-        endpoint.await.ok().flatten()
     }
 }
 

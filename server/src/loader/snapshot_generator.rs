@@ -9,7 +9,6 @@ use kraft_bridge_network::clock;
 use kraft_bridge_protocol::{OffsetAndEpoch, Timestamp};
 use kraft_bridge_raft::log::{LogError, PartialSnapshot};
 use kraft_bridge_raft::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
-use tokio::sync::oneshot;
 
 use super::LoaderError;
 use crate::raft::PendingSnapshot;
@@ -61,10 +60,8 @@ impl SnapshotGenerator {
     pub(super) fn is_due(&self, is_behind: bool, is_suspect: bool) -> bool {
         let age = Duration::from_millis(u64::try_from(clock::wall().0 - self.last_started.0).unwrap_or(0));
         let is_old = self.settings.interval.is_some_and(|interval| age >= interval);
-        let bytes = self
-            .settings
-            .bytes
-            .saturating_mul(if is_behind { CATCH_UP_FACTOR } else { 1 });
+        let factor = if is_behind { CATCH_UP_FACTOR } else { 1 };
+        let bytes = self.settings.bytes.saturating_mul(factor);
         let is_needed = is_suspect && age >= REPLACE_INTERVAL_MIN;
         self.writer.is_none() && (self.bytes >= bytes || is_old && self.bytes > 0 || is_needed)
     }
@@ -81,15 +78,13 @@ impl SnapshotGenerator {
     ) -> Result<(), LoaderError> {
         self.bytes = 0;
         self.last_started = clock::wall();
-        let (reply, receiver) = oneshot::channel();
-        drop(self.raft.0.send(RaftEvent::BeginSnapshot(id, reply)).await);
-        let pending = match receiver.await {
-            Ok(Err(error @ LogError::File(_))) => {
+        let pending = match self.raft.call(|reply| RaftEvent::BeginSnapshot(id, reply)).await {
+            Some(Err(error @ LogError::File(_))) => {
                 tracing::error!(%error, "{WRITE_FAILED}");
                 None
             }
             // The snapshot may already exist, and a stopped node needs none.
-            result => result.ok().transpose()?.flatten(),
+            result => result.transpose()?.flatten(),
         };
         let Some(PendingSnapshot { mut file, voters }) = pending else {
             return Ok(());

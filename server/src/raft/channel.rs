@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
-use super::driver::{RaftEvent, RaftHandle, RequestSender};
+use super::driver::{RaftEvent, RaftHandle};
 
 /// Spawns a task per request on the runtime that owns the connections.
 pub(crate) struct RaftChannel {
@@ -43,10 +43,9 @@ impl RaftChannel {
             failure_log: Arc::default(),
         }
     }
-}
 
-impl RequestSender for RaftChannel {
-    fn send(&mut self, id: RequestId, to: Endpoint, request: AnyRequest) {
+    /// Sends a request. Its outcome is delivered as [`RaftEvent::Response`].
+    pub(super) fn send(&mut self, id: RequestId, to: Endpoint, request: AnyRequest) {
         self.in_flight.retain(|_, request| !request.is_finished());
         let (peers, raft) = (Arc::clone(&self.peers), self.raft.clone());
         let failure_log = Arc::clone(&self.failure_log);
@@ -58,13 +57,13 @@ impl RequestSender for RaftChannel {
                 }
                 to_raft_error(&error)
             });
-            // Ignore the error if the node has stopped.
-            drop(raft.0.send(RaftEvent::Response(id, outcome)).await);
+            raft.send(RaftEvent::Response(id, outcome)).await;
         });
         self.in_flight.insert(id, task.abort_handle());
     }
 
-    fn cancel(&mut self, id: RequestId) {
+    /// Cancels a request whose response is no longer needed.
+    pub(super) fn cancel(&mut self, id: RequestId) {
         if let Some(request) = self.in_flight.remove(&id) {
             request.abort();
         }

@@ -27,6 +27,7 @@ use kraft_bridge_raft::storage::batch_reader::ReadError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
+use super::channel::RaftChannel;
 use super::log_reader::{CommittedChunk, PendingSnapshot, begin_snapshot, read_committed, replay_start};
 use super::status::RaftStatus;
 
@@ -49,7 +50,7 @@ pub(crate) enum RaftEvent {
     Flushed(FlushResult),
     /// Appends a batch to the log.
     Append(Epoch, BatchBuilder, oneshot::Sender<Result<Offset, CommitError>>),
-    /// Reads committed records from an offset; see [`committed`].
+    /// Reads committed records from an offset; see [`read_committed`].
     Read(Option<Offset>, oneshot::Sender<Result<CommittedChunk, LogError>>),
     /// Finds the starting point for rebuilding the image at an offset; see [`replay_start`].
     ReplayStart(Offset, oneshot::Sender<Result<CommittedChunk, LogError>>),
@@ -112,29 +113,36 @@ impl RaftHandle {
         batch: BatchBuilder,
     ) -> oneshot::Receiver<Result<Offset, CommitError>> {
         let (reply, committed) = oneshot::channel();
-        // If the node has stopped, `reply` is dropped, which closes the receiver.
-        drop(self.0.send(RaftEvent::Append(epoch, batch, reply)).await);
+        self.send(RaftEvent::Append(epoch, batch, reply)).await;
         committed
+    }
+
+    /// Sends an event, which is dropped if the node has stopped.
+    pub(crate) async fn send(&self, event: RaftEvent) {
+        drop(self.0.send(event).await);
+    }
+
+    /// Sends an event and waits for its reply. Returns `None` if the node stops first.
+    pub(crate) async fn call<T>(&self, event: impl FnOnce(oneshot::Sender<T>) -> RaftEvent) -> Option<T> {
+        let (reply, receiver) = oneshot::channel();
+        self.send(event(reply)).await;
+        receiver.await.ok()
     }
 
     /// Resigns leadership of `epoch`. Does nothing if the epoch has ended or the node has stopped.
     pub(crate) async fn resign(&self, epoch: Epoch) {
-        drop(self.0.send(RaftEvent::Resign(epoch)).await);
+        self.send(RaftEvent::Resign(epoch)).await;
     }
 
-    /// Reads committed records; see [`committed`]. Returns `None` if the node has stopped.
+    /// Reads committed records; see [`read_committed`]. Returns `None` if the node has stopped.
     pub(crate) async fn read(&self, from: Option<Offset>) -> Option<Result<CommittedChunk, LogError>> {
-        let (reply, receiver) = oneshot::channel();
-        self.0.send(RaftEvent::Read(from, reply)).await.ok()?;
-        receiver.await.ok()
+        self.call(|reply| RaftEvent::Read(from, reply)).await
     }
 
     /// Finds the starting point for rebuilding the image at `to`; see [`replay_start`]. Returns `None` if the
     /// node has stopped.
     pub(crate) async fn replay_start(&self, to: Offset) -> Option<Result<CommittedChunk, LogError>> {
-        let (reply, receiver) = oneshot::channel();
-        self.0.send(RaftEvent::ReplayStart(to, reply)).await.ok()?;
-        receiver.await.ok()
+        self.call(|reply| RaftEvent::ReplayStart(to, reply)).await
     }
 
     /// Discards the latest snapshot, in which `error` was found.
@@ -143,34 +151,22 @@ impl RaftHandle {
     ///
     /// Returns `error` if the snapshot's contents cannot be recovered from another source.
     pub(crate) async fn discard_snapshot(&self, error: ReadError) -> Result<(), ReadError> {
-        let (reply, outcome) = oneshot::channel();
+        let outcome = self.call(|reply| RaftEvent::SnapshotCorrupt(error, reply)).await;
         // If the node has stopped, the caller finds out on its next read.
-        drop(self.0.send(RaftEvent::SnapshotCorrupt(error, reply)).await);
-        outcome.await.unwrap_or(Ok(()))
+        outcome.unwrap_or(Ok(()))
     }
 
     /// Returns the voters and observers that this node knows, or `None` if it has stopped.
     pub(crate) async fn quorum(&self) -> Option<QuorumMembers> {
-        let (reply, quorum) = oneshot::channel();
-        self.0.send(RaftEvent::ListNodes(reply)).await.ok()?;
-        quorum.await.ok()
+        self.call(RaftEvent::ListNodes).await
     }
 }
 
-/// The transport for the Raft node's outgoing requests.
-pub(crate) trait RequestSender: Send {
-    /// Sends a request. Its outcome is delivered as [`RaftEvent::Response`].
-    fn send(&mut self, id: RequestId, to: Endpoint, request: AnyRequest);
-
-    /// Cancels a request whose response is no longer needed.
-    fn cancel(&mut self, id: RequestId);
-}
-
 /// The Raft node and its pending replies.
-pub(crate) struct RaftDriver<S> {
+pub(crate) struct RaftDriver {
     node: Node,
     clock: Clock,
-    sender: S,
+    channel: RaftChannel,
     flusher: std::sync::mpsc::Sender<Flush>,
     /// Flushes that the node requested and that have not been started.
     flushes: VecDeque<Flush>,
@@ -204,27 +200,31 @@ pub(crate) fn queue() -> (RaftHandle, mpsc::Receiver<RaftEvent>) {
     (RaftHandle(sender), receiver)
 }
 
-impl<S: RequestSender> RaftDriver<S> {
+impl RaftDriver {
     /// Creates the driver for a newly started node and executes the node's initial effects, `initial`.
     pub(crate) fn new(
         node: Node,
         clock: Clock,
         initial: Vec<Outgoing>,
-        sender: S,
+        channel: RaftChannel,
         events: &RaftHandle,
-    ) -> (RaftDriver<S>, RaftWatch) {
+    ) -> (RaftDriver, RaftWatch) {
         let leader = LeaderAndEpoch {
             epoch: node.raft().epoch(),
             leader: None,
             epoch_start: None,
         };
-        let (status, status_rx) = watch::channel(RaftStatus::new(&node, leader));
-        let (leader_epoch, epoch_rx) = watch::channel(None);
+        let status = watch::Sender::new(RaftStatus::new(&node, leader));
+        let leader_epoch = watch::Sender::new(None);
+        let watch = RaftWatch {
+            status: status.subscribe(),
+            leader_epoch: leader_epoch.subscribe(),
+        };
         let mut driver = RaftDriver {
             leader,
             node,
             clock,
-            sender,
+            channel,
             flusher: start_flusher(events.clone()),
             flushes: VecDeque::new(),
             calls: BTreeMap::new(),
@@ -240,11 +240,7 @@ impl<S: RequestSender> RaftDriver<S> {
         };
         driver.execute(initial);
         driver.publish_status();
-        let watchers = RaftWatch {
-            status: status_rx,
-            leader_epoch: epoch_rx,
-        };
-        (driver, watchers)
+        (driver, watch)
     }
 
     /// Runs until the node has shut down.
@@ -272,16 +268,11 @@ impl<S: RequestSender> RaftDriver<S> {
 
     /// Returns the time until the next deadline.
     fn poll_timeout(&self) -> Duration {
-        let deadlines = self
-            .node
-            .raft()
-            .deadline()
-            .into_iter()
-            .chain(self.shutdown_deadline);
+        let deadlines = [self.node.raft().deadline(), self.shutdown_deadline];
         let next = deadlines
-            .chain([self.next_cleanup])
-            .min()
-            .expect("there is always a cleanup deadline");
+            .into_iter()
+            .flatten()
+            .fold(self.next_cleanup, Duration::min);
         next.saturating_sub(self.clock.elapsed())
     }
 
@@ -300,60 +291,43 @@ impl<S: RequestSender> RaftDriver<S> {
 
     fn handle(&mut self, event: RaftEvent) -> Result<(), NodeError> {
         match event {
-            RaftEvent::Request(listener, request, answer) => {
+            RaftEvent::Request(listener, request, reply) => {
                 self.cancel_abandoned_calls()?;
                 let call = CallId(self.next_call);
                 self.next_call += 1;
-                self.calls.insert(call, answer);
+                self.calls.insert(call, reply);
                 self.step(Input::Request {
                     call,
                     listener,
                     request,
-                })
+                })?;
             }
-            RaftEvent::Response(id, outcome) => self.step(Input::Response { id, outcome }),
-            RaftEvent::ConnectionLost(endpoint) => self.step(Input::ConnectionLost { endpoint }),
+            RaftEvent::Response(id, outcome) => self.step(Input::Response { id, outcome })?,
+            RaftEvent::ConnectionLost(endpoint) => self.step(Input::ConnectionLost { endpoint })?,
             RaftEvent::Flushed(flushed) => {
                 let outgoing = self.node.finish_flush(self.clock.now(), flushed)?;
                 self.execute(outgoing);
-                Ok(())
             }
             RaftEvent::Append(epoch, batch, committed) => {
                 let id = AppendId(self.next_append);
                 self.next_append += 1;
                 self.appends.insert(id, committed);
-                self.step(Input::Append { id, epoch, batch })
+                self.step(Input::Append { id, epoch, batch })?;
             }
-            RaftEvent::Read(from, reply) => {
-                respond(reply, read_committed(&self.node, from));
-                Ok(())
-            }
-            RaftEvent::ReplayStart(to, reply) => {
-                respond(reply, replay_start(&self.node, to));
-                Ok(())
-            }
-            RaftEvent::BeginSnapshot(id, reply) => {
-                respond(reply, begin_snapshot(&mut self.node, id));
-                Ok(())
-            }
+            RaftEvent::Read(from, reply) => respond(reply, read_committed(&self.node, from)),
+            RaftEvent::ReplayStart(to, reply) => respond(reply, replay_start(&self.node, to)),
+            RaftEvent::BeginSnapshot(id, reply) => respond(reply, begin_snapshot(&mut self.node, id)),
             RaftEvent::SnapshotWritten(file) => {
                 let outgoing = self.node.finish_snapshot(self.clock.now(), &file)?;
                 self.execute(outgoing);
-                Ok(())
             }
-            RaftEvent::SnapshotFailed(file) => self.node.abort_snapshot(&file),
+            RaftEvent::SnapshotFailed(file) => self.node.abort_snapshot(&file)?,
             RaftEvent::SnapshotCorrupt(error, reply) => {
                 let discarded = self.node.discard_corrupt_snapshot(self.clock.now(), &error)?;
-                respond(
-                    reply,
-                    discarded.map(|outgoing| self.execute(outgoing)).ok_or(error),
-                );
-                Ok(())
+                let outcome = discarded.map(|outgoing| self.execute(outgoing));
+                respond(reply, outcome.ok_or(error));
             }
-            RaftEvent::FindVoter(id, reply) => {
-                respond(reply, self.node.raft().voter_endpoint(id).cloned());
-                Ok(())
-            }
+            RaftEvent::FindVoter(id, reply) => respond(reply, self.node.raft().voter_endpoint(id).cloned()),
             RaftEvent::ListNodes(reply) => {
                 let raft = self.node.raft();
                 let quorum = QuorumMembers {
@@ -361,7 +335,6 @@ impl<S: RequestSender> RaftDriver<S> {
                     observers: raft.observers().collect(),
                 };
                 respond(reply, quorum);
-                Ok(())
             }
             RaftEvent::UpgradeKRaftVersion {
                 epoch,
@@ -377,24 +350,22 @@ impl<S: RequestSender> RaftDriver<S> {
                     epoch,
                     version,
                     validate_only,
-                })
+                })?;
             }
-            RaftEvent::Resign(epoch) => self.step(Input::Resign { epoch }),
+            RaftEvent::Resign(epoch) => self.step(Input::Resign { epoch })?,
             RaftEvent::ShutDown => {
                 self.shutdown_deadline
                     .get_or_insert(self.clock.elapsed() + SHUTDOWN_TIMEOUT);
-                self.step(Input::ShutDown)
+                self.step(Input::ShutDown)?;
             }
         }
+        Ok(())
     }
 
     /// Cancels requests whose client stopped waiting, such as a delayed fetch.
     fn cancel_abandoned_calls(&mut self) -> Result<(), NodeError> {
-        let abandoned: Vec<CallId> = self
-            .calls
-            .iter()
-            .filter_map(|(call, reply)| reply.is_closed().then_some(*call))
-            .collect();
+        let closed = self.calls.iter().filter(|(_, reply)| reply.is_closed());
+        let abandoned: Vec<CallId> = closed.map(|(call, _)| *call).collect();
         for call in abandoned {
             self.calls.remove(&call);
             self.step(Input::ClientDisconnected { call })?;
@@ -406,19 +377,19 @@ impl<S: RequestSender> RaftDriver<S> {
         for effect in outgoing {
             match effect {
                 Outgoing::Flush(flush) => self.flushes.push_back(flush),
-                Outgoing::Send { id, to, request } => self.sender.send(id, to, request),
-                Outgoing::Cancel(id) => self.sender.cancel(id),
+                Outgoing::Send { id, to, request } => self.channel.send(id, to, request),
+                Outgoing::Cancel(id) => self.channel.cancel(id),
                 Outgoing::Respond { call, response } => {
-                    if let Some(caller) = self.calls.remove(&call) {
-                        respond(caller, response);
+                    if let Some(reply) = self.calls.remove(&call) {
+                        respond(reply, response);
                     }
                 }
                 Outgoing::Appended { id, outcome } => self.on_appended(id, outcome),
                 Outgoing::HighWatermark(offset) => self.on_committed(offset),
                 Outgoing::LeaderChanged(leader) => self.on_leader_changed(leader),
                 Outgoing::KRaftVersionUpgraded { id, outcome } => {
-                    if let Some(caller) = self.upgrades.remove(&id) {
-                        respond(caller, outcome);
+                    if let Some(reply) = self.upgrades.remove(&id) {
+                        respond(reply, outcome);
                     }
                 }
                 Outgoing::Reset(id) => {
@@ -443,13 +414,13 @@ impl<S: RequestSender> RaftDriver<S> {
     }
 
     fn on_appended(&mut self, id: AppendId, outcome: Result<(Offset, Offset), AppendError>) {
-        let Some(caller) = self.appends.remove(&id) else {
+        let Some(reply) = self.appends.remove(&id) else {
             return;
         };
         match outcome {
-            Err(error) => respond(caller, Err(error.into())),
-            Ok((_, end)) if end <= self.node.raft().high_watermark() => respond(caller, Ok(end)),
-            Ok((_, end)) => self.uncommitted.entry(end).or_default().push(caller),
+            Err(error) => respond(reply, Err(error.into())),
+            Ok((_, end)) if end <= self.node.raft().high_watermark() => respond(reply, Ok(end)),
+            Ok((_, end)) => self.uncommitted.entry(end).or_default().push(reply),
         }
     }
 
@@ -457,9 +428,9 @@ impl<S: RequestSender> RaftDriver<S> {
         // Publish first: a client that sees its commit may read the result immediately.
         self.publish_status();
         let later = self.uncommitted.split_off(&Offset(high_watermark.0 + 1));
-        for (end, callers) in std::mem::replace(&mut self.uncommitted, later) {
-            for caller in callers {
-                respond(caller, Ok(end));
+        for (end, replies) in std::mem::replace(&mut self.uncommitted, later) {
+            for reply in replies {
+                respond(reply, Ok(end));
             }
         }
     }
@@ -467,18 +438,16 @@ impl<S: RequestSender> RaftDriver<S> {
     fn on_leader_changed(&mut self, leader: LeaderAndEpoch) {
         tracing::info!(epoch = %leader.epoch, leader = ?leader.leader, "Quorum leader or epoch changed");
         self.leader = leader;
-        for caller in std::mem::take(&mut self.uncommitted).into_values().flatten() {
-            respond(caller, Err(CommitError::Unknown));
+        for reply in std::mem::take(&mut self.uncommitted).into_values().flatten() {
+            respond(reply, Err(CommitError::Unknown));
         }
     }
 
     fn publish_status(&self) {
         let status = RaftStatus::new(&self.node, self.leader);
+        let node_id = self.node.raft().replica().id;
         publish(&self.status, status);
-        publish(
-            &self.leader_epoch,
-            status.leader_epoch(self.node.raft().replica().id),
-        );
+        publish(&self.leader_epoch, status.leader_epoch(node_id));
     }
 }
 
@@ -501,11 +470,8 @@ fn start_flusher(events: RaftHandle) -> std::sync::mpsc::Sender<Flush> {
     let (sender, flushes) = std::sync::mpsc::channel::<Flush>();
     std::thread::spawn(move || {
         for flush in flushes {
-            if events
-                .0
-                .blocking_send(RaftEvent::Flushed(flush.perform()))
-                .is_err()
-            {
+            let event = RaftEvent::Flushed(flush.perform());
+            if events.0.blocking_send(event).is_err() {
                 return;
             }
         }

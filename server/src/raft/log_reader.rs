@@ -68,11 +68,8 @@ pub(super) fn begin_snapshot(
     node: &mut Node,
     id: OffsetAndEpoch,
 ) -> Result<Option<PendingSnapshot>, LogError> {
-    let exists = node
-        .log()
-        .latest_snapshot()
-        .is_some_and(|latest| latest.id.offset >= id.offset);
-    if exists {
+    let latest = node.log().latest_snapshot();
+    if latest.is_some_and(|latest| latest.id.offset >= id.offset) {
         return Ok(None);
     }
     let (kraft_version, voters) = node.raft().voters().before(id.offset);

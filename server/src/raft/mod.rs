@@ -54,15 +54,13 @@ pub(crate) fn start(
     let channel = RaftChannel::new(Arc::clone(&peers), lost, runtime.handle().clone(), handle.clone());
     let (driver, watch) = RaftDriver::new(node, clock, initial, channel, &handle);
     let exit = start_thread("raft", move || runtime.block_on(driver.run(events)))?;
-    Ok((
-        RaftContext {
-            handle,
-            watch,
-            peers,
-            clock,
-        },
-        exit,
-    ))
+    let context = RaftContext {
+        handle,
+        watch,
+        peers,
+        clock,
+    };
+    Ok((context, exit))
 }
 
 /// Opens the log directory and starts the Raft node. Returns it with its initial effects.
@@ -71,12 +69,8 @@ fn start_node(
     identity: &DirectoryIdentity,
     keeps_leadership: bool,
 ) -> Result<(Node, Vec<node::Outgoing>), ServeError> {
-    let raft = settings::raft(
-        config,
-        identity,
-        keeps_leadership,
-        u64::from_le_bytes(random_bytes()?),
-    )?;
+    let seed = u64::from_le_bytes(random_bytes()?);
+    let raft = settings::raft(config, identity, keeps_leadership, seed)?;
     let log_config = settings::log(&config.properties)?;
     let disk = Directory::open(&config.metadata_log_dir.join(file_names::METADATA_PARTITION))?;
     let now = Now {
