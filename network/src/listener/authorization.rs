@@ -5,6 +5,7 @@
 //! Source: the checks in `ControllerApis` of Kafka 3.9 and 4.3.
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response_with_message};
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer};
+use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, Requester};
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::Timestamp;
 
@@ -85,13 +85,29 @@ pub enum Authorization {
     Acls(Arc<Authorizer>),
 }
 
-impl kraft_bridge_metadata::authorizer::Requester for RequestContext {
+impl Requester for RequestContext {
     fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        RequestContext::authorize(self, operation, resource_type, name)
+        let is_allowed = self.authorize_silently(operation, resource_type, name);
+        if !is_allowed {
+            self.log.denied(self, operation, resource_type, name);
+        }
+        is_allowed
     }
 
     fn authorize_silently(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        RequestContext::authorize_silently(self, operation, resource_type, name)
+        match &self.authorization {
+            Authorization::AllowAll => true,
+            Authorization::Acls(authorizer) => {
+                let request = AccessRequest {
+                    principal: self.principal.as_str().into(),
+                    host: self.host().into(),
+                    operation,
+                    resource_type,
+                    resource_name: name.into(),
+                };
+                authorizer.authorize(&request).allowed
+            }
+        }
     }
 
     fn principal(&self) -> &str {
@@ -127,37 +143,6 @@ impl RequestContext {
         }
     }
 
-    /// Returns whether the operation on the resource is allowed, and logs a denial.
-    pub(crate) fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        let is_allowed = self.authorize_silently(operation, resource_type, name);
-        if !is_allowed {
-            self.log.denied(self, operation, resource_type, name);
-        }
-        is_allowed
-    }
-
-    /// Like [`RequestContext::authorize`], but does not log a denial.
-    pub fn authorize_silently(
-        &self,
-        operation: AclOperation,
-        resource_type: ResourceType,
-        name: &str,
-    ) -> bool {
-        match &self.authorization {
-            Authorization::AllowAll => true,
-            Authorization::Acls(authorizer) => {
-                let request = AccessRequest {
-                    principal: self.principal.as_str().into(),
-                    host: self.host().into(),
-                    operation,
-                    resource_type,
-                    resource_name: name.into(),
-                };
-                authorizer.authorize(&request).allowed
-            }
-        }
-    }
-
     /// Returns the client's IP address in Java's format, which ACL hosts are compared with.
     pub(super) fn host(&self) -> String {
         match self.address.ip().to_canonical() {
@@ -174,8 +159,8 @@ impl RequestContext {
 impl fmt::Debug for Authorization {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Authorization::AllowAll => "Unlimited",
-            Authorization::Acls(_) => "Limited",
+            Authorization::AllowAll => "AllowAll",
+            Authorization::Acls(_) => "Acls",
         })
     }
 }

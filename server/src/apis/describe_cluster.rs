@@ -5,6 +5,7 @@
 //! Source: KIP-919; responses of Kafka 3.9.2 and 4.3.1.
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
+use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{AclOperation, RegisterControllerRecord, ResourceType};
 use kraft_bridge_metadata::release::MetadataVersion;

@@ -18,7 +18,7 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{NodeId, Offset};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use super::ControllerApis;
@@ -41,7 +41,7 @@ impl FetchGate {
     /// Returns whether the broker was accepted after its first fetch on this connection. Starts tracking a
     /// new connection.
     pub(super) fn admits(&self, broker: NodeId, connection: SocketAddr) -> bool {
-        let mut brokers = self.lock();
+        let mut brokers = self.connections.lock();
         let connections = brokers.entry(broker).or_default();
         if connections.len() == CONNECTIONS_MAX && !connections.contains_key(&connection) {
             connections.clear();
@@ -53,10 +53,13 @@ impl FetchGate {
     /// keeps running without serving clients.
     pub(super) fn observe(&self, broker: NodeId, response: &AnyResponse) {
         match response {
-            AnyResponse::BrokerRegistration(response) if response.error_code != ErrorCode::None => {
-                self.log_rejection(broker, response.error_code);
+            AnyResponse::BrokerRegistration(response) => match response.error_code {
+                ErrorCode::None => self.accept(broker),
+                error => self.log_rejection(broker, error),
+            },
+            AnyResponse::BrokerHeartbeat(response) if response.error_code == ErrorCode::None => {
+                self.accept(broker);
             }
-            response if is_accepted(response) => self.accept(broker),
             _ => {}
         }
     }
@@ -69,15 +72,11 @@ impl FetchGate {
     }
 
     fn accept(&self, broker: NodeId) {
-        if let Some(connections) = self.lock().get_mut(&broker) {
+        if let Some(connections) = self.connections.lock().get_mut(&broker) {
             connections
                 .values_mut()
                 .for_each(|is_admitted| *is_admitted = true);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, BTreeMap<SocketAddr, bool>>> {
-        self.connections.lock()
     }
 }
 
@@ -154,23 +153,10 @@ fn rejection_hint(error: ErrorCode) -> &'static str {
     }
 }
 
-/// Returns whether the response accepts a registration or heartbeat.
-fn is_accepted(response: &AnyResponse) -> bool {
-    let error_code = match response {
-        AnyResponse::BrokerRegistration(response) => response.error_code,
-        AnyResponse::BrokerHeartbeat(response) => response.error_code,
-        _ => return false,
-    };
-    error_code == ErrorCode::None
-}
-
 /// Removes all records and offsets from a fetch response.
 fn withhold(mut response: FetchResponse) -> FetchResponse {
-    for partition in response
-        .responses
-        .iter_mut()
-        .flat_map(|topic| &mut topic.partitions)
-    {
+    let topics = response.responses.iter_mut();
+    for partition in topics.flat_map(|topic| &mut topic.partitions) {
         let error_code = match partition.error_code {
             // The only error that brokers do not log.
             ErrorCode::None => ErrorCode::BrokerNotAvailable,
@@ -220,7 +206,7 @@ mod tests {
         for port in 0..100 {
             gate.admits(NodeId(1), ([10, 0, 0, 1], port).into());
         }
-        assert!(gate.lock()[&NodeId(1)].len() <= CONNECTIONS_MAX);
+        assert!(gate.connections.lock()[&NodeId(1)].len() <= CONNECTIONS_MAX);
     }
 
     /// Returns the response to a replica's fetch from a non-empty log.

@@ -33,7 +33,7 @@ use tokio::sync::{Mutex, watch};
 
 use crate::controller::event_loop::{ControllerHandle, ControllerReply};
 use crate::controller::registration::{KRAFT_VERSION, supported_features};
-use crate::loader::{LoadedImage, SharedImage};
+use crate::loader::{LoadedImage, ReplayedWatch, SharedImage};
 use crate::migration::MigrationApi;
 use crate::raft::RaftStatus;
 use crate::raft::driver::{RaftEvent, RaftHandle};
@@ -51,7 +51,7 @@ pub(super) struct ControllerApis {
     pub(super) image: SharedImage,
     pub(super) status: watch::Receiver<RaftStatus>,
     /// Signals changes of `image`.
-    pub(super) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
+    pub(super) replayed: ReplayedWatch,
     pub(super) migration: MigrationApi,
     /// Serializes UpdateFeatures requests.
     pub(super) updating_features: Mutex<()>,
@@ -68,19 +68,29 @@ impl ControllerApis {
         self.loaded().replay.image().clone()
     }
 
-    fn describe_cluster(
+    /// Describes the cluster, after waiting briefly for this node to catch up and learn the leader.
+    async fn describe_cluster(
         &self,
         context: &RequestContext,
         version: i16,
         request: &DescribeClusterRequest,
     ) -> DescribeClusterResponse {
-        let loaded = self.loaded();
-        let cluster = describe_cluster::ClusterInfo {
-            id: &self.cluster_id,
-            image: loaded.replay.image(),
-            leader: self.status.borrow().leader.leader,
+        let attempt = || {
+            let loaded = self.loaded();
+            let cluster = describe_cluster::ClusterInfo {
+                id: &self.cluster_id,
+                image: loaded.replay.image(),
+                leader: self.status.borrow().leader.leader,
+            };
+            let response = cluster.describe(request, version, context);
+            let is_final = response.error_code != ErrorCode::None || response.controller_id.is_some();
+            if is_final && loaded.has_caught_up {
+                Ok(response)
+            } else {
+                Err(response)
+            }
         };
-        cluster.describe(request, version, context)
+        self.retry_until_ready(attempt).await
     }
 
     /// Waits until everything committed so far is replayed, so that clients read their own writes.
@@ -136,21 +146,14 @@ impl ControllerApis {
             request @ (AnyRequest::CreateAcls(_) | AnyRequest::DeleteAcls(_))
                 if self.loaded().authorizer.is_none() =>
             {
-                error_response_with_message(
-                    &request,
-                    ErrorCode::SecurityDisabled,
-                    Some("No Authorizer is configured."),
-                )
+                let message = Some("No Authorizer is configured.");
+                error_response_with_message(&request, ErrorCode::SecurityDisabled, message)
             }
             request if request.api().handler == Some(Handler::Controller) => {
-                let (fast_response, broker) = (
-                    self.fast_heartbeat_response(&request),
-                    fetch_gate::broker_id(&request),
-                );
-                let queued = self
-                    .controller
-                    .enqueue(Box::new(context.clone()), version, request);
-                let pending = queued.await?;
+                let fast_response = self.fast_heartbeat_response(&request);
+                let broker = fetch_gate::broker_id(&request);
+                let requester = Box::new(context.clone());
+                let pending = self.controller.enqueue(requester, version, request).await?;
                 let reply = match fast_response {
                     Some(response) => ControllerReply::Committed(response),
                     None => pending.await.ok()?,
@@ -161,17 +164,7 @@ impl ControllerApis {
                 return Some(reply);
             }
             AnyRequest::DescribeCluster(request) => {
-                let described = self.retry_until_ready(|| {
-                    let described = self.describe_cluster(context, version, &request);
-                    let has_leader =
-                        described.error_code != ErrorCode::None || described.controller_id.is_some();
-                    if has_leader && self.has_caught_up() {
-                        Ok(described)
-                    } else {
-                        Err(described)
-                    }
-                });
-                AnyResponse::DescribeCluster(described.await)
+                AnyResponse::DescribeCluster(self.describe_cluster(context, version, &request).await)
             }
             AnyRequest::ListPartitionReassignments(request) => {
                 self.catch_up().await;
@@ -228,18 +221,17 @@ impl ControllerApis {
             header,
             request,
         } = match envelope::decode(broker, envelope) {
-            Ok(opened) => opened,
+            Ok(forwarded) => forwarded,
             Err(error) => return Some(envelope::error_response(error)),
         };
         if let Some(rejection) = deny_unauthorized(&context, &request) {
             return Some(envelope::wrap_response(&header, &rejection));
         }
-        Some(
-            match self.dispatch(&context, header.api_version, request).await? {
-                ControllerReply::Committed(response) => envelope::wrap_response(&header, &response),
-                ControllerReply::NotController(_) => envelope::error_response(ErrorCode::NotController),
-            },
-        )
+        let reply = self.dispatch(&context, header.api_version, request).await?;
+        Some(match reply {
+            ControllerReply::Committed(response) => envelope::wrap_response(&header, &response),
+            ControllerReply::NotController(_) => envelope::error_response(ErrorCode::NotController),
+        })
     }
 }
 
@@ -312,12 +304,10 @@ impl RequestHandler for ControllerApis {
                 .handle_envelope(context, &envelope)
                 .await
                 .map(AnyResponse::Envelope),
-            request => match self.dispatch(context, version, request).await {
-                Some(ControllerReply::Committed(response) | ControllerReply::NotController(response)) => {
-                    Some(response)
-                }
-                None => None,
-            },
+            request => {
+                let reply = self.dispatch(context, version, request).await;
+                reply.map(ControllerReply::into_response)
+            }
         };
         match response {
             Some(response) => response,

@@ -68,14 +68,19 @@ impl ControllerApis {
             feature_updates: metadata_updates,
             ..request
         };
-        let reply = self.update_metadata_features(context, version, metadata).await?;
-        if validate_only || !is_success(&reply) {
-            return Some(with_kraft_version_result(reply));
+        let mut reply = self.update_metadata_features(context, version, metadata).await?;
+        if let ControllerReply::Committed(AnyResponse::UpdateFeatures(response)) = &mut reply
+            && response.error_code == ErrorCode::None
+        {
+            if !validate_only && let Err(error) = self.upgrade_kraft_version(epoch, level, false).await? {
+                return Some(upgrade_failed(&error));
+            }
+            response.results.push(UpdatedFeature {
+                feature: KRAFT_VERSION.to_owned(),
+                ..Default::default()
+            });
         }
-        Some(match self.upgrade_kraft_version(epoch, level, false).await? {
-            Ok(()) => with_kraft_version_result(reply),
-            Err(error) => upgrade_failed(&error),
-        })
+        Some(reply)
     }
 
     /// Returns the epoch if this node is the leader, after waiting for the image to catch up with `status`.
@@ -177,26 +182,6 @@ fn admits_older_brokers(image: &MetadataImage, kraft_version: i16, updates: &[Fe
     (metadata.is_some() || quorum > Some(kraft_version))
         && quorum.unwrap_or(kraft_version) > 0
         && level < Some(MetadataVersion::DYNAMIC_VOTERS)
-}
-
-fn is_success(reply: &ControllerReply) -> bool {
-    matches!(reply, ControllerReply::Committed(AnyResponse::UpdateFeatures(response)) if response.error_code == ErrorCode::None)
-}
-
-/// Adds the per-feature result for `kraft.version` to a successful response.
-fn with_kraft_version_result(reply: ControllerReply) -> ControllerReply {
-    match reply {
-        ControllerReply::Committed(AnyResponse::UpdateFeatures(mut response)) => {
-            if response.error_code == ErrorCode::None {
-                response.results.push(UpdatedFeature {
-                    feature: KRAFT_VERSION.to_owned(),
-                    ..Default::default()
-                });
-            }
-            ControllerReply::Committed(AnyResponse::UpdateFeatures(response))
-        }
-        other => other,
-    }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use kraft_bridge_migration::online::driver::MigrationStepError;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 use kraft_bridge_protocol::{Epoch, Offset};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, mpsc, oneshot};
 
@@ -81,17 +81,17 @@ impl DeferredResponses {
 
     /// Returns the end offset of the last batch that is known to be committed.
     pub(super) fn committed(&self) -> Offset {
-        self.shared.queue().committed()
+        self.shared.queue.lock().committed()
     }
 
     /// Appends a decision's batches and defers its response. Waits while too much is uncommitted.
     pub(super) async fn append(&self, batches: Vec<BatchBuilder>, responder: Option<Responder>) {
         let shared = &*self.shared;
-        let effect = shared.queue().push(batches, responder);
+        let effect = shared.queue.lock().push(batches, responder);
         shared.execute(effect).await;
         loop {
             let (batch, is_full) = {
-                let mut queue = shared.queue();
+                let mut queue = shared.queue.lock();
                 (queue.next_append(), queue.is_full())
             };
             match batch {
@@ -105,15 +105,11 @@ impl DeferredResponses {
 }
 
 impl Shared {
-    fn queue(&self) -> MutexGuard<'_, DeferredQueue<Responder>> {
-        self.queue.lock()
-    }
-
     /// Reports the outcome of each append to the queue, in append order.
     async fn complete_in_order(self: Arc<Self>, mut outcomes: mpsc::UnboundedReceiver<AppendOutcome>) {
         while let Some(outcome) = outcomes.recv().await {
             let outcome = outcome.await.unwrap_or(Err(CommitError::Stopped));
-            let effects = self.queue().complete(outcome.ok());
+            let effects = self.queue.lock().complete(outcome.ok());
             if let (Err(error), [Effect::Resign, ..]) = (outcome, &effects[..]) {
                 tracing::warn!(%error, epoch = %self.epoch, "Failed to commit a batch; resigning");
             }

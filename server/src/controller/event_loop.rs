@@ -20,13 +20,13 @@ use kraft_bridge_network::clock::Clock;
 use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, error_response};
-use kraft_bridge_protocol::{Epoch, Now, Offset, OffsetAndEpoch};
+use kraft_bridge_protocol::{Epoch, Now, Offset};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep;
 
 use super::deferred::{DeferredResponses, Responder};
-use crate::loader::SharedImage;
+use crate::loader::{ReplayedWatch, SharedImage};
 use crate::metrics::QueueTimes;
 use crate::raft::RaftStatus;
 use crate::raft::driver::RaftHandle;
@@ -96,6 +96,12 @@ impl ControllerReply {
     pub(super) fn not_controller(request: &AnyRequest) -> ControllerReply {
         ControllerReply::NotController(error_response(request, ErrorCode::NotController))
     }
+
+    /// Returns the response for a client that sent its request without an envelope.
+    pub(crate) fn into_response(self) -> AnyResponse {
+        let (ControllerReply::Committed(response) | ControllerReply::NotController(response)) = self;
+        response
+    }
 }
 
 /// A handle for submitting events to this node's controller.
@@ -124,17 +130,14 @@ impl ControllerHandle {
         request: AnyRequest,
     ) -> Option<oneshot::Receiver<ControllerReply>> {
         let (reply, receiver) = oneshot::channel();
-        let queued = QueuedRequest {
+        let queued = Box::new(QueuedRequest {
             requester,
             version,
             request,
             reply,
             arrived: self.clock.elapsed(),
-        };
-        self.queue
-            .send(ControllerEvent::Request(Box::new(queued)))
-            .await
-            .ok()?;
+        });
+        self.queue.send(ControllerEvent::Request(queued)).await.ok()?;
         Some(receiver)
     }
 
@@ -154,10 +157,8 @@ impl ControllerHandle {
 /// Creates the controller's event queue. `clock` timestamps the requests.
 pub(crate) fn queue(clock: Clock) -> (ControllerHandle, ControllerEventReceiver) {
     let (queue, receiver) = mpsc::channel(QUEUE_CAPACITY);
-    (
-        ControllerHandle { queue, clock },
-        ControllerEventReceiver(receiver),
-    )
+    let handle = ControllerHandle { queue, clock };
+    (handle, ControllerEventReceiver(receiver))
 }
 
 /// The receiving end of [`ControllerHandle`].
@@ -190,7 +191,7 @@ pub(crate) struct ControllerEventLoop {
     /// The epoch in which this node is the leader, or `None` if it is not.
     pub(crate) leader_epoch: watch::Receiver<Option<Epoch>>,
     /// Signals changes of `image`.
-    pub(crate) replayed: watch::Receiver<Option<OffsetAndEpoch>>,
+    pub(crate) replayed: ReplayedWatch,
     /// The runtime that sends deferred responses while this thread processes events.
     pub(crate) runtime: Handle,
 }
@@ -207,7 +208,7 @@ enum ActivateError {
     #[error(transparent)]
     Log(#[from] ActivationError),
     #[error(transparent)]
-    Random(std::io::Error),
+    Random(#[from] std::io::Error),
 }
 
 impl ControllerEventLoop {
@@ -284,10 +285,8 @@ impl ControllerEventLoop {
             return Ok(None);
         };
         let (leadership, end) = (Leadership { epoch, start }, end.offset);
-        let (now, seed) = (
-            self.clock.elapsed(),
-            u64::from_le_bytes(random_bytes().map_err(ActivateError::Random)?),
-        );
+        let now = self.clock.elapsed();
+        let seed = u64::from_le_bytes(random_bytes()?);
         let activation =
             ActiveController::activate(&self.config, leadership, (&loaded.replay, end), now, seed);
         let Some(activation) = activation? else {
@@ -349,13 +348,8 @@ impl ControllerEventLoop {
         {
             controller.set_quorum(quorum);
         }
-        match controller.handle(
-            deferred.committed(),
-            self.clock.now(),
-            &*requester,
-            version,
-            &request,
-        ) {
+        let (committed, now) = (deferred.committed(), self.clock.now());
+        match controller.handle(committed, now, &*requester, version, &request) {
             Some(Decision { batches, response }) => {
                 let responder = Responder::Request(Box::new((reply, request, response)));
                 deferred.append(batches, Some(responder)).await;
@@ -411,7 +405,7 @@ mod tests {
     /// events and the leader epoch sender.
     fn start_leader(
         image: SharedImage,
-        replayed: watch::Receiver<Option<OffsetAndEpoch>>,
+        replayed: ReplayedWatch,
     ) -> (
         ControllerHandle,
         mpsc::Receiver<RaftEvent>,

@@ -4,7 +4,6 @@ mod deferred;
 pub(crate) mod event_loop;
 pub(crate) mod registration;
 
-use std::io;
 use std::sync::Arc;
 
 use event_loop::{ControllerEventLoop, ControllerHandle};
@@ -38,8 +37,9 @@ pub(crate) fn start(
         settings.inter_broker_listener = config.broker_client()?.0;
     }
     let (controller, events) = event_loop::queue(raft.clock);
+    let incarnation_id = Uuid::version_4(random_bytes()?);
     let registration = RegistrationTask {
-        request: registration::request(config, incarnation_id()?, migration.is_some())?,
+        request: registration::request(config, incarnation_id, migration.is_some())?,
         peers: Arc::clone(&raft.peers),
         image: Arc::clone(&node.image),
         raft: raft.handle.clone(),
@@ -66,9 +66,4 @@ pub(crate) fn start(
         runtime.block_on(stop.run_until_stopped(event_loop.run(events)));
     })?;
     Ok(controller)
-}
-
-/// Generates a random ID for this incarnation of the node.
-fn incarnation_id() -> io::Result<Uuid> {
-    Ok(Uuid::version_4(random_bytes()?))
 }

@@ -86,16 +86,8 @@ impl RegistrationTask {
     async fn register(&self, leader: NodeId) {
         let request = AnyRequest::ControllerRegistration(self.request.clone());
         let response = if leader == self.request.controller_id {
-            match self
-                .controller
-                .call(Box::new(InternalRequester), 0, request)
-                .await
-            {
-                Some(ControllerReply::Committed(reply) | ControllerReply::NotController(reply)) => {
-                    Some(reply)
-                }
-                None => None,
-            }
+            let reply = self.controller.call(Box::new(InternalRequester), 0, request);
+            reply.await.map(ControllerReply::into_response)
         } else {
             self.send_to_leader(leader, request).await
         };
