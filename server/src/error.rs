@@ -1,6 +1,7 @@
 //! Errors that prevent a controller from starting or make it stop.
 
 use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use kraft_bridge_config::ConfigError;
@@ -15,8 +16,6 @@ use kraft_bridge_raft::node::NodeError;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::meta_properties::MetaPropertiesError;
-
-use crate::http::HttpServerError;
 
 /// A startup failure or fatal error of a controller.
 #[derive(Debug, thiserror::Error)]
@@ -62,9 +61,14 @@ pub enum ServeError {
     /// `bootstrap.checkpoint` is unreadable or invalid.
     #[error(transparent)]
     Bootstrap(#[from] BootstrapError),
-    /// The HTTP server failed to start.
-    #[error(transparent)]
-    Web(#[from] HttpServerError),
+    /// The HTTP server's address cannot be bound.
+    #[error("failed to bind the metrics address {address}: {error}; check whether another process uses it")]
+    HttpBind {
+        /// The requested address.
+        address: SocketAddr,
+        /// The underlying I/O error.
+        error: io::Error,
+    },
     /// The Raft node hit a fatal error.
     #[error(transparent)]
     Node(#[from] NodeError),
@@ -86,7 +90,7 @@ pub enum ServeError {
 }
 
 /// A fatal error in replaying the log or starting a snapshot. A node that cannot replay the log could not
-/// lead either.
+/// be the active controller either.
 #[derive(Debug, thiserror::Error)]
 pub enum LoaderError {
     /// A record is of an unknown type or malformed.

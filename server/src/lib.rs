@@ -47,7 +47,6 @@ use std::net::SocketAddr;
 
 pub use controller_server::ControllerServer;
 pub use error::ServeError;
-use http::HttpServer;
 pub use http::html::HtmlPage;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
@@ -76,9 +75,7 @@ pub fn serve(
     runtime.block_on(async {
         let mut node = ControllerServer::start(config, keeps_leadership, migration).await?;
         let _web = match web {
-            Some(address) => {
-                Some(HttpServer::serve(address, node.metrics_source(), node.status_source()).await?)
-            }
+            Some(address) => Some(http::serve(address, node.metrics_source(), node.status_source()).await?),
             None => None,
         };
         tokio::select! {

@@ -13,7 +13,6 @@ mod listener;
 mod page;
 mod status;
 
-use std::io;
 use std::net::SocketAddr;
 
 use axum::http::{StatusCode, header};
@@ -23,63 +22,39 @@ use axum::{Json, Router};
 use listener::LimitedListener;
 pub(crate) use status::{MigrationPreview, StatusResponse};
 use tokio::net::TcpListener;
-use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::task::{JoinSet, spawn_blocking};
 
+use crate::ServeError;
 use crate::metrics::Metrics;
 
 /// OpenMetrics 1.0, section "Content Type".
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// An error starting the HTTP server.
-#[derive(Debug, thiserror::Error)]
-pub enum HttpServerError {
-    /// The address cannot be bound.
-    #[error("failed to bind the metrics address {address}: {error}; check whether another process uses it")]
-    Bind {
-        /// The requested address.
-        address: SocketAddr,
-        /// The underlying I/O error.
-        error: io::Error,
-    },
-}
-
-/// An HTTP server that runs until it is dropped.
-#[derive(Debug)]
-pub(crate) struct HttpServer {
-    task: JoinHandle<()>,
-}
-
-impl HttpServer {
-    /// Binds the address and starts serving. The two functions are called for each request.
-    ///
-    /// # Errors
-    ///
-    /// [`HttpServerError`] if the address cannot be bound.
-    pub(crate) async fn serve(
-        address: SocketAddr,
-        collect_metrics: impl Fn() -> Metrics + Clone + Send + Sync + 'static,
-        status: impl Fn() -> StatusResponse + Clone + Send + Sync + 'static,
-    ) -> Result<HttpServer, HttpServerError> {
-        let listener = TcpListener::bind(address).await;
-        let listener = listener.map_err(|error| HttpServerError::Bind { address, error })?;
-        let router = Router::new()
-            .route("/", get(async || Html(page::page())))
-            .route("/status", get(async move || Json(status())))
-            .route("/metrics", get(move || metrics(collect_metrics.clone())));
-        let task = tokio::spawn(async move {
-            if let Err(error) = axum::serve(LimitedListener::new(listener), router).await {
-                tracing::error!(%error, "Metrics server failed");
-            }
-        });
-        tracing::info!(%address, "Serving metrics");
-        Ok(HttpServer { task })
-    }
-}
-
-impl Drop for HttpServer {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
+/// Binds the address and serves until the returned set is dropped. The two functions are called for each
+/// request.
+///
+/// # Errors
+///
+/// [`ServeError::HttpBind`] if the address cannot be bound.
+pub(crate) async fn serve(
+    address: SocketAddr,
+    collect_metrics: impl Fn() -> Metrics + Clone + Send + Sync + 'static,
+    status: impl Fn() -> StatusResponse + Clone + Send + Sync + 'static,
+) -> Result<JoinSet<()>, ServeError> {
+    let listener = TcpListener::bind(address).await;
+    let listener = listener.map_err(|error| ServeError::HttpBind { address, error })?;
+    let router = Router::new()
+        .route("/", get(async || Html(page::page())))
+        .route("/status", get(async move || Json(status())))
+        .route("/metrics", get(move || metrics(collect_metrics.clone())));
+    let mut server = JoinSet::new();
+    server.spawn(async move {
+        if let Err(error) = axum::serve(LimitedListener::new(listener), router).await {
+            tracing::error!(%error, "Metrics server failed");
+        }
+    });
+    tracing::info!(%address, "Serving metrics");
+    Ok(server)
 }
 
 /// Serves `/metrics` on a blocking thread, since counting a million partitions would delay other tasks.
