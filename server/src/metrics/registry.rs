@@ -46,34 +46,19 @@ pub(crate) struct QuorumMetrics {
     pub(crate) zk_end: Option<Offset>,
 }
 
-/// The name, help text and value of one gauge.
-#[derive(Clone, Debug)]
-struct Sample {
-    family: &'static str,
-    name: &'static str,
-    help: &'static str,
-    value: i64,
-}
-
 /// The values of all metrics at one point in time.
-#[derive(Clone, Debug)]
-pub(crate) struct Metrics {
-    gauges: Vec<Sample>,
-    queue: QueueStats,
-}
+#[derive(Debug, Default)]
+pub(crate) struct Metrics(Registry);
 
 impl Metrics {
     /// Computes the metrics from the quorum state, the image and the request latencies.
     pub(crate) fn collect(quorum: &QuorumMetrics, image: &MetadataImage, times: &QueueTimes) -> Metrics {
-        let queue = times.stats();
-        let samples = quorum_metrics(quorum)
-            .into_iter()
-            .chain(image_metrics(image))
-            .chain(migration_metrics(quorum, image));
-        Metrics {
-            gauges: samples.chain(queue_metrics(&queue)).collect(),
-            queue,
-        }
+        let mut metrics = Metrics::default();
+        metrics.add_quorum(quorum);
+        metrics.add_image(image);
+        metrics.add_migration(quorum, image);
+        metrics.add_queue(&times.stats());
+        metrics
     }
 
     /// Encodes the metrics in OpenMetrics 1.0 text format.
@@ -82,27 +67,155 @@ impl Metrics {
     ///
     /// Never fails in practice, since it writes to a `String`.
     pub(crate) fn text(&self) -> Result<String, fmt::Error> {
-        let mut registry = Registry::default();
-        for sample in &self.gauges {
-            let gauge: Gauge = Gauge::default();
-            gauge.set(sample.value);
-            let family = registry.sub_registry_with_prefix(sample.family);
-            family.register(sample.name, sample.help, gauge);
-        }
-        let queue = registry.sub_registry_with_prefix(QUEUE);
-        queue.register(
+        let mut text = String::new();
+        encode(&mut text, &self.0)?;
+        Ok(text)
+    }
+
+    /// Adds a gauge to `family`.
+    fn add(&mut self, family: &'static str, name: &str, help: &str, value: impl TryInto<i64>) {
+        let gauge: Gauge = Gauge::default();
+        gauge.set(value.try_into().unwrap_or(i64::MAX));
+        self.0
+            .sub_registry_with_prefix(family)
+            .register(name, help, gauge);
+    }
+
+    fn add_quorum(&mut self, quorum: &QuorumMetrics) {
+        let last = |end: Offset| end.0 - 1;
+        let leader = quorum.leader.map_or(-1, |leader| leader.0);
+        self.add(
+            CONTROLLER,
+            "activecontrollercount",
+            "Whether this node is the active controller",
+            quorum.is_active,
+        );
+        self.add(
+            CONTROLLER,
+            "lastcommittedrecordoffset",
+            "Offset of the last committed record",
+            last(quorum.high_watermark),
+        );
+        self.add(
+            CONTROLLER,
+            "lastappliedrecordoffset",
+            "Offset of the last record applied to the metadata image",
+            quorum.applied_end.map_or(-1, last),
+        );
+        self.add(
+            RAFT,
+            "current_leader",
+            "Node ID of the quorum leader, or -1 if unknown",
+            leader,
+        );
+        self.add(
+            RAFT,
+            "current_epoch",
+            "Current leader epoch of the quorum",
+            quorum.epoch.0,
+        );
+        self.add(
+            RAFT,
+            "high_watermark",
+            "High watermark of the metadata log",
+            quorum.high_watermark.0,
+        );
+    }
+
+    fn add_image(&mut self, image: &MetadataImage) {
+        let mut add = |name, help, count: usize| self.add(CONTROLLER, name, help, count);
+        let brokers = |fenced: bool| {
+            let brokers = image.brokers.values();
+            brokers.filter(|broker| broker.fenced == fenced).count()
+        };
+        let partitions = |is_counted: fn(&Partition) -> bool| {
+            let topics = image.topics.iter();
+            let partitions = topics.flat_map(|(_, topic)| topic.partitions.values());
+            partitions.filter(|partition| is_counted(partition)).count()
+        };
+
+        add("activebrokercount", "Number of unfenced brokers", brokers(false));
+        add("fencedbrokercount", "Number of fenced brokers", brokers(true));
+        add("globaltopiccount", "Number of topics", image.topics.iter().len());
+        add(
+            "globalpartitioncount",
+            "Number of partitions",
+            partitions(|_| true),
+        );
+        add(
+            "offlinepartitionscount",
+            "Number of partitions without a leader",
+            partitions(|partition| partition.leader.is_none()),
+        );
+        add(
+            "preferredreplicaimbalancecount",
+            "Number of partitions whose leader is not the preferred replica",
+            partitions(|partition| partition.leader.as_ref() != partition.replicas.first()),
+        );
+    }
+
+    fn add_migration(&mut self, quorum: &QuorumMetrics, image: &MetadataImage) {
+        let state = image.features.migration_state.unwrap_or(ZkMigrationState::None);
+        let brokers = image.brokers.values();
+        let in_zookeeper_mode = brokers.filter(|broker| broker.is_migrating_zk_broker).count();
+        let lag = match state {
+            ZkMigrationState::Migration if quorum.is_active => {
+                // After an election, or while ZooKeeper is unreachable, no record is known to be there.
+                quorum.high_watermark.0 - quorum.zk_end.map_or(0, |end| end.0)
+            }
+            _ => 0,
+        };
+        self.add(
+            CONTROLLER,
+            "zkmigrationstate",
+            "ZooKeeper migration state: 0 none, 2 pre-migration, 1 dual write, 3 finalized",
+            state as i8,
+        );
+        self.add(
+            CONTROLLER,
+            "migratingzkbrokercount",
+            "Number of registered brokers in ZooKeeper mode",
+            in_zookeeper_mode,
+        );
+        self.add(
+            CONTROLLER,
+            "zkwritebehindlag",
+            "Number of committed records that may not be in ZooKeeper yet (active controller, during dual \
+             write)",
+            lag,
+        );
+    }
+
+    fn add_queue(&mut self, queue: &QueueStats) {
+        self.add(
+            QUEUE,
+            "eventqueuetimems_count",
+            "Number of requests that entered the controller queue",
+            queue.waiting.count,
+        );
+        self.add(
+            QUEUE,
+            "eventqueueprocessingtimems_count",
+            "Number of requests that the controller processed",
+            queue.processing.count,
+        );
+        self.add(
+            CONTROLLER,
+            "timedoutbrokerheartbeatcount",
+            "Number of broker heartbeats that timed out in the controller queue",
+            queue.late_heartbeats,
+        );
+        let registry = self.0.sub_registry_with_prefix(QUEUE);
+        registry.register(
             "eventqueuetimems",
             "Time that requests wait in the controller queue, in milliseconds",
-            quantiles(&self.queue.waiting),
+            quantiles(&queue.waiting),
         );
-        queue.register(
+        registry.register(
             "eventqueueprocessingtimems",
             "Time that the controller takes to process a request, in milliseconds",
-            quantiles(&self.queue.processing),
+            quantiles(&queue.processing),
         );
-        let mut text = String::new();
-        encode(&mut text, &registry)?;
-        Ok(text)
     }
 }
 
@@ -115,152 +228,6 @@ fn quantiles(times: &Histogram) -> Quantiles {
         quantiles.get_or_create(&[("quantile", *name)]).set(millis);
     }
     quantiles
-}
-
-fn queue_metrics(queue: &QueueStats) -> [Sample; 3] {
-    [
-        Sample {
-            family: QUEUE,
-            name: "eventqueuetimems_count",
-            help: "Number of requests that entered the controller queue",
-            value: queue.waiting.count,
-        },
-        Sample {
-            family: QUEUE,
-            name: "eventqueueprocessingtimems_count",
-            help: "Number of requests that the controller processed",
-            value: queue.processing.count,
-        },
-        Sample {
-            family: CONTROLLER,
-            name: "timedoutbrokerheartbeatcount",
-            help: "Number of broker heartbeats that timed out in the controller queue",
-            value: queue.late_heartbeats,
-        },
-    ]
-}
-
-fn quorum_metrics(quorum: &QuorumMetrics) -> [Sample; 6] {
-    let sample = |family, name, help, value| Sample {
-        family,
-        name,
-        help,
-        value,
-    };
-    let last = |end: Offset| end.0 - 1;
-    [
-        sample(
-            CONTROLLER,
-            "activecontrollercount",
-            "Whether this node is the active controller",
-            i64::from(quorum.is_active),
-        ),
-        sample(
-            CONTROLLER,
-            "lastcommittedrecordoffset",
-            "Offset of the last committed record",
-            last(quorum.high_watermark),
-        ),
-        sample(
-            CONTROLLER,
-            "lastappliedrecordoffset",
-            "Offset of the last record applied to the metadata image",
-            quorum.applied_end.map_or(-1, last),
-        ),
-        sample(
-            RAFT,
-            "current_leader",
-            "Node ID of the quorum leader, or -1 if unknown",
-            quorum.leader.map_or(-1, |leader| i64::from(leader.0)),
-        ),
-        sample(
-            RAFT,
-            "current_epoch",
-            "Current leader epoch of the quorum",
-            i64::from(quorum.epoch.0),
-        ),
-        sample(
-            RAFT,
-            "high_watermark",
-            "High watermark of the metadata log",
-            quorum.high_watermark.0,
-        ),
-    ]
-}
-
-fn image_metrics(image: &MetadataImage) -> [Sample; 6] {
-    let count = |name, help, count: usize| Sample {
-        family: CONTROLLER,
-        name,
-        help,
-        value: i64::try_from(count).unwrap_or(i64::MAX),
-    };
-    let brokers = |fenced: bool| {
-        let brokers = image.brokers.values();
-        brokers.filter(|broker| broker.fenced == fenced).count()
-    };
-    let partitions = |is_counted: fn(&Partition) -> bool| {
-        let topics = image.topics.iter();
-        let partitions = topics.flat_map(|(_, topic)| topic.partitions.values());
-        partitions.filter(|partition| is_counted(partition)).count()
-    };
-    [
-        count("activebrokercount", "Number of unfenced brokers", brokers(false)),
-        count("fencedbrokercount", "Number of fenced brokers", brokers(true)),
-        count("globaltopiccount", "Number of topics", image.topics.iter().len()),
-        count(
-            "globalpartitioncount",
-            "Number of partitions",
-            partitions(|_| true),
-        ),
-        count(
-            "offlinepartitionscount",
-            "Number of partitions without a leader",
-            partitions(|partition| partition.leader.is_none()),
-        ),
-        count(
-            "preferredreplicaimbalancecount",
-            "Number of partitions whose leader is not the preferred replica",
-            partitions(|partition| partition.leader.as_ref() != partition.replicas.first()),
-        ),
-    ]
-}
-
-fn migration_metrics(quorum: &QuorumMetrics, image: &MetadataImage) -> [Sample; 3] {
-    let sample = |name, help, value| Sample {
-        family: CONTROLLER,
-        name,
-        help,
-        value,
-    };
-    let state = image.features.migration_state.unwrap_or(ZkMigrationState::None);
-    let brokers = image.brokers.values();
-    let in_zookeeper_mode = brokers.filter(|broker| broker.is_migrating_zk_broker).count();
-    let lag = match state {
-        ZkMigrationState::Migration if quorum.is_active => {
-            // After an election, or while ZooKeeper is unreachable, no record is known to be there.
-            quorum.high_watermark.0 - quorum.zk_end.map_or(0, |end| end.0)
-        }
-        _ => 0,
-    };
-    [
-        sample(
-            "zkmigrationstate",
-            "ZooKeeper migration state: 0 none, 2 pre-migration, 1 dual write, 3 finalized",
-            i64::from(state as i8),
-        ),
-        sample(
-            "migratingzkbrokercount",
-            "Number of registered brokers in ZooKeeper mode",
-            i64::try_from(in_zookeeper_mode).unwrap_or(i64::MAX),
-        ),
-        sample(
-            "zkwritebehindlag",
-            "Number of committed records that may not be in ZooKeeper yet (active controller, during dual \
-             write)",
-            lag,
-        ),
-    ]
 }
 
 #[cfg(test)]
@@ -382,7 +349,13 @@ mod tests {
             applied_end: Some(Offset(118)),
             zk_end: zk_end.map(Offset),
         };
-        migration_metrics(&quorum, &image).map(|sample| sample.value)
+        let metrics = Metrics::collect(&quorum, &image, &QueueTimes::default());
+        let text = metrics.text().unwrap();
+        ["zkmigrationstate", "migratingzkbrokercount", "zkwritebehindlag"].map(|name| {
+            let prefix = format!("{CONTROLLER}_{name} ");
+            let value = text.lines().find_map(|line| line.strip_prefix(&prefix));
+            value.unwrap().parse().unwrap()
+        })
     }
 
     #[test]

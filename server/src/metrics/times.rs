@@ -57,21 +57,15 @@ impl Histogram {
 
     /// Returns the given quantiles of the recent samples in milliseconds, or 0 without samples.
     pub(super) fn quantiles(&self, fractions: &[f64]) -> Vec<f64> {
-        let mut sorted: Vec<f64> = self
-            .samples
-            .iter()
-            .map(|time| time.as_secs_f64() * 1000.0)
-            .collect();
-        sorted.sort_by(f64::total_cmp);
-        let sample_at = |fraction: &f64| {
+        let mut sorted = Vec::from(self.samples.clone());
+        sorted.sort();
+        let total = f64::from(u32::try_from(sorted.len()).expect("the window is small"));
+        let quantile = |fraction: &f64| {
             let mut ranked = (1u32..).zip(&sorted);
-            let total = f64::from(u32::try_from(sorted.len()).expect("the window is small"));
-            ranked.find(|(count, _)| f64::from(*count) >= fraction * total)
+            let sample = ranked.find(|(rank, _)| f64::from(*rank) >= fraction * total);
+            sample.map_or(0.0, |(_, time)| time.as_secs_f64() * 1000.0)
         };
-        fractions
-            .iter()
-            .map(|fraction| sample_at(fraction).map_or(0.0, |(_, time)| *time))
-            .collect()
+        fractions.iter().map(quantile).collect()
     }
 }
 
