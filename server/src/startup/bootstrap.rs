@@ -2,6 +2,7 @@
 //!
 //! Source: KIP-778; the behavior of Apache Kafka 3.9 and 4.3 controllers with and without the file.
 
+use std::error::Error;
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -37,18 +38,12 @@ pub(crate) fn read(dir: &Path) -> Result<Vec<MetadataRecord>, BootstrapError> {
         let Entry::Data(bytes) = entry else {
             return Ok(());
         };
-        let invalid_at = |problem: String| invalid(format!("offset {}: {problem}", position.offset));
-        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| invalid_at(error.to_string()))?;
-        image
-            .replay(record.clone())
-            .map_err(|error| invalid_at(error.to_string()))?;
-        let level = image
-            .features
-            .metadata_version()
-            .unwrap_or(MetadataVersion::INITIAL);
-        level
-            .encode(&record)
-            .map_err(|error| invalid_at(error.to_string()))?;
+        let invalid_at = |error: &dyn Error| invalid(format!("offset {}: {error}", position.offset));
+        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| invalid_at(&error))?;
+        image.replay(record.clone()).map_err(|error| invalid_at(&error))?;
+        let level = image.features.metadata_version();
+        let level = level.unwrap_or(MetadataVersion::INITIAL);
+        level.encode(&record).map_err(|error| invalid_at(&error))?;
         records.push(record);
         Ok::<_, BootstrapError>(())
     })?;

@@ -1,6 +1,6 @@
 //! Validates `meta.properties` before anything else in the metadata log directory is touched.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{fs, io};
 
 use kraft_bridge_protocol::{NodeId, Uuid};
@@ -32,52 +32,39 @@ impl DirectoryIdentity {
             read => read.map_err(FileError::at(&path, "read"))?,
         };
         match MetaProperties::decode(&content) {
-            Ok(properties) => check(path, properties, node_id),
+            Ok(properties) => {
+                check(properties, node_id).map_err(|problem| ServeError::WrongDirectory { path, problem })
+            }
             Err(source) => Err(ServeError::Identity { path, source }),
         }
     }
 }
 
-fn check(
-    path: PathBuf,
-    properties: MetaProperties,
-    node_id: NodeId,
-) -> Result<DirectoryIdentity, ServeError> {
-    let invalid = |problem: String| ServeError::WrongDirectory {
-        path: path.clone(),
-        problem,
-    };
+/// Returns the identity, or the problem with its fix.
+fn check(properties: MetaProperties, node_id: NodeId) -> Result<DirectoryIdentity, String> {
     if properties.version != 1 {
-        return Err(invalid(
+        return Err(
             "the directory belongs to a ZooKeeper-mode broker; set metadata.log.dir or log.dirs to a \
              separate directory for the controller"
                 .to_owned(),
+        );
+    }
+    let id = properties.node_id.ok_or("node.id is missing")?;
+    if id != node_id {
+        return Err(format!(
+            "the directory belongs to node {id}, but node.id is {node_id}"
         ));
     }
-    match properties.node_id {
-        Some(id) if id == node_id => {}
-        Some(id) => {
-            return Err(invalid(format!(
-                "the directory belongs to node {id}, but node.id is {node_id}"
-            )));
-        }
-        None => return Err(invalid("node.id is missing".to_owned())),
-    }
-    let cluster_id = properties
-        .cluster_id
-        .ok_or_else(|| invalid("cluster.id is missing".to_owned()))?;
-    let directory_id = properties.directory_id.ok_or_else(|| {
-        invalid(
-            "directory.id is missing because Kafka before 3.7 formatted the directory; add a directory.id= \
-             line with the output of `kraft-bridge random-uuid`"
-                .to_owned(),
-        )
-    })?;
+    let cluster_id = properties.cluster_id.ok_or("cluster.id is missing")?;
+    let directory_id = properties.directory_id.ok_or(
+        "directory.id is missing because Kafka before 3.7 formatted the directory; add a directory.id= \
+         line with the output of `kraft-bridge random-uuid`",
+    )?;
     if directory_id.is_reserved_directory() {
-        return Err(invalid(format!(
+        return Err(format!(
             "directory.id {directory_id} is reserved by Kafka, and Apache Kafka controllers do not start \
              with it; reformat the directory with another ID"
-        )));
+        ));
     }
     Ok(DirectoryIdentity {
         cluster_id,

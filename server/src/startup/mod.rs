@@ -27,17 +27,16 @@ pub(crate) fn check_config(config: &KafkaConfig, keeps_leadership: bool) -> Resu
         tracing::warn!(
             principal,
             "This controller's principal is not in super.users, so no leader can be elected after a \
-                 majority of controllers restarts; configure authentication between the controllers and add \
-                 their principals to super.users"
+             majority of controllers restarts; configure authentication between the controllers and add \
+             their principals to super.users"
         );
     }
-    if config
-        .authorizer()?
-        .is_some_and(|authorizer| authorizer.anonymous_is_super_user())
+    if let Some(authorizer) = config.authorizer()?
+        && authorizer.anonymous_is_super_user()
     {
         tracing::warn!(
             "super.users contains User:ANONYMOUS, so any client of a listener without authentication \
-                 has full access"
+             has full access"
         );
     }
     Ok(())

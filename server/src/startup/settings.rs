@@ -42,6 +42,12 @@ pub(crate) fn raft(
     keeps_leadership: bool,
     seed: u64,
 ) -> Result<RaftConfig, ConfigError> {
+    let properties = &config.properties;
+    let fetch_bytes = |key| {
+        properties
+            .parsed(key, BYTES)
+            .map(|bytes| bytes.unwrap_or(FETCH_BYTES))
+    };
     Ok(RaftConfig {
         cluster_id: identity.cluster_id.clone(),
         replica: ReplicaKey {
@@ -51,18 +57,12 @@ pub(crate) fn raft(
         listeners: listeners(config)?,
         voters: voters(config),
         bootstrap_servers: bootstrap_servers(config),
-        timeouts: timeouts(&config.properties, keeps_leadership)?,
-        fetch_bytes_max: number(&config.properties, "controller.quorum.fetch.max.bytes", BYTES)?
-            .unwrap_or(FETCH_BYTES),
-        snapshot_bytes_max: number(
-            &config.properties,
-            "controller.quorum.fetch.snapshot.max.bytes",
-            BYTES,
-        )?
-        .unwrap_or(FETCH_BYTES),
+        timeouts: timeouts(properties, keeps_leadership)?,
+        fetch_bytes_max: fetch_bytes("controller.quorum.fetch.max.bytes")?,
+        snapshot_bytes_max: fetch_bytes("controller.quorum.fetch.snapshot.max.bytes")?,
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
-        auto_join: config.properties.flag("controller.quorum.auto.join.enable")?,
-        first_epoch: match OnlineMigrationConfig::is_enabled(&config)? {
+        auto_join: properties.flag("controller.quorum.auto.join.enable")?,
+        first_epoch: match OnlineMigrationConfig::is_enabled(config)? {
             // Brokers may still follow the quorum of an earlier attempt, and they exit on seeing a different
             // leader in the same epoch.
             true => initial_epoch(wall()),
@@ -117,7 +117,7 @@ fn listeners(config: &KafkaConfig) -> Result<Vec<Listener>, ConfigError> {
 fn timeouts(properties: &Properties, keeps_leadership: bool) -> Result<Timeouts, ConfigError> {
     let default = Timeouts::default();
     let duration = |key, default| -> Result<Duration, ConfigError> {
-        let millis: Option<u32> = number(properties, key, MILLISECONDS)?;
+        let millis: Option<u32> = properties.parsed(key, MILLISECONDS)?;
         Ok(millis.map_or(default, |millis| Duration::from_millis(millis.into())))
     };
     let election = duration("controller.quorum.election.timeout.ms", default.election)?;
@@ -145,24 +145,16 @@ fn timeouts(properties: &Properties, keeps_leadership: bool) -> Result<Timeouts,
 pub(crate) fn log(properties: &Properties) -> Result<LogConfig, ConfigError> {
     let default = LogConfig::default();
     Ok(LogConfig {
-        segment_bytes: number(properties, "metadata.log.segment.bytes", BYTES)?
+        segment_bytes: properties
+            .parsed("metadata.log.segment.bytes", BYTES)?
             .unwrap_or(default.segment_bytes),
-        segment_ms: number(properties, "metadata.log.segment.ms", MILLISECONDS)?
+        segment_ms: properties
+            .parsed("metadata.log.segment.ms", MILLISECONDS)?
             .unwrap_or(default.segment_ms),
-        retention_bytes: limit(
-            properties,
-            "metadata.max.retention.bytes",
-            BYTES,
-            default.retention_bytes,
-            u64::MAX,
-        )?,
-        retention_ms: limit(
-            properties,
-            "metadata.max.retention.ms",
-            MILLISECONDS,
-            default.retention_ms,
-            i64::MAX,
-        )?,
+        retention_bytes: limit(properties, "metadata.max.retention.bytes", BYTES, u64::MAX)?
+            .unwrap_or(default.retention_bytes),
+        retention_ms: limit(properties, "metadata.max.retention.ms", MILLISECONDS, i64::MAX)?
+            .unwrap_or(default.retention_ms),
     })
 }
 
@@ -173,13 +165,10 @@ pub(crate) fn log(properties: &Properties) -> Result<LogConfig, ConfigError> {
 /// [`ConfigError`] with the file, the key and the fix.
 pub(crate) fn snapshots(properties: &Properties) -> Result<SnapshotSettings, ConfigError> {
     const HOUR_MS: u64 = 3_600_000;
-    let bytes = number(
-        properties,
-        "metadata.log.max.record.bytes.between.snapshots",
-        BYTES,
-    )?;
-    let interval: u64 =
-        number(properties, "metadata.log.max.snapshot.interval.ms", MILLISECONDS)?.unwrap_or(HOUR_MS);
+    let bytes = properties.parsed("metadata.log.max.record.bytes.between.snapshots", BYTES)?;
+    let interval: u64 = properties
+        .parsed("metadata.log.max.snapshot.interval.ms", MILLISECONDS)?
+        .unwrap_or(HOUR_MS);
     Ok(SnapshotSettings {
         bytes: bytes.unwrap_or(20 * 1024 * 1024),
         interval: (interval > 0).then_some(Duration::from_millis(interval)),
@@ -199,21 +188,23 @@ pub(crate) fn controller(
     let properties = &config.properties;
     let default = ControllerSettings::new(config.node_id, &identity.cluster_id);
     let duration = |key, default: Duration| -> Result<Duration, ConfigError> {
-        let millis: Option<u64> = number(properties, key, MILLISECONDS)?;
+        let millis: Option<u64> = properties.parsed(key, MILLISECONDS)?;
         Ok(millis.map_or(default, Duration::from_millis))
     };
-    let balance: Option<u64> = number(
-        properties,
-        "leader.imbalance.check.interval.seconds",
-        "a number of seconds",
-    )?;
+    let balance: Option<u64> =
+        properties.parsed("leader.imbalance.check.interval.seconds", "a number of seconds")?;
     let rebalances = flag_or_true(properties, "auto.leader.rebalance.enable")?;
     let balance = balance.map(Duration::from_secs).or(default.balance_interval);
-    let idle: u64 = number(properties, "metadata.max.idle.interval.ms", MILLISECONDS)?.unwrap_or(500);
+    let idle: u64 = properties
+        .parsed("metadata.max.idle.interval.ms", MILLISECONDS)?
+        .unwrap_or(500);
     Ok(ControllerSettings {
-        default_replication_factor: number(properties, "default.replication.factor", NUMBER)?
+        default_replication_factor: properties
+            .parsed("default.replication.factor", NUMBER)?
             .unwrap_or(default.default_replication_factor),
-        partitions: number(properties, "num.partitions", NUMBER)?.unwrap_or(default.partitions),
+        partitions: properties
+            .parsed("num.partitions", NUMBER)?
+            .unwrap_or(default.partitions),
         inherited: inherited(properties)?,
         group_limits: group_limits(properties)?,
         delete_topic_enabled: flag_or_true(properties, "delete.topic.enable")?,
@@ -239,7 +230,7 @@ pub(crate) fn controller(
 ///
 /// [`ConfigError`] with the file, the key and the fix.
 pub(crate) fn heartbeat_timeout(properties: &Properties) -> Result<Duration, ConfigError> {
-    let interval: Option<u32> = number(properties, "broker.heartbeat.interval.ms", MILLISECONDS)?;
+    let interval: Option<u32> = properties.parsed("broker.heartbeat.interval.ms", MILLISECONDS)?;
     Ok(Duration::from_millis(interval.unwrap_or(2000).into()) / 2)
 }
 
@@ -260,7 +251,7 @@ fn inherited(properties: &Properties) -> Result<BTreeMap<String, String>, Config
 fn group_limits(properties: &Properties) -> Result<BTreeMap<String, i32>, ConfigError> {
     let mut limits = BTreeMap::new();
     for key in group_limit_keys() {
-        if let Some(limit) = number(properties, key, "a number")? {
+        if let Some(limit) = properties.parsed(key, "a number")? {
             limits.insert(key.to_owned(), limit);
         }
     }
@@ -289,20 +280,11 @@ fn flag_or_true(properties: &Properties, key: &'static str) -> Result<bool, Conf
 
 /// Returns the delegation token secret, from its current key or the deprecated key of Kafka 3.x.
 pub(crate) fn token_secret(properties: &Properties) -> Result<Option<TokenSecret>, ConfigError> {
-    let secret = properties.string("delegation.token.secret.key")?;
-    let secret = match secret {
+    let secret = match properties.string("delegation.token.secret.key")? {
         Some(secret) => Some(secret),
         None => properties.string("delegation.token.master.key")?,
     };
     Ok(secret.map(|secret| TokenSecret::new(secret.to_owned())))
-}
-
-fn number<T: std::str::FromStr>(
-    properties: &Properties,
-    key: &'static str,
-    expected: &str,
-) -> Result<Option<T>, ConfigError> {
-    properties.parsed(key, expected)
 }
 
 /// Parses a limit, mapping -1 to `unlimited`.
@@ -310,13 +292,12 @@ fn limit<T: std::str::FromStr>(
     properties: &Properties,
     key: &'static str,
     expected: &str,
-    default: T,
     unlimited: T,
-) -> Result<T, ConfigError> {
+) -> Result<Option<T>, ConfigError> {
     if properties.string(key)? == Some("-1") {
-        return Ok(unlimited);
+        return Ok(Some(unlimited));
     }
-    Ok(properties.parsed(key, expected)?.unwrap_or(default))
+    properties.parsed(key, expected)
 }
 
 #[cfg(test)]
