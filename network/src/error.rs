@@ -141,19 +141,21 @@ impl ConnectionError {
 impl From<io::Error> for ConnectionError {
     /// Classifies a read or write error on an established connection.
     fn from(error: io::Error) -> ConnectionError {
-        let tls = error
-            .get_ref()
-            .and_then(|inner| inner.downcast_ref::<rustls::Error>());
-        match (tls, error.kind()) {
-            (Some(tls), _) => ConnectionError::Tls(tls.clone()),
-            (
-                None,
-                io::ErrorKind::UnexpectedEof
-                | io::ErrorKind::ConnectionReset
-                | io::ErrorKind::ConnectionAborted
-                | io::ErrorKind::BrokenPipe,
-            ) => ConnectionError::Closed,
-            _ => ConnectionError::Io(error),
+        match tls_error(&error) {
+            Some(tls) => ConnectionError::Tls(tls),
+            None if is_closed_by_peer(&error) => ConnectionError::Closed,
+            None => ConnectionError::Io(error),
         }
     }
+}
+
+/// Returns the TLS error that caused a read or write to fail, if any.
+pub(crate) fn tls_error(error: &io::Error) -> Option<rustls::Error> {
+    error.get_ref()?.downcast_ref::<rustls::Error>().cloned()
+}
+
+/// Returns whether a read or write failed because the peer closed the connection.
+pub(crate) fn is_closed_by_peer(error: &io::Error) -> bool {
+    use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+    [UnexpectedEof, ConnectionReset, ConnectionAborted, BrokenPipe].contains(&error.kind())
 }

@@ -9,7 +9,6 @@
 //!
 //! Source: the protocol guide; KIP-511 (ApiVersions and its fallback).
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -34,7 +33,6 @@ use crate::tls::{TlsError, connector, reloading_connector};
 const API_VERSIONS_MAX: i16 = 4;
 /// Lowest ApiVersions version to fall back to. Every release with KRaft supports it.
 const API_VERSIONS_MIN: i16 = 3;
-const API_VERSIONS_KEY: i16 = 18;
 /// TCP connect timeout, as in the Java client (`socket.connection.setup.timeout.ms`). A host that was down
 /// only sees the next attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -95,8 +93,6 @@ pub struct ClientConnection {
     correlation_id: i32,
     /// The ApiVersions response received when the connection was opened.
     api_versions: ApiVersionsResponse,
-    /// Minimum and maximum version that the server supports, by API key.
-    versions: BTreeMap<i16, (i16, i16)>,
     /// When to authenticate again, or `None` if sessions do not expire (`connections.max.reauth.ms`).
     reauth_deadline: Option<Instant>,
 }
@@ -118,7 +114,6 @@ impl ClientConnection {
             client_id: settings.client_id.clone(),
             correlation_id: 0,
             api_versions: ApiVersionsResponse::default(),
-            versions: BTreeMap::new(),
             reauth_deadline: None,
         };
         connection.negotiate_versions().await?;
@@ -127,7 +122,7 @@ impl ClientConnection {
             connection.reauth_deadline =
                 lifetime.map(|time| Instant::now() + time * SESSION_USAGE_PERCENT / 100);
         }
-        let is_controller = connection.versions.contains_key(&key::<FetchSnapshotRequest>());
+        let is_controller = versions(&connection.api_versions, key::<FetchSnapshotRequest>()).is_some();
         if settings.requires_controller && !is_controller {
             return Err(ConnectionError::NotAController);
         }
@@ -156,11 +151,6 @@ impl ClientConnection {
         if response.error_code != ErrorCode::None {
             return Err(ConnectionError::Versions(response.error_code));
         }
-        self.versions = response
-            .api_keys
-            .iter()
-            .map(|api| (api.api_key, (api.min_version, api.max_version)))
-            .collect();
         self.api_versions = response;
         Ok(())
     }
@@ -224,9 +214,9 @@ impl ClientConnection {
             server_versions: self.version_range(key),
             missing_field: None,
         };
-        let (lowest, highest) = self.versions.get(&key).ok_or_else(unsupported)?;
-        let version = *highest.min(&supported.1);
-        match version >= *lowest.max(&supported.0) {
+        let (lowest, highest) = versions(&self.api_versions, key).ok_or_else(unsupported)?;
+        let version = highest.min(supported.1);
+        match version >= lowest.max(supported.0) {
             true => Ok(version),
             false => Err(unsupported()),
         }
@@ -234,7 +224,7 @@ impl ClientConnection {
 
     /// Formats the server's version range for an API.
     fn version_range(&self, key: i16) -> String {
-        match self.versions.get(&key) {
+        match versions(&self.api_versions, key) {
             None => "(none)".to_owned(),
             Some((lowest, highest)) => format!("{lowest} to {highest}"),
         }
@@ -278,13 +268,16 @@ fn key<R: Request>() -> i16 {
     i16::try_from(R::KEY).expect("API keys fit into i16")
 }
 
+/// Returns the lowest and highest version of an API, or `None` if the server does not support it.
+fn versions(response: &ApiVersionsResponse, key: i16) -> Option<(i16, i16)> {
+    let api = response.api_keys.iter().find(|api| api.api_key == key)?;
+    Some((api.min_version, api.max_version))
+}
+
 /// Returns the ApiVersions version to retry with after the server rejected the first one.
 fn fallback_version(response: &ApiVersionsResponse) -> Result<i16, ConnectionError> {
-    let server_range = response
-        .api_keys
-        .iter()
-        .find(|api| api.api_key == API_VERSIONS_KEY);
-    let version = server_range.map(|api| api.max_version.min(API_VERSIONS_MAX));
+    let range = versions(response, key::<ApiVersionsRequest>());
+    let version = range.map(|(_, highest)| highest.min(API_VERSIONS_MAX));
     version
         .filter(|version| (API_VERSIONS_MIN..API_VERSIONS_MAX).contains(version))
         .ok_or(ConnectionError::Versions(ErrorCode::UnsupportedVersion))

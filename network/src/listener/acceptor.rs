@@ -51,18 +51,23 @@ impl SocketServer {
             source,
         })?;
         let served = versions::served(handler.apis());
-        let shared = ListenerState {
+        let limits = config.limits;
+        let files_max = connections_max_from_file_limit(limits.listener_count);
+        let quotas = ConnectionQuotas::new(
+            limits.connections_max.min(files_max),
+            limits.connections_per_address_max,
+        );
+        let shared = Arc::new(ListenerState {
             log: Arc::new(ListenerLog::new(&config.name)),
-            memory_pool: MemoryPool::new(config.limits.queued_bytes_max),
+            memory_pool: MemoryPool::new(limits.queued_bytes_max),
             config,
             tls,
             handler,
             served,
-        };
+        });
         let mut accepting = JoinSet::new();
-        let acceptor = Arc::new(Acceptor::new(shared));
         for listener in listeners {
-            accepting.spawn(Arc::clone(&acceptor).accept(listener));
+            accepting.spawn(accept(listener, Arc::clone(&quotas), Arc::clone(&shared)));
         }
         Ok(SocketServer {
             address,
@@ -101,7 +106,7 @@ async fn listen(config: &ListenerConfig) -> io::Result<(SocketAddr, Vec<TcpListe
     let addresses = addresses(config).await?;
     let mut port = config.port;
     let mut listeners = Vec::new();
-    let mut last_error = None;
+    let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the host name resolves to no address");
     for mut address in addresses {
         address.set_port(port);
         match TcpListener::bind(address).await {
@@ -109,23 +114,16 @@ async fn listen(config: &ListenerConfig) -> io::Result<(SocketAddr, Vec<TcpListe
                 let address = listener.local_addr()?;
                 tracing::info!(listener = config.name, %address, "Listening for connections");
                 port = address.port();
-                listeners.push((address, listener));
+                listeners.push(listener);
             }
             Err(error) => {
                 tracing::debug!(listener = config.name, %address, %error, "Failed to bind address");
-                last_error = Some(error);
+                last_error = error;
             }
         }
     }
-    let (addresses, listeners): (Vec<_>, Vec<_>) = listeners.into_iter().unzip();
-    match (addresses.first(), last_error) {
-        (Some(first), _) => Ok((*first, listeners)),
-        (None, Some(last_error)) => Err(last_error),
-        (None, None) => Err(io::Error::new(
-            io::ErrorKind::NotFound,
-            "the host name resolves to no address",
-        )),
-    }
+    let address = listeners.first().ok_or(last_error)?.local_addr()?;
+    Ok((address, listeners))
 }
 
 /// Resolves the addresses to bind. A wildcard yields both families, since not every system has dual-stack
@@ -145,53 +143,31 @@ async fn addresses(config: &ListenerConfig) -> io::Result<Vec<SocketAddr>> {
     }
 }
 
-/// State of the tasks that accept connections.
-struct Acceptor<H> {
-    shared: Arc<ListenerState<H>>,
+/// Spawns a task for each connection, or closes it if a connection limit is reached.
+async fn accept<H: RequestHandler>(
+    listener: TcpListener,
     quotas: Arc<ConnectionQuotas>,
-}
-
-impl<H: RequestHandler> Acceptor<H> {
-    fn new(shared: ListenerState<H>) -> Acceptor<H> {
-        let limits = shared.config.limits;
-        Acceptor {
-            shared: Arc::new(shared),
-            quotas: ConnectionQuotas::new(
-                limits
-                    .connections_max
-                    .min(connections_max_from_file_limit(limits.listener_count)),
-                limits.connections_per_address_max,
-            ),
-        }
-    }
-
-    async fn accept(self: Arc<Self>, listener: TcpListener) {
-        let mut connections = JoinSet::new();
-        loop {
-            tokio::select! {
-                accepted = listener.accept() => match accepted {
-                    Ok((socket, peer)) => self.admit(&mut connections, socket, peer),
-                    Err(error) => {
-                        let log = &self.shared.log;
-                        log.warn(log.unknown_peer(), &format!("failed to accept a connection: {error}"));
-                        sleep(ACCEPT_BACKOFF).await;
+    shared: Arc<ListenerState<H>>,
+) {
+    let mut connections = JoinSet::new();
+    loop {
+        tokio::select! {
+            accepted = listener.accept() => match accepted {
+                Ok((socket, peer)) => match quotas.acquire(peer.ip().to_canonical()) {
+                    Ok(slot) => {
+                        connections.spawn(run_connection(socket, peer, slot, Arc::clone(&shared)));
                     }
+                    Err(error) => shared.log.warn(peer, &error.to_string()),
                 },
-                Some(joined) = connections.join_next() => if let Err(error) = joined {
-                    tracing::error!(listener = self.shared.config.name, %error, "Connection task failed");
+                Err(error) => {
+                    let unknown_peer = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+                    shared.log.warn(unknown_peer, &format!("failed to accept a connection: {error}"));
+                    sleep(ACCEPT_BACKOFF).await;
                 }
+            },
+            Some(joined) = connections.join_next() => if let Err(error) = joined {
+                tracing::error!(listener = shared.config.name, %error, "Connection task failed");
             }
-        }
-    }
-
-    /// Spawns the task for a connection, or closes it if a connection limit is reached.
-    fn admit(&self, connections: &mut JoinSet<()>, socket: TcpStream, peer: SocketAddr) {
-        match self.quotas.acquire(peer.ip().to_canonical()) {
-            Ok(slot) => {
-                let shared = Arc::clone(&self.shared);
-                connections.spawn(run_connection(socket, peer, slot, shared));
-            }
-            Err(error) => self.shared.log.warn(peer, &error.to_string()),
         }
     }
 }

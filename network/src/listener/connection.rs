@@ -35,8 +35,6 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const ACL_WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum logged length of a client-supplied mechanism name. Valid SASL names are no longer.
 const MECHANISM_CHARS_MAX: usize = 20;
-/// Size of a frame's length prefix.
-const PREFIX_BYTES: usize = 4;
 
 /// State shared by all connections of a listener.
 pub(super) struct ListenerState<H> {
@@ -84,15 +82,12 @@ async fn establish<H: RequestHandler>(
     shared: &ListenerState<H>,
 ) -> Result<ServerConnection<'_, H>, CloseReason> {
     let (stream, principal) = open(socket, shared).await?;
+    let uses_sasl = shared.config.sasl.is_some();
     let mut connection = ServerConnection {
         shared,
         peer,
         frames: FramedStream::new(stream, shared.memory_pool.clone()),
-        identity: shared
-            .config
-            .sasl
-            .is_none()
-            .then(|| ClientIdentity::for_principal(principal)),
+        identity: (!uses_sasl).then(|| ClientIdentity::for_principal(principal)),
     };
     connection.authenticate().await?;
     Ok(connection)
@@ -210,18 +205,18 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
             return Ok(());
         };
         let step = match sasl_server.step(message, sasl, &*self.shared.handler) {
-            SaslStep::Done { identity, .. } if identity.is_expired(wall()) => {
-                SaslStep::Failed("the delegation token has expired".to_owned())
+            Ok(SaslStep::Done { identity, .. }) if identity.is_expired(wall()) => {
+                Err("the delegation token has expired".to_owned())
             }
             step => step,
         };
         match step {
-            SaslStep::Continue(message) => self.send_sasl_message(header, message).await,
-            SaslStep::Done { message, identity } => {
+            Ok(SaslStep::Continue(message)) => self.send_sasl_message(header, message).await,
+            Ok(SaslStep::Done { message, identity }) => {
                 self.identity = Some(identity);
                 self.send_sasl_message(header, message).await
             }
-            SaslStep::Failed(problem) => {
+            Err(problem) => {
                 sleep(self.shared.config.limits.failed_auth_delay).await;
                 if let Some(header) = header {
                     let response = SaslAuthenticateResponse {
@@ -252,10 +247,8 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
                 .respond(header, &AnyResponse::SaslAuthenticate(response))
                 .await;
         }
-        let mut frame = Vec::with_capacity(PREFIX_BYTES + message.len());
         let length = i32::try_from(message.len()).expect("SASL messages are short");
-        frame.extend(length.to_be_bytes());
-        frame.extend(message);
+        let frame = [&length.to_be_bytes()[..], &message[..]].concat();
         self.frames
             .write(&frame, self.shared.config.limits.write_timeout)
             .await
@@ -325,10 +318,8 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
     /// nodes exit.
     async fn wait_for_acls(&mut self) -> Result<(), CloseReason> {
         let handler = &*self.shared.handler;
-        let principal = self
-            .identity
-            .as_ref()
-            .map_or(ANONYMOUS, |identity| &identity.principal);
+        let identity = self.identity.as_ref();
+        let principal = identity.map_or(ANONYMOUS, |identity| &identity.principal);
         let needs_acls = || {
             let authorizer = handler.authorizer();
             authorizer.is_some_and(|authorizer| !authorizer.is_super_user(principal))
@@ -347,16 +338,13 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
     /// Rechecks the credential of a client that authenticated before this node had caught up.
     fn revalidate_credential(&mut self) -> Result<(), CloseReason> {
         let handler = &*self.shared.handler;
-        let provisional = self
-            .identity
-            .as_ref()
-            .and_then(|identity| identity.provisional.as_ref());
-        if let Some(credential) = provisional.filter(|_| handler.has_caught_up()) {
-            self.identity = Some(
-                credential
-                    .revalidate(handler)
-                    .ok_or(CloseReason::CredentialRevoked)?,
-            );
+        if let Some(identity) = &mut self.identity
+            && let Some(credential) = &identity.provisional
+            && handler.has_caught_up()
+        {
+            *identity = credential
+                .revalidate(handler)
+                .ok_or(CloseReason::CredentialRevoked)?;
         }
         Ok(())
     }

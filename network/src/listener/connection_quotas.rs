@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 /// The connection limits and counts of one listener.
@@ -73,7 +73,7 @@ impl ConnectionQuotas {
         self: &Arc<ConnectionQuotas>,
         address: IpAddr,
     ) -> Result<ConnectionSlot, ConnectionLimitError> {
-        let mut usage = self.usage();
+        let mut usage = self.usage.lock();
         let address_count = usage.by_address.get(&address).copied().unwrap_or(0);
         // An evicted connection keeps its slot until it has closed.
         if address_count >= self.per_address_max {
@@ -98,19 +98,13 @@ impl ConnectionQuotas {
             evict_rx,
         })
     }
-
-    fn usage(&self) -> MutexGuard<'_, Usage> {
-        self.usage.lock()
-    }
 }
 
 impl Usage {
     /// Removes the oldest matching unauthenticated connection. Dropping the result evicts it.
     fn remove_oldest(&mut self, predicate: impl Fn(&Unauthenticated) -> bool) -> Option<Unauthenticated> {
-        let (&oldest, _) = self
-            .unauthenticated
-            .iter()
-            .find(|(_, connection)| predicate(connection))?;
+        let mut connections = self.unauthenticated.iter();
+        let (&oldest, _) = connections.find(|(_, connection)| predicate(connection))?;
         self.unauthenticated.remove(&oldest)
     }
 
@@ -132,13 +126,13 @@ impl ConnectionSlot {
 
     /// Marks the connection as authenticated, which protects it from eviction.
     pub(super) fn mark_authenticated(&self) {
-        self.quotas.usage().unauthenticated.remove(&self.id);
+        self.quotas.usage.lock().unauthenticated.remove(&self.id);
     }
 }
 
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        let mut usage = self.quotas.usage();
+        let mut usage = self.quotas.usage.lock();
         usage.unauthenticated.remove(&self.id);
         usage.release(self.address);
     }
@@ -209,7 +203,7 @@ mod tests {
                 .map(|last| quotas.acquire(address(last)).unwrap())
                 .collect::<Vec<_>>(),
         );
-        let usage = quotas.usage();
+        let usage = quotas.usage.lock();
         assert!(usage.by_address.is_empty() && usage.unauthenticated.is_empty());
     }
 }

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::wire::WireError;
 use tokio_rustls::rustls::{self, CertificateError};
 
+use crate::error::{is_closed_by_peer, tls_error};
 use crate::tls::{TlsError, describe_tls_error};
 
 /// An error opening a listener.
@@ -20,7 +21,6 @@ pub enum ListenerError {
         /// The configured address.
         address: String,
         /// The underlying I/O error.
-        #[source]
         source: io::Error,
     },
     /// A key store or trust store is invalid.
@@ -29,7 +29,6 @@ pub enum ListenerError {
         /// Name of the listener.
         listener: String,
         /// The store's error.
-        #[source]
         source: TlsError,
     },
 }
@@ -120,19 +119,10 @@ impl CloseReason {
 
 impl From<io::Error> for CloseReason {
     fn from(error: io::Error) -> CloseReason {
-        let tls = error
-            .get_ref()
-            .and_then(|inner| inner.downcast_ref::<rustls::Error>());
-        match (tls, error.kind()) {
-            (Some(tls), _) => CloseReason::Tls(tls.clone()),
-            (
-                None,
-                io::ErrorKind::UnexpectedEof
-                | io::ErrorKind::ConnectionReset
-                | io::ErrorKind::ConnectionAborted
-                | io::ErrorKind::BrokenPipe,
-            ) => CloseReason::Disconnected,
-            _ => CloseReason::Io(error),
+        match tls_error(&error) {
+            Some(tls) => CloseReason::Tls(tls),
+            None if is_closed_by_peer(&error) => CloseReason::Disconnected,
+            None => CloseReason::Io(error),
         }
     }
 }

@@ -136,15 +136,10 @@ impl FramedStream {
     /// Completes when the client disconnects. Data received meanwhile is buffered for the next frame. Once
     /// the buffer is full, a disconnect goes undetected.
     pub(super) async fn disconnected(&mut self) -> CloseReason {
-        while let Some(room) = READ_AHEAD_BYTES_MAX
-            .checked_sub(self.buffered.len())
-            .filter(|room| *room > 0)
-        {
-            match (&mut self.stream)
-                .take(room as u64)
-                .read_buf(&mut self.buffered)
-                .await
-            {
+        while self.buffered.len() < READ_AHEAD_BYTES_MAX {
+            let room = READ_AHEAD_BYTES_MAX - self.buffered.len();
+            let mut stream = (&mut self.stream).take(room as u64);
+            match stream.read_buf(&mut self.buffered).await {
                 Ok(0) => return CloseReason::Disconnected,
                 Ok(_) => {}
                 Err(error) => return error.into(),

@@ -1,6 +1,6 @@
 //! Rate-limited logging of a listener's closed connections and authorization denials.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use parking_lot::Mutex;
@@ -40,11 +40,6 @@ impl ListenerLog {
         if let Some(suppressed) = limiter.check(peer.ip()) {
             tracing::warn!(listener = self.listener, %peer, reason, suppressed, "Connection closed abnormally");
         }
-    }
-
-    /// Returns the placeholder address for an unknown client.
-    pub(super) fn unknown_peer(&self) -> SocketAddr {
-        SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))
     }
 
     /// Logs a denial, rate-limited by principal, operation and resource type.

@@ -125,7 +125,7 @@ struct TlsReloader<T, F> {
     /// The certificate and key in use.
     identity: Option<TlsIdentity>,
     /// Details of that certificate, or `None` if it cannot be parsed.
-    certificate_info: Option<CertificateInfo>,
+    certificate: Option<CertificateInfo>,
     /// Digests at the last poll.
     polled_digests: Vec<FileDigest>,
     /// Digests at the last reload attempt.
@@ -142,17 +142,15 @@ impl<T, F: Fn(Option<&TlsIdentity>) -> Result<T, TlsError>> TlsReloader<T, F> {
         // Hash before reading, so that the next poll detects a concurrent write.
         let polled_digests = stores.digests();
         let identity = stores.identity()?;
-        let certificate_info = identity.as_ref().and_then(CertificateInfo::parse);
-        if let Some(Err(ReloadError::NotYetValid { path, not_before })) = certificate_info
-            .as_ref()
-            .map(|certificate_info| certificate_info.check(None))
-        {
+        let certificate = identity.as_ref().and_then(CertificateInfo::parse);
+        let validity = certificate.as_ref().map(|certificate| certificate.check(None));
+        if let Some(Err(ReloadError::NotYetValid { path, not_before })) = validity {
             return Err(TlsError::NotYetValid { path, not_before });
         }
         let (built, receiver) = watch::channel(build(identity.as_ref())?);
         let reloader = TlsReloader {
             identity,
-            certificate_info,
+            certificate,
             stores,
             build,
             sender: built,
@@ -177,9 +175,9 @@ impl<T, F: Fn(Option<&TlsIdentity>) -> Result<T, TlsError>> TlsReloader<T, F> {
         self.retry_at = match &result {
             Err(ReloadError::NotYetValid { not_before, .. }) => Some(timestamp(*not_before)),
             Err(ReloadError::SubjectChanged { .. } | ReloadError::MissingName { .. }) => self
-                .certificate_info
+                .certificate
                 .as_ref()
-                .map(|certificate_info| timestamp(certificate_info.not_after)),
+                .map(|certificate| timestamp(certificate.not_after)),
             _ => None,
         };
         Some(result)
@@ -198,17 +196,15 @@ impl<T, F: Fn(Option<&TlsIdentity>) -> Result<T, TlsError>> TlsReloader<T, F> {
     /// Loads the key store and builds a value from it, if its certificate may replace the current one.
     fn reload_identity(&mut self) -> Result<T, ReloadError> {
         let identity = self.stores.identity()?;
-        let certificate_info = identity.as_ref().and_then(CertificateInfo::parse);
+        let certificate = identity.as_ref().and_then(CertificateInfo::parse);
         let built = (self.build)(identity.as_ref())?;
-        if let Some(certificate_info) = &certificate_info {
+        if let Some(certificate) = &certificate {
             // Peers reject an expired certificate, so any valid one may replace it.
-            let previous = self
-                .certificate_info
-                .as_ref()
-                .filter(|previous| wall() < timestamp(previous.not_after));
-            certificate_info.check(previous)?;
+            let previous = self.certificate.as_ref();
+            let previous = previous.filter(|previous| wall() < timestamp(previous.not_after));
+            certificate.check(previous)?;
         }
-        (self.identity, self.certificate_info) = (identity, certificate_info);
+        (self.identity, self.certificate) = (identity, certificate);
         Ok(built)
     }
 }
@@ -477,7 +473,7 @@ mod tests {
                 .contains("is missing a subjectAltName")
         };
         assert!(is_rejected(fixture.poll(2).last()));
-        let not_after = timestamp(fixture.reloader.certificate_info.as_ref().unwrap().not_after);
+        let not_after = timestamp(fixture.reloader.certificate.as_ref().unwrap().not_after);
         assert_eq!(fixture.reloader.retry_at, Some(not_after));
         fixture.reloader.retry_at = Some(wall());
         assert!(is_rejected(fixture.poll(1).last()));

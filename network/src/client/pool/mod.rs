@@ -129,22 +129,20 @@ impl PeerPool {
 
     fn worker(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {
         let mut workers = self.workers.lock();
-        workers
-            .entry((peer.clone(), lane))
-            .or_insert_with(|| {
-                let (calls, receiver) = mpsc::channel(QUEUE_CAPACITY);
-                let worker = PeerWorker {
-                    peer: peer.clone(),
-                    lane,
-                    settings: Arc::clone(&self.settings),
-                    calls: receiver,
-                    disconnects: self.disconnects.clone(),
-                    connection: None,
-                };
-                tokio::spawn(worker.run());
-                calls
-            })
-            .clone()
+        let calls = workers.entry((peer.clone(), lane)).or_insert_with(|| {
+            let (calls, receiver) = mpsc::channel(QUEUE_CAPACITY);
+            let worker = PeerWorker {
+                peer: peer.clone(),
+                lane,
+                settings: Arc::clone(&self.settings),
+                calls: receiver,
+                disconnects: self.disconnects.clone(),
+                connection: None,
+            };
+            tokio::spawn(worker.run());
+            calls
+        });
+        calls.clone()
     }
 }
 

@@ -42,7 +42,7 @@ pub(super) struct SaslServer<H> {
     pub(super) uses_raw_frames: bool,
 }
 
-/// The outcome of processing a client's SASL message.
+/// The outcome of a SASL message that was accepted.
 pub(super) enum SaslStep {
     /// Send this challenge and wait for the next message.
     Continue(Vec<u8>),
@@ -51,8 +51,6 @@ pub(super) enum SaslStep {
         message: Vec<u8>,
         identity: ClientIdentity,
     },
-    /// Authentication failed, with the reason for the log.
-    Failed(String),
 }
 
 impl<H: RequestHandler> SaslServer<H> {
@@ -100,12 +98,16 @@ impl<H: RequestHandler> SaslServer<H> {
         response
     }
 
-    /// Processes a SASL message from the client.
-    pub(super) fn step(&mut self, message: &[u8], sasl: &SaslConfig, handler: &H) -> SaslStep {
+    /// Processes a SASL message from the client. An error is the reason for the log.
+    pub(super) fn step(
+        &mut self,
+        message: &[u8],
+        sasl: &SaslConfig,
+        handler: &H,
+    ) -> Result<SaslStep, String> {
         match &mut self.negotiated {
             Some((_, exchange)) => exchange.step(message, sasl, handler),
             None => Err("no mechanism was negotiated".to_owned()),
         }
-        .unwrap_or_else(SaslStep::Failed)
     }
 }
