@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
 
-use crate::jaas::parse_jaas_config;
+use crate::jaas::parse_login_module;
 use crate::keystore::{
     DefaultStoreType, KeyMaterial, KeyMaterialKind, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material,
 };
@@ -105,22 +105,7 @@ impl ClientConfig {
             (None, None) => Ok("User:ANONYMOUS".to_owned()),
         }
     }
-}
 
-impl Default for ClientConfig {
-    /// Returns Kafka's defaults: plaintext without authentication.
-    fn default() -> ClientConfig {
-        ClientConfig {
-            client_id: "kraft-bridge".to_owned(),
-            request_timeout: Duration::from_millis(REQUEST_TIMEOUT_MS),
-            api_timeout: Duration::from_millis(API_TIMEOUT_MS),
-            tls: None,
-            credentials: None,
-        }
-    }
-}
-
-impl ClientConfig {
     /// Reads and validates a client properties file.
     ///
     /// # Errors
@@ -150,6 +135,19 @@ impl ClientConfig {
             tls: is_tls.then(|| tls(properties)).transpose()?,
             credentials: is_sasl.then(|| credentials(properties)).transpose()?,
         })
+    }
+}
+
+impl Default for ClientConfig {
+    /// Returns Kafka's defaults: plaintext without authentication.
+    fn default() -> ClientConfig {
+        ClientConfig {
+            client_id: "kraft-bridge".to_owned(),
+            request_timeout: Duration::from_millis(REQUEST_TIMEOUT_MS),
+            api_timeout: Duration::from_millis(API_TIMEOUT_MS),
+            tls: None,
+            credentials: None,
+        }
     }
 }
 
@@ -184,11 +182,8 @@ pub(super) fn milliseconds(
     properties: &Properties,
     key: &'static str,
 ) -> Result<Option<Duration>, ConfigError> {
-    let expected = "a positive number of milliseconds";
-    match properties.parsed::<u32>(key, expected)? {
-        Some(0) => Err(properties.invalid(key, format!("expected {expected}"))),
-        milliseconds => Ok(milliseconds.map(|number| Duration::from_millis(u64::from(number)))),
-    }
+    let millis = properties.positive(key, "a positive number of milliseconds")?;
+    Ok(millis.map(|millis| Duration::from_millis(millis.into())))
 }
 
 /// Parses `ssl.keystore.*`.
@@ -246,23 +241,13 @@ fn password_credentials(
     properties: &Properties,
     mechanism: SaslMechanism,
 ) -> Result<SaslCredentials, ConfigError> {
-    let name = mechanism.name();
+    let class = mechanism.login_module();
     let Some(text) = properties.get(JAAS).filter(|text| !text.is_empty()) else {
-        let hint = format!(
-            "set it to {} required username=\"…\" password=\"…\";",
-            mechanism.login_module()
-        );
+        let hint = format!("set it to {class} required username=\"…\" password=\"…\";");
         return Err(properties.missing(JAAS, hint));
     };
     let invalid = |problem: String| properties.invalid_secret(JAAS, problem);
-    let module = parse_jaas_config(text).map_err(invalid)?;
-    if module.class != mechanism.login_module() {
-        return Err(invalid(format!(
-            "{} is not the login module for {name}; expected {}",
-            module.class,
-            mechanism.login_module()
-        )));
-    }
+    let module = parse_login_module(text, mechanism).map_err(invalid)?;
     if module
         .options
         .get("tokenauth")

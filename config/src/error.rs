@@ -12,7 +12,6 @@ pub enum ConfigError {
         /// The configuration file.
         path: PathBuf,
         /// The underlying I/O error.
-        #[source]
         source: io::Error,
     },
     /// The file is not in Java properties format.

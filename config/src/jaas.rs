@@ -20,6 +20,8 @@ use std::{fs, io};
 
 use kraft_bridge_protocol::Secret;
 
+use crate::SaslMechanism;
+
 /// The section that the ZooKeeper client reads by default.
 const SECTION: &str = "Client";
 /// Login modules that only hold a `username` and a `password`. ZooKeeper's client uses DIGEST-MD5 with each
@@ -39,7 +41,6 @@ pub enum JaasError {
         /// The JAAS file.
         path: PathBuf,
         /// The underlying I/O error.
-        #[source]
         source: io::Error,
     },
     /// The file is malformed or has no supported login module.
@@ -96,21 +97,31 @@ fn decode(text: &str) -> Result<DigestCredentials, String> {
     })
 }
 
-/// Parses the single login module in `sasl.jaas.config`.
+/// Parses `sasl.jaas.config`, which must contain exactly the login module for `mechanism`.
 ///
 /// # Errors
 ///
-/// Returns a description of the syntax error that contains no option values.
-pub(super) fn parse_jaas_config(text: &str) -> Result<LoginModule, String> {
+/// Returns a description of the problem that contains no option values.
+pub(super) fn parse_login_module(text: &str, mechanism: SaslMechanism) -> Result<LoginModule, String> {
     let tokens = tokenize(text)?;
-    let modules: Vec<&[Token]> = tokens
-        .split(|token| *token == Token::Punct(';'))
-        .filter(|module| !module.is_empty())
-        .collect();
-    match modules[..] {
-        [module] => login_module(module, "sasl.jaas.config"),
-        _ => Err("expected one login module: class required key=\"value\" …;".to_owned()),
+    let modules: Vec<&[Token]> = split_modules(&tokens).collect();
+    let [module] = modules[..] else {
+        return Err("expected one login module: class required key=\"value\" …;".to_owned());
+    };
+    let module = login_module(module, "sasl.jaas.config")?;
+    let (class, name, expected) = (&module.class, mechanism.name(), mechanism.login_module());
+    if class != expected {
+        return Err(format!(
+            "{class} is not the login module for {name}; expected {expected}"
+        ));
     }
+    Ok(module)
+}
+
+/// Splits tokens into the login modules, which end in semicolons.
+fn split_modules(tokens: &[Token]) -> impl Iterator<Item = &[Token]> {
+    let modules = tokens.split(|token| *token == Token::Punct(';'));
+    modules.filter(|module| !module.is_empty())
 }
 
 /// A login module with its options.
@@ -130,27 +141,19 @@ fn client_section(tokens: &[Token]) -> Result<Vec<LoginModule>, String> {
             return Err(format!("the section {name} is not closed"));
         };
         if name == SECTION {
-            return after[..end]
-                .split(|token| *token == Token::Punct(';'))
-                .filter(|module| !module.is_empty())
-                .map(|module| login_module(module, SECTION))
-                .collect();
+            let modules = split_modules(&after[..end]);
+            return modules.map(|module| login_module(module, SECTION)).collect();
         }
         names.push(name.as_str());
         rest = &after[end + 1..];
         rest = rest.strip_prefix(&[Token::Punct(';')]).unwrap_or(rest);
     }
-    Err(if rest.is_empty() {
-        format!(
-            "no {SECTION} section (found: {})",
-            if names.is_empty() {
-                "no sections".to_owned()
-            } else {
-                names.join(", ")
-            }
-        )
-    } else {
+    Err(if !rest.is_empty() {
         format!("invalid JAAS file: expected sections of the form {SECTION} {{ … }};")
+    } else if names.is_empty() {
+        format!("no {SECTION} section (found: no sections)")
+    } else {
+        format!("no {SECTION} section (found: {})", names.join(", "))
     })
 }
 

@@ -93,10 +93,7 @@ impl KafkaConfig {
                 "the value has trailing whitespace, which makes Apache Kafka controllers fail; remove it";
             return Err(self.properties.invalid(key, problem));
         }
-        match self.properties.parsed(key, "a positive number")? {
-            Some(0) => Err(self.properties.invalid(key, "expected a positive number")),
-            replicas => Ok(replicas),
-        }
+        self.properties.positive(key, "a positive number")
     }
 
     fn check_voter(&self) -> Result<(), ConfigError> {
@@ -105,44 +102,31 @@ impl KafkaConfig {
         if self.quorum.is_dynamic() || is_voter == self.roles.controller {
             return Ok(());
         }
-        Err(self.properties.invalid(
-            key,
-            if is_voter {
-                format!(
-                    "node {} is a voter, so process.roles must contain controller; if the voter is a \
-                     different process, give it its own node.id",
-                    self.node_id
-                )
-            } else {
-                format!(
-                    "controller {0} is not listed as a voter; add {0}@host:port",
-                    self.node_id
-                )
-            },
-        ))
+        let id = self.node_id;
+        let problem = if is_voter {
+            format!(
+                "node {id} is a voter, so process.roles must contain controller; if the voter is a \
+                 different process, give it its own node.id"
+            )
+        } else {
+            format!("controller {id} is not listed as a voter; add {id}@host:port")
+        };
+        Err(self.properties.invalid(key, problem))
     }
 
     fn check_listeners(&self) -> Result<(), ConfigError> {
-        let (controller_listeners, broker_listeners): (Vec<_>, Vec<_>) = self
-            .listeners
-            .listeners
-            .iter()
-            .partition(|listener| self.listeners.is_controller_listener(&listener.name));
-        let problem = match self.roles {
-            ProcessRoles { controller: true, .. } if controller_listeners.is_empty() => {
-                "a controller must have a listener that is in controller.listener.names"
-            }
-            ProcessRoles { broker: false, .. } if !broker_listeners.is_empty() => {
+        let controller_listeners = self.listeners.controller_listeners().count();
+        let broker_listeners = self.listeners.listeners.len() - controller_listeners;
+        let ProcessRoles { broker, controller } = self.roles;
+        let problem = match (controller_listeners, broker_listeners) {
+            (0, _) if controller => "a controller must have a listener that is in controller.listener.names",
+            (_, 1..) if !broker => {
                 "a controller-only node may only have listeners that are in controller.listener.names"
             }
-            ProcessRoles {
-                controller: false, ..
-            } if !controller_listeners.is_empty() => {
+            (1.., _) if !controller => {
                 "a broker-only node must not have listeners that are in controller.listener.names"
             }
-            ProcessRoles { broker: true, .. } if broker_listeners.is_empty() => {
-                "a broker must have a listener that is not in controller.listener.names"
-            }
+            (_, 0) if broker => "a broker must have a listener that is not in controller.listener.names",
             _ => return Ok(()),
         };
         Err(self.properties.invalid("listeners", problem))
@@ -159,11 +143,8 @@ fn roles(properties: &Properties) -> Result<ProcessRoles, ConfigError> {
         ));
     }
     let unique: BTreeSet<&str> = names.iter().copied().collect();
-    if unique.len() != names.len()
-        || unique
-            .iter()
-            .any(|name| !matches!(*name, "broker" | "controller"))
-    {
+    let is_role = |name: &&str| matches!(*name, "broker" | "controller");
+    if unique.len() != names.len() || !unique.iter().all(is_role) {
         return Err(properties.invalid(key, "expected broker, controller or both, without duplicates"));
     }
     Ok(ProcessRoles {

@@ -81,6 +81,12 @@ impl Listeners {
         self.controller_names.iter().any(|controller| controller == name)
     }
 
+    /// Returns the listeners that are in `controller.listener.names`.
+    pub(crate) fn controller_listeners(&self) -> impl Iterator<Item = &Listener> + Clone {
+        let listeners = self.listeners.iter();
+        listeners.filter(|listener| self.is_controller_listener(&listener.name))
+    }
+
     /// Returns one endpoint per controller listener: the advertised address, else the bound address, else
     /// (for a wildcard) the address in `controller.quorum.voters`.
     ///
@@ -92,9 +98,7 @@ impl Listeners {
         properties: &Properties,
         voter: Option<&Endpoint>,
     ) -> Result<Vec<ControllerEndpoint>, ConfigError> {
-        self.listeners
-            .iter()
-            .filter(|listener| self.is_controller_listener(&listener.name))
+        self.controller_listeners()
             .map(|listener| self.endpoint(listener, properties, voter))
             .collect()
     }
@@ -119,38 +123,26 @@ impl Listeners {
             (None, Some(voter)) if is_first => Some((&*voter.host, voter.port)),
             (None, voter) => voter.map(|voter| (&*voter.host, effective.port)),
         };
-        match address {
-            Some((host, port)) => Ok(ControllerEndpoint {
-                name: effective.name.clone(),
-                host: host.to_owned(),
-                port,
-            }),
-            None => Err(properties.invalid(
-                if advertised.is_some() {
-                    ADVERTISED
-                } else {
-                    LISTENERS
-                },
-                format!(
-                    "other controllers cannot connect to {effective}; set a host name for {} in \
-                     advertised.listeners",
-                    effective.name
-                ),
-            )),
-        }
+        let name = effective.name.clone();
+        let Some((host, port)) = address else {
+            let key = advertised.map_or(LISTENERS, |_| ADVERTISED);
+            let problem = format!(
+                "other controllers cannot connect to {effective}; set a host name for {name} in \
+                 advertised.listeners"
+            );
+            return Err(properties.invalid(key, problem));
+        };
+        let host = host.to_owned();
+        Ok(ControllerEndpoint { name, host, port })
     }
 
     fn check_security(&self, properties: &Properties) -> Result<(), ConfigError> {
         let names = self.listeners.iter().map(|listener| &listener.name);
         for name in names.chain(&self.controller_names) {
             if !self.security.contains_key(name) {
-                return Err(properties.invalid(
-                    SECURITY_MAP,
-                    format!(
-                        "listener {name} has no security protocol: {}",
-                        protocol_advice(name, name)
-                    ),
-                ));
+                let advice = protocol_advice(name, name);
+                let problem = format!("listener {name} has no security protocol: {advice}");
+                return Err(properties.invalid(SECURITY_MAP, problem));
             }
         }
         Ok(())
@@ -242,26 +234,19 @@ fn security_map(
 ) -> Result<BTreeMap<String, SecurityProtocol>, ConfigError> {
     let mut map = BTreeMap::new();
     for entry in properties.list(SECURITY_MAP)? {
-        let (name, protocol) = entry
-            .split_once(':')
-            .and_then(|(name, protocol)| Some((name.trim(), parse_protocol(protocol.trim())?)))
-            .ok_or_else(|| {
-                let problem = match entry.split_once(':') {
-                    Some((name, protocol)) => format!(
-                        "{entry:?} has an unknown security protocol: {}",
-                        protocol_advice(name.trim(), protocol.trim())
-                    ),
-                    None => format!("{entry:?} is not of the form NAME:PROTOCOL"),
-                };
-                properties.invalid(SECURITY_MAP, problem)
-            })?;
+        let invalid = |problem: &str| properties.invalid(SECURITY_MAP, format!("{entry:?} {problem}"));
+        let Some((name, protocol)) = entry.split_once(':') else {
+            return Err(invalid("is not of the form NAME:PROTOCOL"));
+        };
+        let (name, protocol) = (name.trim(), protocol.trim());
+        let Some(protocol) = parse_protocol(protocol) else {
+            let advice = protocol_advice(name, protocol);
+            return Err(invalid(&format!("has an unknown security protocol: {advice}")));
+        };
         map.insert(name.to_uppercase(), protocol);
     }
     if map.is_empty() {
-        map = PROTOCOLS
-            .iter()
-            .map(|(name, protocol)| ((*name).to_owned(), *protocol))
-            .collect();
+        map.extend(PROTOCOLS.map(|(name, protocol)| (name.to_owned(), protocol)));
         let secured = |name: &String| matches!(name.as_str(), "SSL" | "SASL_SSL" | "SASL_PLAINTEXT");
         let mut names = controller_names
             .iter()
@@ -290,6 +275,15 @@ const PROTOCOLS: [(&str, SecurityProtocol); 4] = [
     ("SASL_PLAINTEXT", SecurityProtocol::SaslPlaintext),
     ("SASL_SSL", SecurityProtocol::SaslSsl),
 ];
+
+/// Returns whether a security protocol uses TLS, and whether it uses SASL.
+pub(super) fn uses_tls_and_sasl(protocol: SecurityProtocol) -> (bool, bool) {
+    use SecurityProtocol::{SaslPlaintext, SaslSsl, Ssl};
+    (
+        matches!(protocol, Ssl | SaslSsl),
+        matches!(protocol, SaslPlaintext | SaslSsl),
+    )
+}
 
 /// Parses a security protocol name, ignoring case.
 pub(super) fn parse_protocol(name: &str) -> Option<SecurityProtocol> {

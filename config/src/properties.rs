@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -129,13 +130,17 @@ impl Properties {
     ///
     /// [`ConfigError::Invalid`] if parsing fails. `expected` describes a valid value.
     pub fn parsed<T: FromStr>(&self, key: &'static str, expected: &str) -> Result<Option<T>, ConfigError> {
-        self.string(key)?
-            .map(|value| {
-                value
-                    .parse()
-                    .map_err(|_| self.invalid(key, format!("expected {expected}")))
-            })
-            .transpose()
+        let parsed = self.string(key)?.map(str::parse::<T>).transpose();
+        parsed.map_err(|_| self.invalid(key, format!("expected {expected}")))
+    }
+
+    /// Parses a number that must not be 0.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Properties::parsed`].
+    pub(crate) fn positive(&self, key: &'static str, expected: &str) -> Result<Option<u32>, ConfigError> {
+        Ok(self.parsed(key, expected)?.map(NonZeroU32::get))
     }
 
     /// Parses a boolean, which defaults to false.
@@ -158,13 +163,8 @@ impl Properties {
     ///
     /// Same as [`Properties::string`].
     pub(crate) fn list(&self, key: &'static str) -> Result<Vec<&str>, ConfigError> {
-        Ok(self
-            .string(key)?
-            .unwrap_or("")
-            .split(',')
-            .map(str::trim)
-            .filter(|element| !element.is_empty())
-            .collect())
+        let elements = self.string(key)?.unwrap_or("").split(',').map(str::trim);
+        Ok(elements.filter(|element| !element.is_empty()).collect())
     }
 
     /// Returns a copy with the given keys added or replaced.

@@ -5,6 +5,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::listeners::{
     LISTENERS, Listener, SECURITY_MAP, listener_list, parse_protocol, protocol_for_listener_name,
+    uses_tls_and_sasl,
 };
 use crate::{KafkaConfig, Properties};
 
@@ -19,14 +20,13 @@ pub struct Protection {
 
 impl Protection {
     fn new(protocol: SecurityProtocol, file: &Properties, listener: &str) -> Protection {
-        use SecurityProtocol::{SaslPlaintext, SaslSsl, Ssl};
+        let (is_tls, is_sasl) = uses_tls_and_sasl(protocol);
         let file = file.for_listener(listener);
         let client_auth = file.get("ssl.client.auth");
         let requires_certificate = client_auth.is_some_and(|value| value.eq_ignore_ascii_case("required"));
         Protection {
-            encrypts: matches!(protocol, Ssl | SaslSsl),
-            authenticates: matches!(protocol, SaslPlaintext | SaslSsl)
-                || protocol == Ssl && requires_certificate,
+            encrypts: is_tls,
+            authenticates: is_sasl || is_tls && requires_certificate,
         }
     }
 

@@ -23,7 +23,7 @@ use security::{reject_unsupported_keys, sasl, tls};
 use tokio_rustls::rustls::SupportedCipherSuite;
 
 use crate::keystore::KeyMaterial;
-use crate::listeners::Listener;
+use crate::listeners::{Listener, uses_tls_and_sasl};
 use crate::principal_mapping::PrincipalMapper;
 use crate::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 
@@ -147,11 +147,7 @@ impl KafkaConfig {
     ///
     /// [`ConfigError`] if a listener has an unsupported setting or is missing a required one.
     pub fn controller_listeners(&self) -> Result<Vec<ListenerConfig>, ConfigError> {
-        let controller_listeners = self
-            .listeners
-            .listeners
-            .iter()
-            .filter(|listener| self.listeners.is_controller_listener(&listener.name));
+        let controller_listeners = self.listeners.controller_listeners();
         let listener_count = controller_listeners.clone().count();
         controller_listeners
             .map(|listener| {
@@ -169,13 +165,7 @@ fn decode(
     listener: &Listener,
     security: SecurityProtocol,
 ) -> Result<ListenerConfig, ConfigError> {
-    use SecurityProtocol as P;
-    let (is_tls, is_sasl) = match security {
-        P::Plaintext => (false, false),
-        P::Ssl => (true, false),
-        P::SaslPlaintext => (false, true),
-        P::SaslSsl => (true, true),
-    };
+    let (is_tls, is_sasl) = uses_tls_and_sasl(security);
     if is_tls || is_sasl {
         reject_unsupported_keys(properties)?;
     }
@@ -191,12 +181,10 @@ fn decode(
 
 fn limits(properties: &Properties) -> Result<ListenerLimits, ConfigError> {
     let default = ListenerLimits::default();
-    let number = |key| match properties.parsed::<u32>(key, "a positive number")? {
-        Some(0) => Err(properties.invalid(key, "expected a positive number")),
-        number => Ok(number),
+    let number = |key| properties.positive(key, "a positive number");
+    let count = |key, default| -> Result<usize, ConfigError> {
+        Ok(number(key)?.map_or(default, |number| usize::try_from(number).unwrap_or(default)))
     };
-    let count =
-        |key, default| Ok(number(key)?.map_or(default, |number| usize::try_from(number).unwrap_or(default)));
     let milliseconds = |number: u32| Duration::from_millis(u64::from(number));
     let delay = properties.parsed(
         "connection.failed.authentication.delay.ms",

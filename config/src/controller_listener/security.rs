@@ -8,7 +8,7 @@ use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
 use crate::client::{key_store, trust_store};
-use crate::jaas::parse_jaas_config;
+use crate::jaas::parse_login_module;
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
 use crate::properties::UNRESOLVED_REFERENCE;
@@ -223,13 +223,7 @@ fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String
         ));
     };
     let invalid = |problem: String| properties.invalid_secret(PLAIN_JAAS, problem);
-    let entry = parse_jaas_config(text).map_err(invalid)?;
-    if entry.class != module {
-        return Err(invalid(format!(
-            "{} is not the login module for PLAIN; expected {module}",
-            entry.class
-        )));
-    }
+    let entry = parse_login_module(text, SaslMechanism::Plain).map_err(invalid)?;
     let mut users = BTreeMap::new();
     for (option, password) in entry.options {
         let Some(user) = option.strip_prefix(PLAIN_USER_PREFIX) else {

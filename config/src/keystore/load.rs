@@ -9,7 +9,7 @@
 //! Source: Kafka's `ssl.keystore.*` and `ssl.truststore.*`, and ZooKeeper's `ssl.keyStore.*` and
 //! `ssl.trustStore.*`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKeyChain};
@@ -17,10 +17,7 @@ use pkcs8::der::pem::{self, LineEnding};
 use pkcs8::{EncryptedPrivateKeyInfo, SecretDocument};
 use x509_cert::der::Decode;
 
-use super::{KeyMaterial, KeyMaterialKind};
-
-/// Magic bytes of a JKS key store.
-const JKS_MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
+use super::{JKS_MAGIC, KeyMaterial, KeyMaterialKind};
 
 const ENCRYPTED_BEGIN: &str = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
 const ENCRYPTED_END: &str = "-----END ENCRYPTED PRIVATE KEY-----";
@@ -41,7 +38,7 @@ pub enum KeyMaterialError {
     Unusable {
         /// The file.
         path: PathBuf,
-        /// Description of the problem and its remedy.
+        /// The problem and its fix.
         problem: String,
     },
     /// Another of these errors, for a store that a configuration file names.
@@ -76,8 +73,7 @@ fn read_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> 
             });
             let text = certificates_to_pem(certificates);
             if text.is_empty() {
-                return Err(unusable(
-                    &material.path,
+                return Err(material.unusable(
                     "the trust store contains no certificates; import one with keytool -importcert \
                      -trustcacerts",
                 ));
@@ -107,14 +103,9 @@ fn read_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMateria
             let store = open_pkcs12(material)?;
             // The store may contain both a renewed certificate and the old one.
             let now = now();
-            let chain = chains(&store)
-                .max_by_key(|chain| rank(chain, now))
-                .ok_or_else(|| {
-                    unusable(
-                        &material.path,
-                        "the key store contains no private key with a certificate",
-                    )
-                })?;
+            let Some(chain) = chains(&store).max_by_key(|chain| rank(chain, now)) else {
+                return Err(material.unusable("the key store contains no private key with a certificate"));
+            };
             let certificates = certificates_to_pem(chain.chain());
             Ok((certificates, to_pem("PRIVATE KEY", chain.key())))
         }
@@ -159,10 +150,8 @@ fn now() -> Duration {
 
 /// Decrypts the private key in a PEM text. Returns `None` if it has no encrypted key.
 fn decrypt_pem_key(material: &KeyMaterial, text: &str) -> Result<Option<String>, KeyMaterialError> {
-    let path = &material.path;
     if text.contains("Proc-Type: 4,ENCRYPTED") {
-        return Err(unusable(
-            path,
+        return Err(material.unusable(
             "the private key uses OpenSSL's legacy encryption format; convert it with openssl pkcs8 -topk8",
         ));
     }
@@ -171,23 +160,19 @@ fn decrypt_pem_key(material: &KeyMaterial, text: &str) -> Result<Option<String>,
     };
     let end = text[begin..]
         .find(ENCRYPTED_END)
-        .ok_or_else(|| unusable(path, "the private key is truncated"))?;
+        .ok_or_else(|| material.unusable("the private key is truncated"))?;
     let key = &text[begin..begin + end + ENCRYPTED_END.len()];
-    let password = material.password.as_ref().ok_or_else(|| {
-        unusable(
-            path,
-            "the private key is encrypted, but no password is configured",
-        )
-    })?;
+    let Some(password) = &material.password else {
+        return Err(material.unusable("the private key is encrypted, but no password is configured"));
+    };
     let (_, encrypted) = SecretDocument::from_pem(key)
-        .map_err(|error| unusable(path, format!("invalid private key: {error}")))?;
+        .map_err(|error| material.unusable(format!("invalid private key: {error}")))?;
     let plaintext = EncryptedPrivateKeyInfo::try_from(encrypted.as_bytes())
         .and_then(|encrypted| encrypted.decrypt(password.0.as_bytes()))
         .map_err(|error| {
-            unusable(
-                path,
-                format!("cannot decrypt the private key; check the password ({error})"),
-            )
+            material.unusable(format!(
+                "cannot decrypt the private key; check the password ({error})"
+            ))
         })?;
     Ok(Some(to_pem("PRIVATE KEY", plaintext.as_bytes())))
 }
@@ -199,21 +184,14 @@ fn open_pkcs12(material: &KeyMaterial) -> Result<KeyStore, KeyMaterialError> {
         .as_ref()
         .map_or("", |password| password.0.as_str());
     KeyStore::from_pkcs12(&bytes, password).map_err(|error| match error {
-        p12_keystore::error::Error::MacError(_) => unusable(&material.path, "wrong store password"),
-        error => unusable(
-            &material.path,
-            format!("invalid or unsupported PKCS#12 store: {error}"),
-        ),
+        p12_keystore::error::Error::MacError(_) => material.unusable("wrong store password"),
+        error => material.unusable(format!("invalid or unsupported PKCS#12 store: {error}")),
     })
 }
 
 fn read_text(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
-    String::from_utf8(read(material)?).map_err(|_| {
-        unusable(
-            &material.path,
-            "not a PEM file; set the store type, for example to PKCS12",
-        )
-    })
+    String::from_utf8(read(material)?)
+        .map_err(|_| material.unusable("not a PEM file; set the store type, for example to PKCS12"))
 }
 
 fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
@@ -224,13 +202,10 @@ fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
     })?;
     if bytes.starts_with(&JKS_MAGIC) {
         let file = path.display();
-        return Err(unusable(
-            path,
-            format!(
-                "JKS key stores are not supported. Convert it with keytool -importkeystore -srckeystore \
+        return Err(material.unusable(format!(
+            "JKS key stores are not supported. Convert it with keytool -importkeystore -srckeystore \
                  {file} -destkeystore {file}.p12 -deststoretype PKCS12, and configure the new file"
-            ),
-        ));
+        )));
     }
     Ok(bytes)
 }
@@ -259,15 +234,19 @@ fn to_pem(label: &'static str, der: &[u8]) -> String {
     pem::encode_string(label, LineEnding::LF, der).expect("the label is valid and the length cannot overflow")
 }
 
-fn unusable(path: &Path, problem: impl Into<String>) -> KeyMaterialError {
-    KeyMaterialError::Unusable {
-        path: path.to_owned(),
-        problem: problem.into(),
+impl KeyMaterial {
+    fn unusable(&self, problem: impl Into<String>) -> KeyMaterialError {
+        KeyMaterialError::Unusable {
+            path: self.path.clone(),
+            problem: problem.into(),
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use kraft_bridge_protocol::Secret;
     use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
