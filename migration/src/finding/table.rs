@@ -1,4 +1,4 @@
-//! The table of finding codes. [`CodeInfo`] describes the columns.
+//! The table of finding codes. [`CodeInfo`] describes the columns; `was` gives a former name.
 //!
 //! After a change, regenerate `docs/findings.md` with `UPDATE_DOCS=1 cargo test`.
 
@@ -8,11 +8,10 @@ use super::{Accept, CodeInfo};
 
 macro_rules! codes {
     ($( $section:literal: $(
-        $code:ident = $name:literal, $class:expr, {
+        $code:ident = $name:literal $( was $old_name:literal )?, $class:expr,
             summary: $summary:literal,
-            impact: $impact:expr,
-            $( $column:ident: $value:expr, )*
-        }
+            impact: $impact:expr
+            $( , $column:ident: $value:expr )*;
     )* )*) => {
         /// The kind of a finding.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +27,7 @@ macro_rules! codes {
                     Code::$code => &CodeInfo {
                         section: $section,
                         name: $name,
+                        $( old_name: Some($old_name), )?
                         class: $class,
                         summary: $summary,
                         impact: $impact,
@@ -64,13 +64,12 @@ const CHECK_STRAY: &str = "if this broker served the partition until it stopped,
 codes! {
     "Source and cluster":
 
-    NoClusterId = "no-cluster-id", Blocker(INVALID_LOG), {
+    NoClusterId = "no-cluster-id", Blocker(INVALID_LOG),
         summary: "the cluster has no id",
         impact: "the new cluster cannot be given the id that the brokers' log directories contain",
         fix: "check that the chroot is correct. Kafka 0.10.1 and later create the cluster id when a broker \
-            starts",
-    }
-    BrokersRunning = "brokers-running", Blocker(ByCode), {
+            starts";
+    BrokersRunning = "brokers-running", Blocker(ByCode),
         summary: "brokers were running when the source was read",
         impact: "changes made after the source was read would be lost",
         fix: "stop all brokers, then read the source again. If they are already stopped, the source is out \
@@ -80,98 +79,81 @@ codes! {
             stopped before their sessions expired. Do not accept the blocker: start ZooKeeper for a minute, \
             or read another server's directory. In an online migration, wait until `kraft-bridge status` \
             shows the state Migration before you restart a broker in KRaft mode",
-        is_offline_only: true,
-    }
-    ControllerElected = "controller-elected", Warning, {
+        is_offline_only: true;
+    ControllerElected = "controller-elected", Warning,
         summary: "a broker is still registered as the controller",
         impact: "a broker may still be running",
         fix: "check that all brokers have stopped. The znodes of a killed broker disappear when its session \
-            expires",
-    }
-    PersistentRegistration = "persistent-registration", Blocker(ByCode), {
+            expires";
+    PersistentRegistration = "persistent-registration", Blocker(ByCode),
         summary: "a broker registration is a persistent znode, not an ephemeral one",
         impact: "no session owns the znode, so it never expires; it was probably restored from a backup",
         fix: "check that the broker is stopped and that the brokers last used this ensemble, then delete \
-            the znode with zookeeper-shell.sh",
-    }
-    PersistentController = "persistent-controller", Warning, {
+            the znode with zookeeper-shell.sh";
+    PersistentController = "persistent-controller", Warning,
         summary: "the controller znode is persistent, not ephemeral",
         impact: "not migrated; while it exists, ZooKeeper-mode brokers cannot elect a controller",
-        fix: "delete it with zookeeper-shell.sh before you start a broker in ZooKeeper mode",
-    }
-    CaptureNotConsistent = "capture-not-consistent", Blocker(ByCode), {
+        fix: "delete it with zookeeper-shell.sh before you start a broker in ZooKeeper mode";
+    CaptureNotConsistent = "capture-not-consistent", Blocker(ByCode),
         summary: "znodes changed while they were read",
         impact: "the capture is not a consistent point-in-time state",
         fix: "stop all brokers and any other client that writes to Kafka's znodes, then read the source \
             again",
         note: "this is a warning while brokers are running",
-        is_offline_only: true,
-    }
-    SnapshotWithoutLogs = "snapshot-without-logs", Warning, {
+        is_offline_only: true;
+    SnapshotWithoutLogs = "snapshot-without-logs", Warning,
         summary: "the source is a ZooKeeper snapshot without its transaction logs",
         impact: "later changes are not included",
-        fix: "use this source only if the snapshot was taken after the last broker stopped",
-    }
-    TransactionLogMayBeMissing = "transaction-log-may-be-missing", Blocker(ByCode), {
+        fix: "use this source only if the snapshot was taken after the last broker stopped";
+    TransactionLogMayBeMissing = "transaction-log-may-be-missing", Blocker(ByCode),
         summary: "no transaction log starts directly after the newest ZooKeeper snapshot",
         impact: "either a log file is missing, or the server logged nothing at that point",
         fix: "read the live ensemble or another server's directory. Accept this blocker only if no log file \
             was lost",
-        note: "if the server has a separate `dataLogDir`, pass it with `--zookeeper-log-dir`",
-    }
-    MigrationInProgress = "migration-in-progress", Blocker(ByCode), {
+        note: "if the server has a separate `dataLogDir`, pass it with `--zookeeper-log-dir`";
+    MigrationInProgress = "migration-in-progress" was "kafka-migration-under-way", Blocker(ByCode),
         summary: "an online migration has already started",
         impact: "ZooKeeper may be out of date",
         fix: "if the migration is finalized, nothing is left to migrate; otherwise finalize it or roll it \
             back. To see its state, run `kraft-bridge status`, or read the ZkMigrationState metric of \
             Apache Kafka controllers",
         note: "during dual write, brokers prepare their own log directories, so `prepare-broker --apply` is \
-            not needed and would prevent a rollback",
-        old_name: Some("kafka-migration-under-way"),
-    }
-    MigrationEnabled = "migration-enabled", Info, {
+            not needed and would prevent a rollback";
+    MigrationEnabled = "migration-enabled" was "kafka-migration-prepared", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",
-        fix: "remove zookeeper.metadata.migration.enable from the new configuration files",
-        old_name: Some("kafka-migration-prepared"),
-    }
-    Unreadable = "unreadable", Blocker(PerZnode), {
+        fix: "remove zookeeper.metadata.migration.enable from the new configuration files";
+    Unreadable = "unreadable", Blocker(PerZnode),
         summary: "a znode cannot be read",
         impact: "its content would not be migrated",
         fix: "grant kraft-bridge read access to the znode, for example with the brokers' JAAS file in \
             --zookeeper-jaas",
         note: "partition states cannot be skipped, because partitions need their leader epochs",
-        is_omission: true,
-    }
-    Undecodable = "undecodable", Blocker(PerZnode), {
+        is_omission: true;
+    Undecodable = "undecodable", Blocker(PerZnode),
         summary: "a znode has a malformed payload",
         impact: "without the znode, a topic's messages are not served, configs such as retention revert to \
             their defaults, and DENY ACLs no longer apply",
         fix: "repair the znode, then run preflight again. Delete it only if its content is not needed",
         note: "partition states cannot be skipped, because partitions need their leader epochs",
-        is_omission: true,
-    }
-    MoreFindings = "more-findings", Blocker(PerZnode), {
+        is_omission: true;
+    MoreFindings = "more-findings", Blocker(PerZnode),
         summary: "a znode has more findings than are listed",
         impact: "at most 100 findings are listed per znode",
         fix: "fix the listed findings, then run the command again",
-        note: "the severity is the highest among the findings that are not listed",
-    }
-    SecretRedacted = "secret-redacted", Blocker(ByCode), {
+        note: "the severity is the highest among the findings that are not listed";
+    SecretRedacted = "secret-redacted" was "secret-left-out", Blocker(ByCode),
         summary: "a secret was redacted from the capture",
         impact: "the credential or password cannot be migrated",
         fix: "create a capture that includes secrets, or read from ZooKeeper directly",
-        is_omission: true,
-        old_name: Some("secret-left-out"),
-    }
-    ForeignZnodes = "foreign-znodes", Info, {
+        is_omission: true;
+    ForeignZnodes = "foreign-znodes", Info,
         summary: "znodes do not belong to Kafka",
-        impact: "not migrated",
-    }
+        impact: "not migrated";
 
     "Brokers":
 
-    BrokerNotRunning = "broker-not-running", Warning, {
+    BrokerNotRunning = "broker-not-running", Warning,
         summary: "a broker that hosts replicas is not running",
         impact: "its assignments are migrated unchanged",
         fix: "start the broker before the migration, or reassign its replicas if it was permanently removed",
@@ -179,40 +161,31 @@ codes! {
             `kafka-cluster.sh unregister --bootstrap-server HOST:PORT --id ID` in the new cluster before \
             you create topics. Otherwise Kafka 4 may place new replicas on it, and rejects feature \
             upgrades. An online migration waits for the broker until it has no replicas or the controllers \
-            are started with `--decommissioned ID`",
-    }
-    OrphanedBrokerConfig = "orphaned-broker-config", Info, {
+            are started with `--decommissioned ID`";
+    OrphanedBrokerConfig = "orphaned-broker-config" was "config-of-unknown-broker", Info,
         summary: "a broker has dynamic configs, but hosts no replicas and is not running",
         impact: "migrated unchanged",
-        fix: "if the broker was permanently removed, delete the configs with kafka-configs.sh",
-        old_name: Some("config-of-unknown-broker"),
-    }
-    UnknownBroker = "unknown-broker", Warning, {
+        fix: "if the broker was permanently removed, delete the configs with kafka-configs.sh";
+    UnknownBroker = "unknown-broker", Warning,
         summary: "the configuration file is for a broker that this cluster does not have",
         impact: "a file from another cluster supplies the wrong secret, ACL store and settings",
-        fix: "check that this file belongs to a broker of this cluster",
-    }
-    MultipleLogDirs = "multiple-log-dirs", Blocker(ByCode), {
+        fix: "check that this file belongs to a broker of this cluster";
+    MultipleLogDirs = "multiple-log-dirs" was "several-log-dirs", Blocker(ByCode),
         summary: "the target release supports only one log directory in KRaft mode",
         impact: "the broker would not start",
         fix: "choose release 3.7 or later with --release-version",
-        note: "for an online migration, upgrade such brokers to 3.9 first",
-        old_name: Some("several-log-dirs"),
-    }
-    ProtocolBefore011 = "protocol-before-0.11", Warning, {
+        note: "for an online migration, upgrade such brokers to 3.9 first";
+    ProtocolBefore011 = "protocol-before-0.11", Warning,
         summary: "the inter-broker protocol version is older than 0.11",
         impact: "migrated unchanged, but migrating data written by releases before 0.11 is untested",
-        fix: "test the migration on a copy of a broker's log directories first",
-    }
-    MalformedEndpoint = "malformed-endpoint", Warning, {
+        fix: "test the migration on a copy of a broker's log directories first";
+    MalformedEndpoint = "malformed-endpoint" was "odd-endpoint", Warning,
         summary: "a broker registration has a malformed endpoint",
-        impact: "not migrated; brokers register their listeners again at startup",
-        old_name: Some("odd-endpoint"),
-    }
+        impact: "not migrated; brokers register their listeners again at startup";
 
     "Topics and partitions":
 
-    TopicWithoutId = "topic-without-id", Warning, {
+    TopicWithoutId = "topic-without-id", Warning,
         summary: "a topic has no id in ZooKeeper",
         impact: "a tool older than Kafka 2.8 may have dropped the id, and the next controller would assign \
             one that the replicas do not have",
@@ -222,732 +195,588 @@ codes! {
         note: "if no topic has an id, this is only information: an id is derived from the topic's name and \
             creation zxid, and `prepare-broker` writes it to the log directories. If a controller has \
             already assigned a new id, brokers log `does not match the topic ID for partition`: write the \
-            old id back before the last broker restarts",
-    }
-    DuplicateTopicId = "duplicate-topic-id", Blocker(INVALID_LOG), {
+            old id back before the last broker restarts";
+    DuplicateTopicId = "duplicate-topic-id", Blocker(INVALID_LOG),
         summary: "several topics have the same id",
         impact: "no controller could load the metadata log",
         fix: "stop the brokers. For all but one of these topics, remove \"topic_id\" from the znode and \
-            delete partition.metadata from the replicas; they get new ids and keep their messages",
-    }
-    IllegalTopicName = "illegal-topic-name", Warning, {
+            delete partition.metadata from the replicas; they get new ids and keep their messages";
+    IllegalTopicName = "illegal-topic-name", Warning,
         summary: "a topic name is invalid",
-        impact: "migrated unchanged; most tools will reject the topic name",
-    }
-    TopicNamesCollide = "topic-names-collide", Info, {
+        impact: "migrated unchanged; most tools will reject the topic name";
+    TopicNamesCollide = "topic-names-collide", Info,
         summary: "topic names differ only in dots and underscores",
-        impact: "migrated unchanged; their metric names collide",
-    }
-    ReservedTopicName = "reserved-topic-name", Blocker(Never("brokers could not start with this topic")), {
+        impact: "migrated unchanged; their metric names collide";
+    ReservedTopicName = "reserved-topic-name", Blocker(Never("brokers could not start with this topic")),
         summary: "a topic has the name of the KRaft metadata log",
         impact: "its brokers would fail in KRaft mode",
         fix: "while the cluster runs in ZooKeeper mode, copy the messages that you need to another topic, \
-            delete this topic, and wait until its directories are gone",
-    }
-    TopicWithoutPartitions = "topic-without-partitions", Blocker(ByCode), {
+            delete this topic, and wait until its directories are gone";
+    TopicWithoutPartitions = "topic-without-partitions", Blocker(ByCode),
         summary: "a topic's znode assigns no partitions",
         impact: "the topic cannot be migrated, and its directories would become stray partitions",
         fix: "if a broker has directories for this topic, restore the assignment in the znode. Otherwise \
-            delete the znode",
-    }
-    PartitionNumbersWithGaps = "partition-numbers-with-gaps", Warning, {
+            delete the znode";
+    PartitionNumbersWithGaps = "partition-numbers-with-gaps", Warning,
         summary: "a topic's partition ids are not consecutive from 0",
-        impact: "migrated unchanged; clients may try to use partitions that do not exist",
-    }
-    DeletionMarkerIgnored = "deletion-marker-ignored", Blocker(ByCode), {
+        impact: "migrated unchanged; clients may try to use partitions that do not exist";
+    DeletionMarkerIgnored = "deletion-marker-ignored", Blocker(ByCode),
         summary: "a topic is marked for deletion, but may still be in use",
         impact: "the topic and its messages would not be migrated",
         fix: "to migrate the topic, delete this marker with zookeeper-shell.sh. Accept this blocker to \
-            leave the topic behind",
-    }
-    TopicPendingDeletion = "topic-pending-deletion", Warning, {
+            leave the topic behind";
+    TopicPendingDeletion = "topic-pending-deletion", Warning,
         summary: "a topic is pending deletion",
         impact: "not migrated; brokers rename its directories to -stray",
         fix: "if the brokers have delete.topic.enable=false, the topic is still in use; delete its marker \
             in /admin/delete_topics to migrate it",
-        note: "a marker whose topic is already deleted is only information",
-    }
-    UncleanLeaderElection = "unclean-leader-election", Warning, {
+        note: "a marker whose topic is already deleted is only information";
+    UncleanLeaderElection = "unclean-leader-election", Warning,
         summary: "unclean leader election is enabled",
         impact: "the first broker to start becomes the leader of every such partition it hosts, and the \
             other replicas truncate any messages that it does not have",
         fix: "set it to false before you stop the cluster, and in the controller configuration files too. \
             Set it back to true once all replicas are in sync in the new cluster",
         note: "only dynamic configs are checked. Check the brokers' `server.properties` as well",
-        is_offline_only: true,
-    }
-    PartitionWithoutReplicas = "partition-without-replicas", Blocker(INVALID_LOG), {
+        is_offline_only: true;
+    PartitionWithoutReplicas = "partition-without-replicas", Blocker(INVALID_LOG),
         summary: "no replicas are assigned",
         impact: "KRaft cannot store such a partition",
         fix: "assign the brokers that have the partition's directory, or any brokers if none has it. \
-            Deleting the topic instead would delete the messages of all its partitions",
-    }
-    DuplicateReplica = "duplicate-replica", Blocker(INVALID_LOG), {
+            Deleting the topic instead would delete the messages of all its partitions";
+    DuplicateReplica = "duplicate-replica", Blocker(INVALID_LOG),
         summary: "a broker appears twice in the assignment",
         impact: "KRaft cannot store such a partition",
-        fix: "fix the assignment with kafka-reassign-partitions.sh",
-    }
-    NegativeBrokerId = "negative-broker-id", Blocker(INVALID_LOG), {
+        fix: "fix the assignment with kafka-reassign-partitions.sh";
+    NegativeBrokerId = "negative-broker-id", Blocker(INVALID_LOG),
         summary: "a broker id is negative",
         impact: "KRaft cannot store such a partition",
-        fix: "fix the assignment with kafka-reassign-partitions.sh",
-    }
-    StateWithoutAssignment = "state-without-assignment", Blocker(ByCode), {
+        fix: "fix the assignment with kafka-reassign-partitions.sh";
+    StateWithoutAssignment = "state-without-assignment", Blocker(ByCode),
         summary: "a state znode exists, but the partition is not in the topic's assignment",
         impact: "brokers may have messages for these partitions, which would become stray partitions",
         fix: "restore the assignment in the topic's znode, or delete the partitions' znodes if no broker \
-            has a directory for them",
-    }
-    IsrOutsideReplicas = "isr-outside-replicas", Warning, {
+            has a directory for them";
+    IsrOutsideReplicas = "isr-outside-replicas", Warning,
         summary: "the ISR contains a broker that is not a replica",
-        impact: "migrated without that broker in the ISR",
-    }
-    IsrEmpty = "isr-empty", Warning, {
+        impact: "migrated without that broker in the ISR";
+    IsrEmpty = "isr-empty", Warning,
         summary: "no replica is in sync",
         impact: "migrated unchanged; the partition stays offline until an unclean leader election, which \
             may lose its latest messages",
         fix: "Kafka runs that election automatically if unclean.leader.election.enable is true; otherwise \
-            use kafka-leader-election.sh",
-    }
-    EmptyIsrSingleReplica = "empty-isr-single-replica", Info, {
+            use kafka-leader-election.sh";
+    EmptyIsrSingleReplica = "empty-isr-single-replica" was "isr-empty-of-one", Info,
         summary: "the ISR is empty, and there is only one replica",
-        impact: "migrated with that replica in the ISR; no messages are lost",
-        old_name: Some("isr-empty-of-one"),
-    }
-    LeaderNotInIsr = "leader-not-in-isr", Warning, {
+        impact: "migrated with that replica in the ISR; no messages are lost";
+    LeaderNotInIsr = "leader-not-in-isr", Warning,
         summary: "the leader is not in the ISR",
         impact: "migrated without a leader; an ISR member will be elected, and messages that only the old \
-            leader has will be lost",
-    }
-    PartitionWithoutState = "partition-without-state", Warning, {
+            leader has will be lost";
+    PartitionWithoutState = "partition-without-state", Warning,
         summary: "no leader was ever elected",
         impact: "migrated with all replicas in the ISR and leader epoch 0",
-        fix: "if the partition had messages, its state znode was lost; restore it",
-    }
-    PartitionRecovering = "partition-recovering", Info, {
+        fix: "if the partition had messages, its state znode was lost; restore it";
+    PartitionRecovering = "partition-recovering", Info,
         summary: "the leader is still recovering from an unclean election",
-        impact: "migrated; the next leader completes the recovery",
-    }
-    ReassignmentOutsideReplicas = "reassignment-outside-replicas", Warning, {
+        impact: "migrated; the next leader completes the recovery";
+    ReassignmentOutsideReplicas = "reassignment-outside-replicas", Warning,
         summary: "a reassignment adds or removes a broker that is not a replica",
         impact: "migrated unchanged",
-        fix: "if it does not complete, cancel it with `kafka-reassign-partitions.sh --cancel`",
-    }
-    ReassignmentInProgress = "reassignment-in-progress", Info, {
+        fix: "if it does not complete, cancel it with `kafka-reassign-partitions.sh --cancel`";
+    ReassignmentInProgress = "reassignment-in-progress" was "reassignment-under-way", Info,
         summary: "a reassignment is in progress",
         impact: "migrated; it resumes when the brokers have restarted",
         note: "the reassignment keeps its throttle. Raise it with `kafka-reassign-partitions.sh \
             --additional --throttle`, because `kafka-configs.sh` does not alter a broker that has dynamic \
-            passwords unless they are given again",
-        old_name: Some("reassignment-under-way"),
-    }
-    ReassignmentIncomplete = "reassignment-incomplete", Blocker(ByCode), {
+            passwords unless they are given again";
+    ReassignmentIncomplete = "reassignment-incomplete" was "reassignment-half-done", Blocker(ByCode),
         summary: "a reassignment started by Kafka before 2.4 is incomplete",
         impact: "the replicas that it should remove would remain permanently",
-        fix: "let the reassignment complete while the old cluster is running",
-        old_name: Some("reassignment-half-done"),
-    }
-    PendingReassignment = "pending-reassignment", Warning, {
+        fix: "let the reassignment complete while the old cluster is running";
+    PendingReassignment = "pending-reassignment", Warning,
         summary: "a reassignment request is pending",
         impact: "not migrated",
-        fix: RESUBMIT,
-    }
-    PendingElection = "pending-election", Warning, {
+        fix: RESUBMIT;
+    PendingElection = "pending-election", Warning,
         summary: "a preferred leader election is pending",
         impact: "not migrated",
-        fix: RESUBMIT,
-    }
-    MalformedRequest = "malformed-request", Warning, {
+        fix: RESUBMIT;
+    MalformedRequest = "malformed-request" was "odd-request", Warning,
         summary: "an admin request is malformed",
         impact: "not migrated; Kafka ignores it too",
-        is_omission: true,
-        old_name: Some("odd-request"),
-    }
+        is_omission: true;
 
     "Configs and quotas":
 
-    TopicConfigRejected = "topic-config-rejected", Blocker(INVALID_LOG), {
+    TopicConfigRejected = "topic-config-rejected" was "topic-config-refused", Blocker(INVALID_LOG),
         summary: "the target release rejects a topic config",
         impact: "no broker will start, even one that does not host the topic",
         fix: "while the old cluster is running, run `kafka-configs.sh --bootstrap-server HOST:PORT --alter \
             --topic TOPIC --add-config KEY=VALUE`",
-        note: "for example, Kafka 4 requires `segment.bytes` to be at least 1048576",
-        old_name: Some("topic-config-refused"),
-    }
-    ConfigBlocksUpgrade = "config-blocks-upgrade", Warning, {
+        note: "for example, Kafka 4 requires `segment.bytes` to be at least 1048576";
+    ConfigBlocksUpgrade = "config-blocks-upgrade", Warning,
         summary: "Kafka 4 rejects a config value that the target release accepts",
         impact: "after an upgrade to 4.x, brokers do not start or ignore the value",
         fix: "change the value before you upgrade a broker to 4.x",
-        note: "for example, no 4.x broker starts while any topic has a `segment.bytes` below 1048576",
-    }
-    FileConfigRejected = "file-config-rejected", Warning, {
+        note: "for example, no 4.x broker starts while any topic has a `segment.bytes` below 1048576";
+    FileConfigRejected = "file-config-rejected", Warning,
         summary: "Kafka 4 rejects a value in the broker's configuration file",
         impact: "a 4.x broker cannot use this value",
-        fix: "use a different value in the new configuration files",
-    }
-    TopicConfigDropped = "topic-config-dropped", Warning, {
+        fix: "use a different value in the new configuration files";
+    TopicConfigDropped = "topic-config-dropped", Warning,
         summary: "the target release no longer supports a topic config",
         impact: "not migrated",
         note: "Kafka 4.0 removed `message.format.version`, `message.downconversion.enable` and \
-            `message.timestamp.difference.max.ms`",
-    }
-    OrphanedTopicConfig = "orphaned-topic-config", Info, {
+            `message.timestamp.difference.max.ms`";
+    OrphanedTopicConfig = "orphaned-topic-config" was "config-of-no-topic", Info,
         summary: "configs belong to a topic that does not exist",
-        impact: "not migrated; a new topic with this name will not inherit them",
-        old_name: Some("config-of-no-topic"),
-    }
-    BrokerConfigIgnored = "broker-config-ignored", Warning, {
+        impact: "not migrated; a new topic with this name will not inherit them";
+    BrokerConfigIgnored = "broker-config-ignored", Warning,
         summary: "brokers of the target release ignore a dynamic config",
         impact: "migrated unchanged, but it will have no effect",
-        fix: "set a supported value with kafka-configs.sh, or delete the config",
-    }
-    UnknownConfig = "unknown-config", Warning, {
+        fix: "set a supported value with kafka-configs.sh, or delete the config";
+    UnknownConfig = "unknown-config", Warning,
         summary: "the target release does not define a config",
         impact: "counted as not migrated: Kafka ignores such keys, and only a plug-in can use them",
         note: "dynamic configs are still written to the metadata log. Kafka 4.3 drops those of topics, and \
-            `verify` then reports a difference",
-    }
-    ConfigValueTooLong = "config-value-too-long", Blocker(INVALID_LOG), {
+            `verify` then reports a difference";
+    ConfigValueTooLong = "config-value-too-long", Blocker(INVALID_LOG),
         summary: "a config value is too long for a metadata record",
         impact: "Kafka could not read the metadata log",
-        fix: "shorten or delete the value with kafka-configs.sh",
-    }
-    ConfigValueNotText = "config-value-not-text", Warning, {
+        fix: "shorten or delete the value with kafka-configs.sh";
+    ConfigValueNotText = "config-value-not-text", Warning,
         summary: "a config is stored as an unquoted value, which Kafka cannot read",
-        impact: "migrated as a string",
-    }
-    InvalidBrokerId = "invalid-broker-id", Blocker(ByCode), {
+        impact: "migrated as a string";
+    InvalidBrokerId = "invalid-broker-id" was "no-broker-id", Blocker(ByCode),
         summary: "a broker config znode is not named after a broker id",
         impact: "its configs cannot be migrated",
         fix: "delete the znode",
-        is_omission: true,
-        old_name: Some("no-broker-id"),
-    }
-    DynamicListeners = "dynamic-listeners", Blocker(ByCode), {
+        is_omission: true;
+    DynamicListeners = "dynamic-listeners", Blocker(ByCode),
         summary: "a broker's listeners are set as dynamic configs",
         impact: "the broker may reject all of its dynamic configs in KRaft mode",
         fix: "add these settings to the broker's new configuration file. After the broker has stopped, \
-            delete them with `kafka-configs.sh --zookeeper`",
-    }
-    BrokerMinInsyncReplicas = "broker-min-insync-replicas", Warning, {
+            delete them with `kafka-configs.sh --zookeeper`";
+    BrokerMinInsyncReplicas = "broker-min-insync-replicas", Warning,
         summary: "a single broker sets min.insync.replicas, which Kafka does not allow with eligible leader \
             replicas",
         impact: "the highest per-broker or cluster-wide value becomes the cluster-wide default",
-        fix: "override the default on topics that need a different value",
-    }
-    ClusterMinInsyncReplicas = "cluster-min-insync-replicas", Info, {
+        fix: "override the default on topics that need a different value";
+    ClusterMinInsyncReplicas = "cluster-min-insync-replicas", Info,
         summary: "only the configuration files set min.insync.replicas",
-        impact: "migrated as the cluster-wide default, which overrides the configuration files",
-    }
-    MinInsyncReplicasUnknown = "min-insync-replicas-unknown", Warning, {
+        impact: "migrated as the cluster-wide default, which overrides the configuration files";
+    MinInsyncReplicasUnknown = "min-insync-replicas-unknown", Warning,
         summary: "the brokers' min.insync.replicas is unknown",
         impact: "the cluster-wide default will be 1, Kafka's default",
-        fix: "to keep the brokers' value, pass a configuration file that sets it with --old-config",
-    }
-    PasswordEncoderSecretMissing = "password-encoder-secret-missing", Blocker(ByCode), {
+        fix: "to keep the brokers' value, pass a configuration file that sets it with --old-config";
+    PasswordEncoderSecretMissing = "password-encoder-secret-missing", Blocker(ByCode),
         summary: "a dynamic config is encrypted, but password.encoder.secret is unknown",
         impact: "the password cannot be migrated",
         fix: "pass a broker's server.properties that sets password.encoder.secret with --old-config",
-        is_omission: true,
-    }
-    PasswordEncoderSecretWrong = "password-encoder-secret-wrong", Blocker(ByCode), {
+        is_omission: true;
+    PasswordEncoderSecretWrong = "password-encoder-secret-wrong", Blocker(ByCode),
         summary: "a dynamic config was encrypted with a different password.encoder.secret",
         impact: "the password cannot be migrated",
         fix: "pass this broker's server.properties with --old-config, or delete the config with \
             kafka-configs.sh and set it again",
-        is_omission: true,
-    }
-    PasswordNotDecodable = "password-not-decodable", Blocker(ByCode), {
+        is_omission: true;
+    PasswordNotDecodable = "password-not-decodable", Blocker(ByCode),
         summary: "a dynamic config cannot be decrypted",
         impact: "the password cannot be migrated",
         fix: "set the config again or delete it with kafka-configs.sh",
-        is_omission: true,
-    }
-    PasswordNotEncoded = "password-not-encoded", Warning, {
+        is_omission: true;
+    PasswordNotEncoded = "password-not-encoded", Warning,
         summary: "a password is stored in plaintext, so ZooKeeper-mode brokers ignore it",
         impact: "migrated unchanged, and it will take effect in KRaft mode",
-        fix: "if that is not intended, delete it with kafka-configs.sh",
-    }
-    PasswordInPlaintext = "password-in-plaintext", Info, {
+        fix: "if that is not intended, delete it with kafka-configs.sh";
+    PasswordInPlaintext = "password-in-plaintext" was "password-in-clear", Info,
         summary: "encrypted passwords will be stored in plaintext",
         impact: "the KRaft metadata log does not encrypt dynamic configs",
-        fix: "restrict access to the metadata log directories",
-        old_name: Some("password-in-clear"),
-    }
-    InvalidIpQuota = "invalid-ip-quota", Blocker(ByCode), {
+        fix: "restrict access to the metadata log directories";
+    InvalidIpQuota = "invalid-ip-quota" was "quota-of-no-address", Blocker(ByCode),
         summary: "an IP quota is not set on an IP address",
         impact: "a broker that cannot resolve the name stops enforcing most client quotas",
         fix: "move the quota to an IP address with kafka-configs.sh while the old cluster is running. \
-            Accept this blocker only if every broker and controller can resolve the host name",
-        old_name: Some("quota-of-no-address"),
-    }
-    QuotaNotANumber = "quota-not-a-number", Blocker(ByCode), {
+            Accept this blocker only if every broker and controller can resolve the host name";
+    QuotaNotANumber = "quota-not-a-number", Blocker(ByCode),
         summary: "a quota is not a finite, non-negative number",
         impact: "the quota cannot be migrated",
         fix: "correct or delete the quota with kafka-configs.sh",
-        is_omission: true,
-    }
-    FractionalQuota = "fractional-quota", Warning, {
+        is_omission: true;
+    FractionalQuota = "fractional-quota", Warning,
         summary: "a quota is not an integer, so ZooKeeper-mode brokers cannot apply it",
-        impact: "migrated unchanged; KRaft stores quotas as floating-point numbers",
-    }
-    UnknownQuota = "unknown-quota", Warning, {
+        impact: "migrated unchanged; KRaft stores quotas as floating-point numbers";
+    UnknownQuota = "unknown-quota", Warning,
         summary: "a quota is not valid for its entity type",
         impact: "not migrated",
-        is_omission: true,
-    }
-    IgnoredQuota = "ignored-quota", Warning, {
+        is_omission: true;
+    IgnoredQuota = "ignored-quota", Warning,
         summary: "brokers ignore quotas whose user name is not escaped as Kafka escapes it",
         impact: "not migrated",
         fix: "to enforce these quotas, set them with kafka-configs.sh",
-        is_omission: true,
-    }
-    NoncanonicalName = "noncanonical-name", Warning, {
+        is_omission: true;
+    NoncanonicalName = "noncanonical-name", Warning,
         summary: "a znode's name is not escaped as Kafka's tools escape it",
-        impact: "treated as a znode of the entity that brokers apply it to",
-    }
-    ConflictingZnodes = "conflicting-znodes", Blocker(ByCode), {
+        impact: "treated as a znode of the entity that brokers apply it to";
+    ConflictingZnodes = "conflicting-znodes", Blocker(ByCode),
         summary: "two znodes contain different values for one entity",
         impact: "each broker uses the values that it reads last",
         fix: "set the correct values on one znode with kafka-configs.sh, then delete the other with \
-            zookeeper-shell.sh",
-    }
+            zookeeper-shell.sh";
 
     "ACLs and credentials":
 
-    AclStoreNotRead = "acl-store-not-read", Blocker(ByCode), {
+    AclStoreNotRead = "acl-store-not-read" was "acls-elsewhere", Blocker(ByCode),
         summary: "the authorizer stores its ACLs in another ensemble or chroot, which was not read",
         impact: "without these ACLs, the new cluster would deny or allow every request",
         fix: "pass the broker's server.properties as --from, which also reads the ACL ensemble, or use a \
             capture that was created that way",
         note: "an online migration reads only the brokers' own ensemble. Copy the ACLs there, and remove \
-            `authorizer.zookeeper.url` from all configuration files",
-        old_name: Some("acls-elsewhere"),
-    }
-    AuthorizerRequired = "authorizer-required", Info, {
+            `authorizer.zookeeper.url` from all configuration files";
+    AuthorizerRequired = "authorizer-required" was "acls-need-an-authorizer", Info,
         summary: "the cluster has ACLs",
         impact: "migrated, but enforced only by nodes that set an authorizer",
         fix: "set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer in the new \
-            configuration files",
-        old_name: Some("acls-need-an-authorizer"),
-    }
-    AclsWithoutAuthorizer = "acls-without-authorizer", Warning, {
+            configuration files";
+    AclsWithoutAuthorizer = "acls-without-authorizer", Warning,
         summary: "the cluster has ACLs, but the broker sets no authorizer",
-        impact: "migrated; they will be enforced as soon as a new configuration file sets an authorizer",
-    }
-    AuthorizerWithoutAcls = "authorizer-without-acls", Warning, {
+        impact: "migrated; they will be enforced as soon as a new configuration file sets an authorizer";
+    AuthorizerWithoutAcls = "authorizer-without-acls", Warning,
         summary: "the broker sets an authorizer, but no ACLs were found",
         impact: "no ACLs are migrated",
-        fix: "if you expected some, check whether they are in another ensemble or chroot",
-    }
-    CustomAuthorizer = "custom-authorizer", Warning, {
+        fix: "if you expected some, check whether they are in another ensemble or chroot";
+    CustomAuthorizer = "custom-authorizer", Warning,
         summary: "the authorizer is not part of Apache Kafka",
         impact: "its rules are not migrated: they are not stored in ZooKeeper, or not in Kafka's format",
         fix: "check that this authorizer works in KRaft mode",
         note: "kraft-bridge controllers cannot load an authorizer class. Migrate such a cluster offline, to \
             Apache Kafka controllers",
-        is_omission: true,
-    }
-    NoSuperUsers = "no-super-users", Warning, {
+        is_omission: true;
+    NoSuperUsers = "no-super-users", Warning,
         summary: "the broker sets an authorizer, but not super.users",
         impact: "in KRaft mode only super users are authorized until the ACLs are loaded, so no broker \
             could register",
         fix: "add the principals of the controllers and brokers to super.users in the new configuration \
-            files",
-    }
-    UnknownAclResourceType = "unknown-acl-resource-type", Blocker(ByCode), {
+            files";
+    UnknownAclResourceType = "unknown-acl-resource-type", Blocker(ByCode),
         summary: "ACLs have an unknown resource type",
         impact: "these ACLs cannot be migrated",
         fix: "remove these ACLs with the tool that created them",
-        is_omission: true,
-    }
-    UnknownAclPatternType = "unknown-acl-pattern-type", Blocker(ByCode), {
+        is_omission: true;
+    UnknownAclPatternType = "unknown-acl-pattern-type", Blocker(ByCode),
         summary: "ACLs have an unknown pattern type",
         impact: "these ACLs cannot be migrated",
         fix: "remove these ACLs with the tool that created them",
-        is_omission: true,
-    }
-    AclOnNameWithSlash = "acl-on-name-with-slash", Blocker(ByCode), {
+        is_omission: true;
+    AclOnNameWithSlash = "acl-on-name-with-slash", Blocker(ByCode),
         summary: "ACLs are set on a resource name that ZooKeeper cannot store",
         impact: "ZooKeeper-mode brokers do not enforce them reliably, and they are not migrated",
         fix: "delete the znode with zookeeper-shell.sh. If the ACLs are needed, add them with kafka-acls.sh \
             after the migration; KRaft supports such names",
-        is_omission: true,
-    }
-    UnsupportedAclName = "unsupported-acl-name", Warning, {
+        is_omission: true;
+    UnsupportedAclName = "unsupported-acl-name", Warning,
         summary: "KRaft's authorizer does not support the resource name of an ACL",
         impact: "migrated unchanged, but authorization can fail or hang in KRaft mode (seen in 3.9.2 and \
             4.3.1); ZooKeeper mode is not affected",
         fix: "before the migration, rename these groups or transactional ids, and their ACLs, to start with \
-            a letter or a digit. Adding an ACL on * does not help",
-    }
-    WildcardAclNotEnforced = "wildcard-acl-not-enforced", Warning, {
+            a letter or a digit. Adding an ACL on * does not help";
+    WildcardAclNotEnforced = "wildcard-acl-not-enforced", Warning,
         summary: "KRaft's authorizer does not apply wildcard ACLs to some resources",
         impact: "migrated, but KRaft may allow requests that the wildcard ACLs deny",
-        fix: "before the migration, also add the same ACLs on * with `--resource-pattern-type prefixed`",
-    }
-    InvalidClusterResourceName = "invalid-cluster-resource-name", Info, {
+        fix: "before the migration, also add the same ACLs on * with `--resource-pattern-type prefixed`";
+    InvalidClusterResourceName = "invalid-cluster-resource-name" was "acl-of-no-cluster", Info,
         summary: "cluster ACLs have a resource name that never matches",
-        impact: "migrated unchanged; they still have no effect",
-        old_name: Some("acl-of-no-cluster"),
-    }
-    NonUserPrincipalAcl = "non-user-principal-acl", Info, {
+        impact: "migrated unchanged; they still have no effect";
+    NonUserPrincipalAcl = "non-user-principal-acl" was "acl-of-other-principal", Info,
         summary: "ACLs have principals that are not of type User",
         impact: "migrated unchanged",
         fix: "keep the same principal builder in KRaft mode",
         note: "an online migration requires a `principal.builder.class` that serializes principals as \
-            Kafka's default does",
-        old_name: Some("acl-of-other-principal"),
-    }
-    DuplicateAcl = "duplicate-acl", Info, {
+            Kafka's default does";
+    DuplicateAcl = "duplicate-acl", Info,
         summary: "an ACL is stored twice",
-        impact: "migrated once",
-    }
-    LowScramIterations = "low-scram-iterations", Warning, {
+        impact: "migrated once";
+    LowScramIterations = "low-scram-iterations" was "few-scram-iterations", Warning,
         summary: "a SCRAM credential has fewer iterations than Kafka's minimum",
         impact: "migrated unchanged",
-        fix: "set the password again",
-        old_name: Some("few-scram-iterations"),
-    }
-    DefaultUserScramCredential = "default-user-scram-credential", Warning, {
+        fix: "set the password again";
+    DefaultUserScramCredential = "default-user-scram-credential" was "scram-of-default-user", Warning,
         summary: "a SCRAM credential is set for the default user",
         impact: "not migrated; no client can authenticate with it",
-        is_omission: true,
-        old_name: Some("scram-of-default-user"),
-    }
-    ScramWithOldLibrdkafka = "scram-with-old-librdkafka", Warning, {
+        is_omission: true;
+    ScramWithOldLibrdkafka = "scram-with-old-librdkafka", Warning,
         summary: "the cluster has SCRAM users, and the target is Kafka 4",
         impact: "clients that use librdkafka before 2.6.1 (such as kcat and confluent-kafka) fail SCRAM \
             authentication with Kafka 4: they get \"invalid credentials\" for a correct password",
         fix: "upgrade such clients to librdkafka 2.6.1 or later first, or migrate with `--release-version \
-            3.9` and run 3.9 brokers",
-    }
-    TokenSecretRequired = "token-secret-required", Warning, {
+            3.9` and run 3.9 brokers";
+    TokenSecretRequired = "token-secret-required" was "tokens-need-their-key", Warning,
         summary: "the cluster has delegation tokens",
         impact: "migrated, but valid only with the brokers' secret key. Without a key, Kafka logs an error \
             on every metadata change and never removes the tokens",
         fix: "set delegation.token.secret.key on all controllers and brokers to the existing key. If there \
             is none, set any value until these tokens expire",
         note: "this is a warning only if the old configuration sets no key. The key's old name is \
-            `delegation.token.master.key`",
-        old_name: Some("tokens-need-their-key"),
-    }
-    TokenExpired = "token-expired", Info, {
+            `delegation.token.master.key`";
+    TokenExpired = "token-expired", Info,
         summary: "a delegation token has expired",
-        impact: "not migrated",
-    }
+        impact: "not migrated";
 
     "Other ZooKeeper state":
 
-    ConsumerOffsets = "consumer-offsets", Warning, {
+    ConsumerOffsets = "consumer-offsets", Warning,
         summary: "ZooKeeper contains offsets of the old high-level consumer",
         impact: "not migrated; KRaft cannot store them",
         fix: "export them with `kraft-bridge offsets` and import them with `kafka-consumer-groups.sh \
-            --reset-offsets --from-file`",
-    }
-    MalformedConsumerOffset = "malformed-consumer-offset", Warning, {
+            --reset-offsets --from-file`";
+    MalformedConsumerOffset = "malformed-consumer-offset" was "odd-consumer-offset", Warning,
         summary: "a ZooKeeper-based consumer offset is malformed",
         impact: "omitted from the output of `kraft-bridge offsets`",
-        is_omission: true,
-        old_name: Some("odd-consumer-offset"),
-    }
-    FinalizedFeatures = "finalized-features", Warning, {
+        is_omission: true;
+    FinalizedFeatures = "finalized-features", Warning,
         summary: "features were finalized in ZooKeeper mode",
-        impact: "not migrated; the target release defines its own features",
-    }
-    NoProducerIds = "no-producer-ids", Warning, {
+        impact: "not migrated; the target release defines its own features";
+    NoProducerIds = "no-producer-ids", Warning,
         summary: "transactions have been used, but no producer id block is recorded",
         impact: "producer ids will restart at 0",
-        fix: "restore the znode if it was lost",
-    }
+        fix: "restore the znode if it was lost";
 
     "Other Kafka distributions":
 
-    VendorTieredStorage = "vendor-tiered-storage", Blocker(ByCode), {
+    VendorTieredStorage = "vendor-tiered-storage", Blocker(ByCode),
         summary: "Confluent tiered storage is enabled",
         impact: "Apache Kafka cannot read messages that exist only in the object store",
         fix: "while the old cluster is running, copy the tiered messages that you need to a cluster or \
             topic without tiering. Then accept this blocker; only the messages on the brokers' disks remain \
-            readable",
-    }
-    VendorTierStateTopic = "vendor-tier-state-topic", Warning, {
+            readable";
+    VendorTierStateTopic = "vendor-tier-state-topic", Warning,
         summary: "Confluent tiered storage is or was enabled",
         impact: "Apache Kafka cannot read tiered messages",
         fix: "check which topics were tiered. A default for all topics is set only in the broker \
-            configuration file; pass it with --old-config",
-    }
-    VendorReplicaPlacement = "vendor-replica-placement", Warning, {
+            configuration file; pass it with --old-config";
+    VendorReplicaPlacement = "vendor-replica-placement", Warning,
         summary: "Confluent replica placement constraints are set",
         impact: "not migrated. Apache Kafka has no observers: they will join the ISR and may become \
             leaders, and acks=all will wait for them",
-        fix: "reassign partitions to remove observers that must not be in the ISR",
-    }
-    VendorObservers = "vendor-observers", Warning, {
+        fix: "reassign partitions to remove observers that must not be in the ISR";
+    VendorObservers = "vendor-observers", Warning,
         summary: "a topic has observers, which Apache Kafka does not support",
         impact: "migrated as ordinary replicas: they will join the ISR, and acks=all will wait for them",
         fix: "reassign the partitions to remove observers that must not be in the ISR",
-        is_omission: true,
-    }
-    VendorSchemaValidation = "vendor-schema-validation", Warning, {
+        is_omission: true;
+    VendorSchemaValidation = "vendor-schema-validation", Warning,
         summary: "Confluent schema validation is enabled",
         impact: "not migrated; Apache Kafka will accept records without a registered schema",
-        fix: "validate schemas in the producers",
-    }
-    VendorClusterLinking = "vendor-cluster-linking", Warning, {
+        fix: "validate schemas in the producers";
+    VendorClusterLinking = "vendor-cluster-linking", Warning,
         summary: "Confluent cluster linking is enabled",
         impact: "not migrated; mirror topics will stop receiving records and become writable",
-        fix: "promote the mirror topics first, and replace the links, for example with MirrorMaker 2",
-    }
-    VendorZnodes = "vendor-znodes", Warning, {
+        fix: "promote the mirror topics first, and replace the links, for example with MirrorMaker 2";
+    VendorZnodes = "vendor-znodes", Warning,
         summary: "znodes belong to another Kafka distribution",
         impact: "not migrated",
         fix: "if the feature is in use, replace it before the migration",
-        is_omission: true,
-    }
+        is_omission: true;
 
     "New configuration files":
 
-    VotersMissing = "voters-missing", Blocker(ByCode), {
+    VotersMissing = "voters-missing", Blocker(ByCode),
         summary: "the metadata log would not list all controllers as voters",
         impact: "the other controllers would form separate clusters",
         fix: "pass a --config for every controller in one run, or list them all in \
             controller.quorum.voters. Accept this blocker if the others will join later as observers",
         note: "give each controller its own `log.dirs` for that run, then copy the directories to their \
             hosts, preserving owner and modes. For a node that is both broker and controller, copy only \
-            `__cluster_metadata-0` and `bootstrap.checkpoint`, then run `prepare-broker` there",
-    }
-    ControllerIdConflict = "controller-id-conflict", Blocker(ByCode), {
+            `__cluster_metadata-0` and `bootstrap.checkpoint`, then run `prepare-broker` there";
+    ControllerIdConflict = "controller-id-conflict" was "controller-with-id-of-broker", Blocker(ByCode),
         summary: "a controller has the node.id of a broker",
         impact: "the broker could no longer register",
-        fix: "give the controller an unused node.id, here and in controller.quorum.voters",
-        old_name: Some("controller-with-id-of-broker"),
-    }
-    LogDirsMissing = "log-dirs-missing", Blocker(Never("log.dirs must be set")), {
+        fix: "give the controller an unused node.id, here and in controller.quorum.voters";
+    LogDirsMissing = "log-dirs-missing", Blocker(Never("log.dirs must be set")),
         summary: "a configuration file does not set log.dirs",
         impact: "the metadata log contains all credentials and must survive a reboot",
-        fix: "set log.dirs to a persistent directory",
-    }
-    ControllerScramAuthentication = "controller-scram-authentication", Blocker(ByCode), {
+        fix: "set log.dirs to a persistent directory";
+    ControllerScramAuthentication = "controller-scram-authentication" was "controllers-log-in-by-scram",
+        Blocker(ByCode),
         summary: "controllers authenticate to each other with SCRAM",
         impact: "no leader could be elected: SCRAM credentials are stored in the metadata log, which \
             controllers cannot read until they have authenticated to each other",
         fix: "authenticate controllers with TLS client certificates, or set \
-            sasl.mechanism.controller.protocol=PLAIN",
-        old_name: Some("controllers-log-in-by-scram"),
-    }
-    ControllerWithoutAuthorizer = "controller-without-authorizer", Blocker(ByCode), {
+            sasl.mechanism.controller.protocol=PLAIN";
+    ControllerWithoutAuthorizer = "controller-without-authorizer", Blocker(ByCode),
         summary: "the old cluster has access control, but a controller sets no authorizer",
         impact: "this node would allow every request",
-        fix: SET_AUTHORIZER,
-    }
-    BrokerWithoutAuthorizer = "broker-without-authorizer", Blocker(ByCode), {
+        fix: SET_AUTHORIZER;
+    BrokerWithoutAuthorizer = "broker-without-authorizer", Blocker(ByCode),
         summary: "the old cluster has access control, but a broker sets no authorizer",
         impact: "this node would allow every request",
-        fix: SET_AUTHORIZER,
-    }
+        fix: SET_AUTHORIZER;
     ZookeeperAuthorizer = "zookeeper-authorizer",
-    Blocker(Never("Kafka does not start with this authorizer in KRaft mode")), {
+        Blocker(Never("Kafka does not start with this authorizer in KRaft mode")),
         summary: "the authorizer requires ZooKeeper",
         impact: "Kafka does not start with it in KRaft mode",
         fix: "set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. Do not \
-            remove the line: no ACL would be enforced",
-    }
-    AuthorizerNotChecked = "authorizer-not-checked", Warning, {
+            remove the line: no ACL would be enforced";
+    AuthorizerNotChecked = "authorizer-not-checked", Warning,
         summary: "the new authorizer is not part of Apache Kafka",
         impact: "its decisions were not checked",
-        fix: "check that the class is installed, supports KRaft mode and enforces the same rules",
-    }
-    AllowEveryoneEnabled = "allow-everyone-enabled", Blocker(ByCode), {
+        fix: "check that the class is installed, supports KRaft mode and enforces the same rules";
+    AllowEveryoneEnabled = "allow-everyone-enabled", Blocker(ByCode),
         summary: "the new configuration enables allow.everyone.if.no.acl.found",
         impact: "clients gain access that the old brokers deny",
-        fix: "remove the line, and add the principals of brokers and controllers to super.users",
-    }
-    AllowEveryoneNotCompared = "allow-everyone-not-compared", Warning, {
+        fix: "remove the line, and add the principals of brokers and controllers to super.users";
+    AllowEveryoneNotCompared = "allow-everyone-not-compared", Warning,
         summary: "the new configuration enables allow.everyone.if.no.acl.found, and the old value is \
             unknown",
         impact: "clients may gain access that the old brokers deny",
-        fix: "pass the old server.properties with --old-config to compare the two",
-    }
-    SuperUsersAdded = "super-users-added", Warning, {
+        fix: "pass the old server.properties with --old-config to compare the two";
+    SuperUsersAdded = "super-users-added", Warning,
         summary: "the new configuration has additional super users",
         impact: "ACLs do not apply to super users",
-        fix: "keep only the principals of brokers, controllers and administrators",
-    }
-    AnonymousSuperUserAdded = "anonymous-super-user-added", Blocker(ByCode), {
+        fix: "keep only the principals of brokers, controllers and administrators";
+    AnonymousSuperUserAdded = "anonymous-super-user-added", Blocker(ByCode),
         summary: "the new configuration makes the anonymous principal a super user",
         impact: "every client of a listener without authentication is a super user",
-        fix: AUTHENTICATE_CONTROLLER_LISTENER,
-    }
-    AnonymousSuperUser = "anonymous-super-user", Warning, {
+        fix: AUTHENTICATE_CONTROLLER_LISTENER;
+    AnonymousSuperUser = "anonymous-super-user", Warning,
         summary: "the anonymous principal is a super user",
         impact: "every client of a listener without authentication is a super user",
-        fix: AUTHENTICATE_CONTROLLER_LISTENER,
-    }
-    ListenerSecurityWeakened = "listener-security-weakened", Blocker(ByCode), {
+        fix: AUTHENTICATE_CONTROLLER_LISTENER;
+    ListenerSecurityWeakened = "listener-security-weakened", Blocker(ByCode),
         summary: "a listener loses encryption or authentication",
         impact: "the new configuration is less secure than the old one",
         fix: "restore the old protocol in listeners and listener.security.protocol.map, and the old \
             ssl.client.auth",
         note: "if brokers would replicate over another listener, set `inter.broker.listener.name` or \
-            `security.inter.broker.protocol` as in the old configuration",
-    }
-    ControllerListenerUnprotected = "controller-listener-unprotected", Warning, {
+            `security.inter.broker.protocol` as in the old configuration";
+    ControllerListenerUnprotected = "controller-listener-unprotected", Warning,
         summary: "the controller listener is less protected than every listener of the old broker",
         impact: "it serves the metadata log, which contains all credentials",
-        fix: "secure it in listener.security.protocol.map",
-    }
-    AuthenticationSettingDropped = "authentication-setting-dropped", Blocker(ByCode), {
+        fix: "secure it in listener.security.protocol.map";
+    AuthenticationSettingDropped = "authentication-setting-dropped", Blocker(ByCode),
         summary: "an authentication setting of the old configuration is missing",
         impact: "other credentials may be accepted, or principals may no longer match their ACLs",
-        fix: "copy the line from the old configuration",
-    }
-    SecuritySettingsChanged = "security-settings-changed", Warning, {
+        fix: "copy the line from the old configuration";
+    SecuritySettingsChanged = "security-settings-changed", Warning,
         summary: "security settings differ from the old configuration",
         impact: "clients and brokers may be authenticated differently",
         fix: "copy the old values, unless the change is intended",
         note: "before Kafka 2.0, host names were not verified by default. If the certificates do not name \
             their hosts, set `ssl.endpoint.identification.algorithm` to an empty value on brokers and \
-            controllers",
-    }
-    OldConfigMissing = "old-config-missing", Warning, {
+            controllers";
+    OldConfigMissing = "old-config-missing", Warning,
         summary: "the broker's old configuration was not given",
         impact: "a weaker security or retention setting would go unnoticed",
-        fix: "pass the old file with --old-config",
-    }
-    DynamicListenerConfigs = "dynamic-listener-configs", Blocker(ByCode), {
+        fix: "pass the old file with --old-config";
+    DynamicListenerConfigs = "dynamic-listener-configs", Blocker(ByCode),
         summary: "a broker's dynamic listener configs differ from its configuration file",
         impact: "in KRaft mode the broker opens its listeners from the file alone, and may reject all of \
             its dynamic configs",
         fix: "set the same values in this file",
         note: "this applies to JAAS configs, key stores, trust stores and their passwords. The broker logs \
-            only `configs could not be applied`",
-    }
-    DynamicThreads = "dynamic-threads", Blocker(ByCode), {
+            only `configs could not be applied`";
+    DynamicThreads = "dynamic-threads", Blocker(ByCode),
         summary: "a dynamic thread count is more than double or less than half the value in the \
             configuration file",
         impact: "the broker would reject all of its dynamic configs",
         fix: "set the same values in this file",
-        note: "the broker logs only `configs could not be applied`",
-    }
-    RemoteStorageDisabled = "remote-storage-disabled", Blocker(ByCode), {
+        note: "the broker logs only `configs could not be applied`";
+    RemoteStorageDisabled = "remote-storage-disabled", Blocker(ByCode),
         summary: "a topic uses remote storage, but the broker does not enable it",
         impact: "the broker could not serve the tiered messages",
         fix: "copy the remote.*, rsm.* and rlmm.* keys from the old configuration",
         note: "controllers validate topic configs against their own files. Copy \
             `remote.log.storage.system.enable`, `log.retention.*`, `log.local.retention.*` and \
-            `log.cleanup.policy` to them, including values that are set dynamically for all brokers",
-    }
-    RetentionReduced = "retention-reduced", Blocker(ByCode), {
+            `log.cleanup.policy` to them, including values that are set dynamically for all brokers";
+    RetentionReduced = "retention-reduced", Blocker(ByCode),
         summary: "the new configuration retains less data than the old one",
         impact: "the broker would delete messages or offsets when it starts",
         fix: "copy the old values into this file. Accept this blocker if the change is intended",
-        note: "the check covers `log.retention.*`, `log.cleanup.policy` and `offsets.retention.minutes`",
-    }
+        note: "the check covers `log.retention.*`, `log.cleanup.policy` and `offsets.retention.minutes`";
     DualWriteNotStarted = "dual-write-not-started",
-    Blocker(Never("a broker in KRaft mode would get no metadata")), {
+        Blocker(Never("a broker in KRaft mode would get no metadata")),
         summary: "the online migration has not reached dual write",
         impact: "a broker in KRaft mode would get no metadata, and exit after a minute",
-        fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the state Migration",
-    }
+        fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the state Migration";
 
     "Broker log directories":
 
-    BrokerRunning = "broker-running", Blocker(Never("the broker must be stopped first")), {
+    BrokerRunning = "broker-running", Blocker(Never("the broker must be stopped first")),
         summary: "a log directory is locked by a running Kafka process",
         impact: "the directory cannot be changed",
         fix: "shut the broker down cleanly, then run this command again",
-        note: "without `--apply`, this is only information",
-    }
-    UncleanShutdown = "unclean-shutdown", Warning, {
+        note: "without `--apply`, this is only information";
+    UncleanShutdown = "unclean-shutdown" was "unclean-stop", Warning,
         summary: "the broker was not shut down cleanly",
         impact: "if its host also crashed, it may have lost recent messages that the cluster assumes it has",
-        fix: "start it after the other brokers; Kafka recovers every log at startup, which takes a while",
-        old_name: Some("unclean-stop"),
-    }
-    MetaPropertiesMissing = "meta-properties-missing", Blocker(INVALID_DIRECTORY), {
+        fix: "start it after the other brokers; Kafka recovers every log at startup, which takes a while";
+    MetaPropertiesMissing = "meta-properties-missing" was "identity-missing", Blocker(INVALID_DIRECTORY),
         summary: "a log directory has replicas, but no meta.properties",
         impact: "the owner of the replicas is unknown",
         fix: "if you are sure that they belong to this broker, create the file with version=0 and \
-            broker.id=ID",
-        old_name: Some("identity-missing"),
-    }
-    MalformedMetaProperties = "malformed-meta-properties", Blocker(INVALID_DIRECTORY), {
+            broker.id=ID";
+    MalformedMetaProperties = "malformed-meta-properties" was "identity-malformed",
+        Blocker(INVALID_DIRECTORY),
         summary: "a meta.properties file is malformed or has an unsupported version",
         impact: "the owner of the directory is unknown",
         fix: "restore the file, with the same version, broker.id and cluster.id as in the other log \
-            directories",
-        old_name: Some("identity-malformed"),
-    }
-    NodeIdMismatch = "node-id-mismatch", Blocker(INVALID_DIRECTORY), {
+            directories";
+    NodeIdMismatch = "node-id-mismatch" was "other-node", Blocker(INVALID_DIRECTORY),
         summary: "a log directory belongs to another node",
         impact: "Kafka will not start with this directory",
-        fix: "correct log.dirs or node.id",
-        old_name: Some("other-node"),
-    }
-    ClusterIdMismatch = "cluster-id-mismatch", Blocker(INVALID_DIRECTORY), {
+        fix: "correct log.dirs or node.id";
+    ClusterIdMismatch = "cluster-id-mismatch" was "other-cluster", Blocker(INVALID_DIRECTORY),
         summary: "a log directory belongs to another cluster",
         impact: "Kafka will not start with this directory",
-        fix: "correct log.dirs or --from",
-        old_name: Some("other-cluster"),
-    }
-    DirectoryIdReserved = "directory-id-reserved", Blocker(INVALID_DIRECTORY), {
+        fix: "correct log.dirs or --from";
+    DirectoryIdReserved = "directory-id-reserved", Blocker(INVALID_DIRECTORY),
         summary: "a log directory has a reserved directory.id",
         impact: "Kafka will not start with this directory",
-        fix: "remove the directory.id line from the file",
-    }
-    DuplicateDirectoryId = "duplicate-directory-id", Blocker(INVALID_DIRECTORY), {
+        fix: "remove the directory.id line from the file";
+    DuplicateDirectoryId = "duplicate-directory-id" was "directory-id-twice", Blocker(INVALID_DIRECTORY),
         summary: "two log directories have the same directory.id",
         impact: "Kafka will not start with both directories",
         fix: "if the two directories contain different replicas, only the file was copied: delete the \
             directory.id line in one of them. If they contain the same replicas, remove the outdated copy \
-            from log.dirs",
-        old_name: Some("directory-id-twice"),
-    }
-    VoterDirectoryIdDiffers = "voter-directory-id-differs", Blocker(INVALID_DIRECTORY), {
+            from log.dirs";
+    VoterDirectoryIdDiffers = "voter-directory-id-differs", Blocker(INVALID_DIRECTORY),
         summary: "a controller's directory.id is not the one that the metadata log lists",
         impact: "the node would not join the quorum",
         fix: "if `migrate` wrote this metadata log, set directory.id in meta.properties to the voter's. If \
             the directory was reformatted and fetched the log from the quorum, keep its id and replace the \
-            voter with kafka-metadata-quorum.sh remove-controller and add-controller",
-    }
-    VoterNotChecked = "voter-not-checked", Warning, {
+            voter with kafka-metadata-quorum.sh remove-controller and add-controller";
+    VoterNotChecked = "voter-not-checked", Warning,
         summary: "no metadata log on this host lists the node as a voter",
         impact: "its directory.id was not checked",
         fix: "if the node is an initial voter, run `migrate` with its --config, or copy \
             __cluster_metadata-0 and bootstrap.checkpoint from the host where `migrate` ran. Then run \
-            prepare-broker again",
-    }
-    ForeignDirectory = "foreign-directory", Blocker(INVALID_DIRECTORY), {
+            prepare-broker again";
+    ForeignDirectory = "foreign-directory", Blocker(INVALID_DIRECTORY),
         summary: "a directory name is not a valid partition name",
         impact: "Kafka will fail to start",
         fix: "move it out of the log directory. If its name starts with .kraft-bridge, rerun the \
-            interrupted `migrate`",
-    }
-    RanInKraftMode = "ran-in-kraft-mode", Warning, {
+            interrupted `migrate`";
+    RanInKraftMode = "ran-in-kraft-mode", Warning,
         summary: "the broker has run in KRaft mode since it was prepared",
         impact: "--undo is no longer possible",
         fix: "a broker that is already migrated does not need --apply; use it only if the cluster was \
             migrated again, to new controllers",
         note: "if the broker never reached a controller and the `.log` files in its `__cluster_metadata-0` \
-            are empty, delete that directory and run `--undo` again",
-    }
-    MetadataLogInUse = "metadata-log-in-use", Warning, {
+            are empty, delete that directory and run `--undo` again";
+    MetadataLogInUse = "metadata-log-in-use", Warning,
         summary: "the controller's metadata log contains more than `migrate` writes",
         impact: "the log is kept",
         fix: "if brokers have run with it, it is the cluster's metadata: leave it in place. Move it away on \
-            every controller and migrate again only if no broker has, or if the old cluster has run since",
-    }
-    MalformedMetadataLog = "malformed-metadata-log", Blocker(INVALID_DIRECTORY), {
+            every controller and migrate again only if no broker has, or if the old cluster has run since";
+    MalformedMetadataLog = "malformed-metadata-log" was "metadata-log-odd", Blocker(INVALID_DIRECTORY),
         summary: "the metadata log contains a subdirectory",
         impact: "the log cannot be moved aside",
-        fix: "move the subdirectory elsewhere",
-        old_name: Some("metadata-log-odd"),
-    }
-    MetadataLogLeftOver = "metadata-log-left-over", Info, {
+        fix: "move the subdirectory elsewhere";
+    MetadataLogLeftOver = "metadata-log-left-over", Info,
         summary: "the broker has a metadata log from an earlier start",
-        impact: "--apply moves it aside; the broker then fetches the log from its controllers",
-    }
-    SourceOutOfDate = "source-out-of-date", Blocker(ByCode), {
+        impact: "--apply moves it aside; the broker then fetches the log from its controllers";
+    SourceOutOfDate = "source-out-of-date", Blocker(ByCode),
         summary: "a replica has a later leader epoch than the source",
         impact: "a source read before the last shutdown can lose later messages",
         fix: "if this broker last ran in KRaft mode, keep its controllers and do not migrate again; it does \
@@ -958,36 +787,29 @@ codes! {
             capture and migrate again",
         note: "accepting this blocker deletes nothing, but followers may then truncate or stop replicating. \
             Before you migrate again, stop all controllers and empty all of their directories; on a node \
-            that is also a broker, remove only `__cluster_metadata-0` and `bootstrap.checkpoint`",
-    }
-    MalformedPartitionMetadata = "malformed-partition-metadata", Blocker(INVALID_DIRECTORY), {
+            that is also a broker, remove only `__cluster_metadata-0` and `bootstrap.checkpoint`";
+    MalformedPartitionMetadata = "malformed-partition-metadata" was "partition-metadata-malformed",
+        Blocker(INVALID_DIRECTORY),
         summary: "a partition.metadata file is malformed",
         impact: "Kafka would mark the whole log directory as failed",
-        fix: "remove the file, then run this command again",
-        old_name: Some("partition-metadata-malformed"),
-    }
-    TopicIdDiffers = "topic-id-differs", Blocker(INVALID_DIRECTORY), {
+        fix: "remove the file, then run this command again";
+    TopicIdDiffers = "topic-id-differs", Blocker(INVALID_DIRECTORY),
         summary: "a replica has a different topic id than the source",
         impact: "Kafka would treat the replica as a stray",
-        fix: RESOLVE_TOPIC_ID,
-    }
-    TopicIdWithoutSource = "topic-id-without-source", Blocker(INVALID_DIRECTORY), {
+        fix: RESOLVE_TOPIC_ID;
+    TopicIdWithoutSource = "topic-id-without-source", Blocker(INVALID_DIRECTORY),
         summary: "a replica has a topic id, but the source has none",
         impact: "Kafka would treat the replica as a stray",
-        fix: RESOLVE_TOPIC_ID,
-    }
-    DuplicateReplicaDirectory = "duplicate-replica-directory", Blocker(INVALID_DIRECTORY), {
+        fix: RESOLVE_TOPIC_ID;
+    DuplicateReplicaDirectory = "duplicate-replica-directory" was "replica-twice", Blocker(INVALID_DIRECTORY),
         summary: "a replica exists in two log directories",
         impact: "Kafka will not start with both copies",
         fix: "keep the one that the broker served last (it has the newest segment files and may be the \
-            smaller one), and move the other out of its log directory",
-        old_name: Some("replica-twice"),
-    }
-    ReplicaMissing = "replica-missing", Info, {
+            smaller one), and move the other out of its log directory";
+    ReplicaMissing = "replica-missing", Info,
         summary: "a replica that was not in sync is missing",
-        impact: "the broker will fetch it from the partition's leader",
-    }
-    ReplicaInSyncMissing = "replica-in-sync-missing", Blocker(ByCode), {
+        impact: "the broker will fetch it from the partition's leader";
+    ReplicaInSyncMissing = "replica-in-sync-missing", Blocker(ByCode),
         summary: "an in-sync replica is missing",
         impact: "if it is elected leader while empty, the other replicas will truncate all their messages",
         fix: "check that log.dirs lists every old directory, that each disk is mounted, and that the \
@@ -999,41 +821,34 @@ codes! {
             removes the broker from Isr and Elr. A partition without a leader had only this broker in sync: \
             elect another replica with `kafka-leader-election.sh --bootstrap-server HOST:PORT \
             --election-type unclean --topic TOPIC --partition N`, which loses the messages that only this \
-            broker had",
-    }
-    OnlyReplicaMissing = "only-replica-missing", Blocker(ByCode), {
+            broker had";
+    OnlyReplicaMissing = "only-replica-missing", Blocker(ByCode),
         summary: "the only replica of a partition is missing",
         impact: "the partition would be empty",
         fix: "check that log.dirs lists every old directory, that each disk is mounted, and that the \
-            replica was not moved or renamed. Accept this blocker only if it is lost",
-    }
-    ReplicaTruncated = "replica-truncated", Blocker(ByCode), {
+            replica was not moved or renamed. Accept this blocker only if it is lost";
+    ReplicaTruncated = "replica-truncated", Blocker(ByCode),
         summary: "an in-sync replica ends below its high watermark",
         impact: "it may be elected, and the other replicas would truncate to match it",
         fix: "restore its segments, or replace the directory with a copy of the longest replica on another \
-            broker. If that still ends below the committed offset, the rest is lost: accept this blocker",
-    }
-    TopicNotInSource = "topic-not-in-source", Blocker(ByCode), {
+            broker. If that still ends below the committed offset, the rest is lost: accept this blocker";
+    TopicNotInSource = "topic-not-in-source", Blocker(ByCode),
         summary: "the broker served a topic that the source does not contain",
         impact: "the directory would become a stray",
         fix: "check that the source was read after the last shutdown, and restore the topic's znode if it \
-            was lost. Accept this blocker only if the topic was deleted on purpose",
-    }
-    TopicUnknown = "topic-unknown", Warning, {
+            was lost. Accept this blocker only if the topic was deleted on purpose";
+    TopicUnknown = "topic-unknown", Warning,
         summary: "a replica belongs to a topic that the new cluster does not have",
         impact: BECOMES_STRAY,
-        fix: CHECK_STRAY,
-    }
-    NotAReplica = "not-a-replica", Warning, {
+        fix: CHECK_STRAY;
+    NotAReplica = "not-a-replica", Warning,
         summary: "the source does not assign a partition to this broker",
         impact: BECOMES_STRAY,
-        fix: CHECK_STRAY,
-    }
-    StrayLeftOver = "stray-left-over", Info, {
+        fix: CHECK_STRAY;
+    StrayLeftOver = "stray-left-over", Info,
         summary: "an earlier start in KRaft mode renamed a replica to -stray",
-        impact: "Kafka does not serve it; no action is needed",
-    }
-    StrayRestored = "stray-restored", Warning, {
+        impact: "Kafka does not serve it; no action is needed";
+    StrayRestored = "stray-restored", Warning,
         summary: "the broker started in KRaft mode without prepare-broker, and Kafka moved replicas aside",
         impact: "--apply restores them. The new cluster may elect a shorter replica, and the others would \
             truncate to match it",
@@ -1044,30 +859,26 @@ codes! {
             producers, consumers and all brokers, and keep the controllers and their directories. On each \
             broker, run `prepare-broker --apply`, which cannot be undone. Then run it with `--check-offsets \
             DIR` instead of `--apply` until it exits with 0 on all brokers, and start them. Records that \
-            `kafka-delete-records.sh` removed from a restored replica may be readable again",
-    }
-    StrayNotRestored = "stray-not-restored", Warning, {
+            `kafka-delete-records.sh` removed from a restored replica may be readable again";
+    StrayNotRestored = "stray-not-restored", Warning,
         summary: "a stray directory has messages that cannot be restored",
         impact: "Kafka does not serve these messages, and the directory may be their only copy",
         fix: "keep the directory. To restore it, stop all brokers, move the partition's other directories \
             that have records out of the log directories on each, which discards those records, and run \
             this command again before any broker starts",
         note: "of several stray directories, keep the one that the broker served last: it has the newest \
-            segment files",
-    }
-    ReplicaIncomplete = "replica-incomplete", Blocker(INVALID_DIRECTORY), {
+            segment files";
+    ReplicaIncomplete = "replica-incomplete", Blocker(INVALID_DIRECTORY),
         summary: "a replica lacks committed records",
         impact: "it may be elected, and the other replicas would truncate to match it",
         fix: "before any broker starts, move this directory out of the log directory, and copy the \
-            partition's directory from a broker on which it passes this check",
-    }
-    ReplicaNotChecked = "replica-not-checked", Blocker(Never("--check-offsets needs the recorded offsets")), {
+            partition's directory from a broker on which it passes this check";
+    ReplicaNotChecked = "replica-not-checked", Blocker(Never("--check-offsets needs the recorded offsets")),
         summary: "the committed offset of a partition is unknown",
         impact: "the replica was not checked",
         fix: "pass the files that `kraft-bridge record-offsets` wrote on all brokers after the last \
-            shutdown",
-    }
-    OldFormatCompacted = "old-format-compacted", Warning, {
+            shutdown";
+    OldFormatCompacted = "old-format-compacted", Warning,
         summary: "a compacted topic contains batches in message format v0 or v1",
         impact: "Kafka 4 cannot replicate them once its log cleaner has rewritten them: a new or replaced \
             replica stays empty. Kafka 3.9 is not affected",
@@ -1077,195 +888,160 @@ codes! {
             Until then, min.compaction.lag.ms=9223372036854775807 on the topic keeps it replicable under \
             Kafka 4, but the topic grows",
         note: "the check samples the start of each segment and the last batch of each replica, so it can \
-            miss old batches in the middle of a segment",
-    }
-    OldFormatRetention = "old-format-retention", Warning, {
+            miss old batches in the middle of a segment";
+    OldFormatRetention = "old-format-retention", Warning,
         summary: "the active segment has no indexed timestamps (message format v0, or Kafka 0.10.0)",
         impact: "the first new record sets the age of the whole segment, so one record with an old \
             timestamp lets retention delete recent messages",
         fix: "if producers set their own timestamps, set message.timestamp.type=LogAppendTime or \
-            retention.ms=-1 on the topic until the new cluster has rolled that segment",
-    }
-    OldFormatTimeSearch = "old-format-time-search", Warning, {
+            retention.ms=-1 on the topic until the new cluster has rolled that segment";
+    OldFormatTimeSearch = "old-format-time-search", Warning,
         summary: "segments have no indexed timestamps (message format v0, or Kafka 0.10.0)",
         impact: "a search by time that reaches such a segment finds no offset even if later records match, \
             and retention uses the file's modification time",
         fix: "until these segments are gone, reset consumer groups by offset, not with --to-datetime or \
-            --by-duration, and preserve modification times when copying log directories",
-    }
-    OffsetsWithFixedExpiry = "offsets-with-fixed-expiry", Warning, {
+            --by-duration, and preserve modification times when copying log directories";
+    OffsetsWithFixedExpiry = "offsets-with-fixed-expiry" was "offsets-with-own-expiry", Warning,
         summary: "offsets were committed in the format of Kafka 2.0 or older",
         impact: "they expire at a fixed time, regardless of the new offsets.retention.minutes",
         fix: "for each group that will not commit in the new cluster before then, commit its offsets again \
             as soon as the brokers are up: `kafka-consumer-groups.sh --bootstrap-server HOST:PORT \
-            --reset-offsets --to-current --all-topics --group GROUP --execute`",
-        old_name: Some("offsets-with-own-expiry"),
-    }
+            --reset-offsets --to-current --all-topics --group GROUP --execute`";
 
     "Metadata comparison":
 
-    OpenTransaction = "open-transaction", Blocker(VERIFY_ONLY), {
+    OpenTransaction = "open-transaction", Blocker(VERIFY_ONLY),
         summary: "the metadata log ends inside a transaction",
         impact: "not compared",
-        fix: "compare again after a controller has become active and ended or aborted the transaction",
-    }
-    MigrationNotStarted = "migration-not-started", Blocker(VERIFY_ONLY), {
+        fix: "compare again after a controller has become active and ended or aborted the transaction";
+    MigrationNotStarted = "migration-not-started" was "migration-not-begun", Blocker(VERIFY_ONLY),
         summary: "the metadata log is in the pre-migration state",
         impact: "not compared",
-        fix: "do not start Kafka 4 on this log, because it would treat the log as the cluster's metadata",
-        old_name: Some("migration-not-begun"),
-    }
-    NotSettled = "not-settled", Blocker(VERIFY_ONLY), {
+        fix: "do not start Kafka 4 on this log, because it would treat the log as the cluster's metadata";
+    NotSettled = "not-settled", Blocker(VERIFY_ONLY),
         summary: "a difference changed on every read",
         impact: "not compared",
-        fix: "check that the active controller's writes to ZooKeeper are keeping up, then compare again",
-    }
-    NothingCompared = "nothing-compared", Blocker(VERIFY_ONLY), {
+        fix: "check that the active controller's writes to ZooKeeper are keeping up, then compare again";
+    NothingCompared = "nothing-compared", Blocker(VERIFY_ONLY),
         summary: "ZooKeeper contains no metadata of the kinds to compare",
         impact: "not compared",
-        fix: "check the source, its chroot and --only",
-    }
-    KraftNotAuthoritative = "kraft-not-authoritative", Warning, {
+        fix: "check the source, its chroot and --only";
+    KraftNotAuthoritative = "kraft-not-authoritative" was "copy-not-in-force", Warning,
         summary: "the metadata log is only a copy",
         impact: "ZooKeeper is still the source of truth",
-        fix: "do not start brokers in KRaft mode, and do not start Apache Kafka controllers on this log",
-        old_name: Some("copy-not-in-force"),
-    }
-    MigrationRolledBack = "migration-rolled-back", Warning, {
+        fix: "do not start brokers in KRaft mode, and do not start Apache Kafka controllers on this log";
+    MigrationRolledBack = "migration-rolled-back", Warning,
         summary: "the migration was rolled back, or ZooKeeper has no record of it",
         impact: "the log may be stale",
         fix: "if ZooKeeper has lost its data, or the source predates the migration, the log is the only \
             current copy: keep it. If a broker is the controller again, the log is stale and Kafka 4 would \
-            start from it without warning: remove it",
-    }
-    LogBehind = "log-behind", Warning, {
+            start from it without warning: remove it";
+    LogBehind = "log-behind", Warning,
         summary: "the metadata log that was read is older than ZooKeeper's state",
         impact: "changes between the two offsets are reported as differences",
-        fix: "compare with the live quorum or a newer copy of the log",
-    }
-    ClusterIdUnknown = "cluster-id-unknown", Info, {
+        fix: "compare with the live quorum or a newer copy of the log";
+    ClusterIdUnknown = "cluster-id-unknown", Info,
         summary: "ZooKeeper or the metadata log has no cluster id",
-        impact: "the cluster id cannot confirm that ZooKeeper and the log belong to the same cluster",
-    }
-    ConfigWithoutTopic = "config-without-topic", Warning, {
+        impact: "the cluster id cannot confirm that ZooKeeper and the log belong to the same cluster";
+    ConfigWithoutTopic = "config-without-topic", Warning,
         summary: "KRaft has configs for a topic that does not exist",
         impact: "a new topic with this name would inherit them",
-        fix: "delete them with kafka-configs.sh first",
-    }
-    MessagesNotChecked = "messages-not-checked", Info, {
+        fix: "delete them with kafka-configs.sh first";
+    MessagesNotChecked = "messages-not-checked", Info,
         summary: "messages were not checked",
         impact: "this report covers metadata only",
         note: "to check messages, pass the files from `record-offsets` with `--offsets`, and \
-            `--bootstrap-server`",
-    }
+            `--bootstrap-server`";
 
     "Data check":
 
-    RecordsLost = "records-lost", Blocker(VERIFY_ONLY), {
+    RecordsLost = "records-lost", Blocker(VERIFY_ONLY),
         summary: "committed records are not in the leader's log",
         impact: "messages are lost unless they are restored",
         fix: "stop all producers and brokers now, and delete nothing. If the log directories contain -stray \
             directories, run `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` \
             on each broker to restore them, and then with --check-offsets instead of --apply, before any \
-            broker starts",
-    }
-    PartitionNotMigrated = "partition-not-migrated", Blocker(VERIFY_ONLY), {
+            broker starts";
+    PartitionNotMigrated = "partition-not-migrated", Blocker(VERIFY_ONLY),
         summary: "a broker served a partition that the source does not contain",
         impact: "its messages are not served",
         fix: "keep its -stray directories: they contain its messages. If the topic was deleted on purpose, \
-            add `messages TOPIC-*` to --ignore",
-    }
-    PartitionMissing = "partition-missing", Blocker(VERIFY_ONLY), {
+            add `messages TOPIC-*` to --ignore";
+    PartitionMissing = "partition-missing", Blocker(VERIFY_ONLY),
         summary: "a partition does not exist in the new cluster",
         impact: "its messages are not served",
         fix: "unless the topic was deleted on purpose, keep its -stray directories: they contain its \
-            messages",
-    }
-    RecordsDeleted = "records-deleted", Blocker(VERIFY_ONLY), {
+            messages";
+    RecordsDeleted = "records-deleted", Blocker(VERIFY_ONLY),
         summary: "the log start offset has advanced further than retention allows",
         impact: "older messages are no longer readable",
         fix: "search the leader's log for \"log start offset\". If a client sent DeleteRecords, as Kafka \
-            Streams does, add `messages TOPIC-*` to --ignore",
-    }
-    PartitionWithoutLeader = "partition-without-leader", Blocker(VERIFY_ONLY), {
+            Streams does, add `messages TOPIC-*` to --ignore";
+    PartitionWithoutLeader = "partition-without-leader", Blocker(VERIFY_ONLY),
         summary: "a partition has no leader",
         impact: "the partition is offline",
         fix: "start the brokers that were in its ISR, then verify again. An unclean election would lose \
-            messages",
-    }
-    GroupOffsetsMissing = "group-offsets-missing", Blocker(VERIFY_ONLY), {
+            messages";
+    GroupOffsetsMissing = "group-offsets-missing", Blocker(VERIFY_ONLY),
         summary: "a consumer group has lost committed offsets",
         impact: "the group will skip or reprocess messages",
         fix: "before the group restarts, set the offsets in the --offsets files with \
             `kafka-consumer-groups.sh --reset-offsets`. If it has expired or was deleted on purpose, add \
-            `groups NAME` to --ignore",
-    }
-    GroupOffsetsLower = "group-offsets-lower", Blocker(VERIFY_ONLY), {
+            `groups NAME` to --ignore";
+    GroupOffsetsLower = "group-offsets-lower", Blocker(VERIFY_ONLY),
         summary: "a consumer group's committed offsets are lower than at shutdown",
         impact: "the group will reprocess messages",
         fix: "the --offsets files contain its earlier offsets. If it was reset on purpose, add `groups \
-            NAME` to --ignore",
-    }
-    RecordsNotReadable = "records-not-readable", Blocker(VERIFY_ONLY), {
+            NAME` to --ignore";
+    RecordsNotReadable = "records-not-readable", Blocker(VERIFY_ONLY),
         summary: "committed records are above the high watermark",
         impact: "consumers cannot read them yet",
         fix: "wait until the ISR has at least min.insync.replicas members that have caught up, then verify \
-            again",
-    }
-    ReplicaLeftIsr = "replica-left-isr", Blocker(VERIFY_ONLY), {
+            again";
+    ReplicaLeftIsr = "replica-left-isr", Blocker(VERIFY_ONLY),
         summary: "a replica that was in sync has left the ISR",
         impact: "the partition is under-replicated",
         fix: "verify again in a minute. If the replica does not rejoin, search that broker's log for the \
-            partition",
-    }
-    NotAuthorized = "not-authorized", Blocker(VERIFY_ONLY), {
+            partition";
+    NotAuthorized = "not-authorized", Blocker(VERIFY_ONLY),
         summary: "the brokers denied a request of the data check",
         impact: "not checked",
         fix: "grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a \
-            super user",
-    }
-    RequestFailed = "request-failed", Blocker(VERIFY_ONLY), {
+            super user";
+    RequestFailed = "request-failed", Blocker(VERIFY_ONLY),
         summary: "a request of the data check failed",
         impact: "not checked",
-        fix: "check that every broker is running and reachable at its advertised address, then verify again",
-    }
-    OffsetsNotRecorded = "offsets-not-recorded", Blocker(VERIFY_ONLY), {
+        fix: "check that every broker is running and reachable at its advertised address, then verify again";
+    OffsetsNotRecorded = "offsets-not-recorded", Blocker(VERIFY_ONLY),
         summary: "a broker's offsets were not recorded",
         impact: "not checked",
         fix: "add that broker's file from `kraft-bridge record-offsets`. It cannot be recorded after the \
-            broker has run in KRaft mode",
-    }
-    ReplicaNotRecorded = "replica-not-recorded", Blocker(VERIFY_ONLY), {
+            broker has run in KRaft mode";
+    ReplicaNotRecorded = "replica-not-recorded", Blocker(VERIFY_ONLY),
         summary: "a replica is missing from its broker's recorded offsets",
         impact: "not checked",
         fix: "a log directory was missing when the offsets were recorded; check log.dirs and that all disks \
-            are mounted",
-    }
-    OffsetsRecordedLater = "offsets-recorded-later", Blocker(VERIFY_ONLY), {
+            are mounted";
+    OffsetsRecordedLater = "offsets-recorded-later", Blocker(VERIFY_ONLY),
         summary: "the recorded offsets are newer than the source",
         impact: "not checked",
         fix: "pass the source and the --offsets files that were both created after the last shutdown in \
-            ZooKeeper mode",
-    }
-    OffsetsOutdated = "offsets-outdated", Blocker(VERIFY_ONLY), {
+            ZooKeeper mode";
+    OffsetsOutdated = "offsets-outdated", Blocker(VERIFY_ONLY),
         summary: "the recorded offsets are older than the last shutdown",
         impact: "not checked",
-        fix: "pass the --offsets files that were recorded after the last shutdown in ZooKeeper mode",
-    }
-    BrokerOffline = "broker-offline", Warning, {
+        fix: "pass the --offsets files that were recorded after the last shutdown in ZooKeeper mode";
+    BrokerOffline = "broker-offline", Warning,
         summary: "a broker that hosts replicas is offline",
         impact: "its partitions are under-replicated",
-        fix: "start the broker, or reassign its replicas",
-    }
-    ReplicaOutOfSync = "replica-out-of-sync", Warning, {
+        fix: "start the broker, or reassign its replicas";
+    ReplicaOutOfSync = "replica-out-of-sync", Warning,
         summary: "a replica that was not in sync at shutdown has not caught up",
         impact: "the partition is under-replicated",
         fix: "verify again later. If the replica does not catch up, search that broker's log for the \
-            partition",
-    }
-    LogStartAdvanced = "log-start-advanced", Info, {
+            partition";
+    LogStartAdvanced = "log-start-advanced", Info,
         summary: "retention has deleted old records",
         impact: "the log start offset has advanced",
-        fix: "no action is needed if the brokers' log.retention.* settings are the intended ones",
-    }
+        fix: "no action is needed if the brokers' log.retention.* settings are the intended ones";
 }
